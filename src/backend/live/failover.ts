@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { isReadOnly } from '../../platform/http/callers.ts'
 import type { Relocate } from '../regions/relocation.ts'
 import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
@@ -70,7 +71,7 @@ export class Failover {
     const { isSilent, runtime, log } = this.#deps
     const { region, status, lastMove } = session
     if (status !== 'active' || feed.unreachable !== region) return
-    if (feed.caller.kind === 'operator' && feed.caller.readOnly) return
+    if (isReadOnly(feed.caller)) return
     if (lastMove && runtime.wallNowMs() - lastMove.atMs < MOVE_COOLDOWN_MS) return
     if (!(await isSilent(region)) || !feed.isOpen || this.#movingSessionIds.size >= MAX_MOVES_IN_FLIGHT)
       return

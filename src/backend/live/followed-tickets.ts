@@ -2,6 +2,7 @@ import { errorMessage, OperatingError, OverloadedError } from '../../base/errors
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, every, runGuarded, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { stringifyJson } from '../../base/serialized-json.ts'
+import { isReadOnly } from '../../platform/http/callers.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { ticketView } from '../api/schemas/match-views.ts'
 import type { OfferSender } from '../matches/offers.ts'
@@ -87,7 +88,7 @@ export class FollowedTickets implements TicketLeases {
 
   add(feed: Feed, userId: string): void {
     // A read-only operator's feed must not receive join tokens or keep the ticket alive.
-    if (!feed.isOpen || (feed.caller.kind === 'operator' && feed.caller.readOnly)) return
+    if (!feed.isOpen || isReadOnly(feed.caller)) return
     const followed = this.#follow(userId)
     this.#userIds.set(feed, userId)
     followed.feeds.set(feed, undefined)

@@ -4,7 +4,13 @@ import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { actsForAnyUser, type Caller, hasTokenExpired, sessionOwner } from '../../platform/http/callers.ts'
+import {
+  actsForAnyUser,
+  type Caller,
+  hasSameAccess,
+  hasTokenExpired,
+  sessionOwner,
+} from '../../platform/http/callers.ts'
 import { type AcceptSocket, guardSocket, type SocketListener } from '../../platform/http/sockets.ts'
 import {
   parsingCost,
@@ -270,6 +276,12 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       if (caller.kind !== 'player' && !actsForAnyUser(caller))
         throw new RequestRejectedError('unauthorized', 'A player, game server or operator token is required.')
       const isFirstToken = this.#needsToken(feed.caller)
+      // The feed's subscriptions and limits were set up for its first caller.
+      if (!isFirstToken && !hasSameAccess(caller, feed.caller))
+        return feed.close(
+          CLOSE.forbidden,
+          'a new token must have the same role as the first; open a new socket',
+        )
       if (isFirstToken && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
       const session = await this.#withTimeout((deadline) =>
         this.#findSession(feed.sessionId, caller, deadline),

@@ -21,7 +21,7 @@ export const CLOSE = {
   slow: 1013,
   invalid: 4400,
   unauthorized: 4401,
-  /** The token is read-only. */
+  /** The token is read-only, or has a different role than the socket's first token. */
   forbidden: 4403,
   sessionNotFound: 4404,
   /**

@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { isReadOnly } from '../../platform/http/callers.ts'
 import { problemCode } from '../../platform/http/problems.ts'
 import { scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import { PlayerRemovedError } from '../players/player-removal.ts'
@@ -32,8 +33,7 @@ export class ScoreSaver {
 
   /** Validates a score and queues it for saving. `session` is undefined if the session has ended. */
   receive(feed: Feed, session: Session | undefined, message: ScoreMessage): void | Promise<void> {
-    if (feed.caller.kind === 'operator' && feed.caller.readOnly)
-      return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
+    if (isReadOnly(feed.caller)) return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
     const rejection =
       scoreWriteError(feed.caller, this.#deps.scoreWriters, message)?.message ??
       ('server_metadata' in message ? HTTP_ONLY : undefined)

@@ -38,6 +38,14 @@ export function actsForAnyUser(caller: Caller): boolean {
   return caller.kind === 'game-server' || caller.kind === 'operator'
 }
 
+export function isReadOnly(caller: Caller): boolean {
+  return caller.kind === 'operator' && caller.readOnly
+}
+
+export function hasSameAccess(a: Caller, b: Caller): boolean {
+  return a.kind === b.kind && isReadOnly(a) === isReadOnly(b)
+}
+
 /** Throws if a player tries to act as another user. */
 export function checkUser(caller: Caller, userId: string): void {
   if (caller.kind === 'player' && caller.userId !== userId)

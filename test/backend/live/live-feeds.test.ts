@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
+import { ANONYMOUS, type Caller } from '../../../src/platform/http/callers.ts'
 import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
@@ -339,6 +340,29 @@ describe('the token of a live feed', () => {
     await advance(0)
     expect(bad.closed).toMatchObject({ code: 4401 })
     expect(other.closed).toMatchObject({ code: 4404 })
+  })
+
+  const CALLERS: Record<string, Caller> = {
+    player: { kind: 'player', userId: USER, ...NOW },
+    'game server': { kind: 'game-server', name: 'fleet' },
+    operator: { kind: 'operator', name: 'ann', readOnly: false },
+    'read-only operator': { kind: 'operator', name: 'bob', readOnly: true },
+  }
+
+  it.each([
+    ['game server', 'read-only operator'],
+    ['operator', 'read-only operator'],
+    ['game server', 'player'],
+    ['read-only operator', 'operator'],
+  ])('[LIVE-5] cannot change the role of a feed from %s to %s', async (first, second) => {
+    const { connect, advance } = await createFeeds({ identify: (name) => CALLERS[name] ?? ANONYMOUS })
+    const client = await connect()
+    for (const token of [first, first]) client.say({ type: 'token', token })
+    await advance(0)
+    expect(client.closed).toBeUndefined()
+    client.say({ type: 'token', token: second })
+    await advance(0)
+    expect(client.closed).toMatchObject({ code: 4403 })
   })
 
   it('[LIVE-5] closes the feed when it expires, unless the client has sent a new token', async () => {
