@@ -36,5 +36,5 @@ await server.listen()
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void server.close())
 
 function httpError(status: number, message: string): Error {
-  return Object.assign(new Error(message), { status })
+  return Object.assign(new Error(message), { status, expose: true })
 }

@@ -8,7 +8,8 @@ import type { Session } from './sessions/session.ts'
 
 /**
  * Runs before every session start, on the server that will host the session. To reject the request, throw an error with
- * a 4xx `status`. The client receives the error's message, and no other region is tried.
+ * a 4xx `status` and `expose: true`, as `http-errors` does. The client receives the error's message, and no other
+ * region is tried.
  */
 export type BeforeStart = (start: StartAttempt) => unknown
 

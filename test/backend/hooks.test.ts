@@ -17,6 +17,7 @@ describe('beforeStart', () => {
   it.each([
     ['an error', new Error('password=hunter2')],
     ['an error with a 5xx status', Object.assign(new Error('password=hunter2'), { status: 502 })],
+    ["an HTTP client's 401", Object.assign(new Error('GET http://bans/?key=hunter2'), { status: 401 })],
     ['undefined', undefined],
     ['an object that cannot be converted to a string', Object.create(null)],
   ])('[EXT-2] fails the request without exposing error details when it throws %s', async (_name, thrown) => {
@@ -29,7 +30,12 @@ describe('beforeStart', () => {
   })
 
   it('[EXT-2] rejects the request even if the error has a malformed message and headers', async () => {
-    const fields = { status: 403, message: { reason: 'banned' }, headers: { 'retry-after': '1\r\nx: y' } }
+    const fields = {
+      status: 403,
+      expose: true,
+      message: { reason: 'banned' },
+      headers: { 'retry-after': '1\r\nx: y' },
+    }
     const { app } = mainWith(() => Promise.reject(Object.assign(new Error(), fields)))
     const { body, headers } = await request(app).post('/game/start').send(START).expect(403)
     expect([body.code, headers['retry-after']]).toEqual(['rejected', undefined])

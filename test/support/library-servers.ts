@@ -40,5 +40,5 @@ export class LibraryServers {
 
 /** An error as `http-errors` creates it. */
 export function httpError(status: number, message: string, headers?: Variables): Error {
-  return Object.assign(new Error(message), { status, headers })
+  return Object.assign(new Error(message), { status, headers, expose: true })
 }

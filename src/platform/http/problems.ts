@@ -207,9 +207,12 @@ interface ClientError extends Error {
   readonly headers?: Readonly<Record<string, string | number>>
 }
 
+/**
+ * A 4xx `status` alone does not make an error safe to show. HTTP clients also set it, on errors whose messages contain
+ * internal URLs.
+ */
 export function isClientError(error: unknown): error is ClientError {
-  // `expose` is false if the message is not meant for clients. For example, `sendFile` errors contain file paths.
-  if (!isError(error) || ('expose' in error && error.expose === false)) return false
+  if (!isError(error) || !('expose' in error) || error.expose !== true) return false
   const status = 'status' in error ? error.status : undefined
   return typeof status === 'number' && Number.isInteger(status) && status >= 400 && status < 500
 }

@@ -40,6 +40,7 @@ describe('errorHandler', () => {
     ['a thrown string', 'secret text'],
     ['undefined', undefined],
     ['an error with a 5xx status', Object.assign(new Error('secret'), { status: 502 })],
+    ["an HTTP client's 401", Object.assign(new Error('GET http://secret'), { status: 401 })],
   ])('[HTTP-20] turns %s into 500, and logs the stack without exposing it', async (_what, error) => {
     const { app, logLines } = failWith(error)
     const response = await request(app).get('/').expect(500)
@@ -55,8 +56,12 @@ describe('errorHandler', () => {
     expect((await request(app).get('/').expect(500)).text).not.toContain('secret')
   })
 
-  it('[HTTP-19] passes on the status, message and Retry-After of an error with a 4xx status', async () => {
-    const error = Object.assign(new Error('slow down'), { status: 429, headers: { 'Retry-After': 7 } })
+  it('[HTTP-19] passes on the status, message and Retry-After of an exposed 4xx error', async () => {
+    const error = Object.assign(new Error('slow down'), {
+      status: 429,
+      expose: true,
+      headers: { 'Retry-After': 7 },
+    })
     const response = await request(failWith(error).app).get('/').expect(429).expect('retry-after', '7')
     expect(response.body).toMatchObject({ code: 'rejected', status: 429, detail: 'slow down' })
   })
