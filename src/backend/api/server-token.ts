@@ -29,6 +29,7 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
     (req, res, next) => {
       const token = getServerToken(req)
       if (token === undefined) return allow(req, res, next)
+      res.locals.isProtectedRoute = true
       const key = verified.has(token) ? token : (req.socket.remoteAddress ?? '')
       // Count the body against the rate limit too, because the body is parsed before the token is verified. A chunked
       // body has no declared size, so assume the maximum size.

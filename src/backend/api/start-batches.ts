@@ -5,7 +5,7 @@ import type { RequestLocals } from '../../platform/http/locals.ts'
 import { checkJsonObject, parseJsonBytes } from '../../platform/http/middleware/body.ts'
 import { handleError } from '../../platform/http/middleware/error-handler.ts'
 import { openContext } from '../../platform/http/middleware/request-context.ts'
-import { CLIENT_CLOSED_REQUEST, startRecording } from '../../platform/http/middleware/request-log.ts'
+import { CLIENT_CLOSED_REQUEST, requestRecorder } from '../../platform/http/middleware/request-log.ts'
 import type { AppDeps } from './deps.ts'
 import { problemDetails } from './middleware.ts'
 import {
@@ -30,13 +30,15 @@ type Start = (message: StartMessage, locals: RequestLocals) => Promise<StartOutc
  * Each request gets the same deadline, load shedding, logging, metrics and tracing as a standalone request.
  */
 export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
+  const startRecording = requestRecorder(deps)
+
   async function run(entry: BatchedStart, req: Request, res: Response, aborts: Set<Abort>) {
     const headers = { ...entry.headers, [FORWARDED_HEADER]: req.headers[FORWARDED_HEADER] }
     const head = { method: 'POST', headers, socket: req.socket }
     const isDisconnected = () => res.closed || req.socket.readableEnded
-    const locals = { routeName: '/game/start' } as RequestLocals
+    const locals = { routeName: '/game/start', isProtectedRoute: true } as RequestLocals
     const closeContext = openContext(deps, head, locals, isDisconnected)
-    const record = startRecording(deps, head, locals)
+    const record = startRecording(head, locals)
     locals.caller = res.locals.caller
     detectForwarding(headers, locals, deps)
     aborts.add(closeContext)

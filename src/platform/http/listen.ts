@@ -14,6 +14,7 @@ import { runGuarded } from '../../base/runtime-port.ts'
 import { ConnectionLimit } from './connection-limit.ts'
 import { hasBody } from './headers.ts'
 import { prepareRequest } from './prepare-request.ts'
+import { LogBudget } from './log-budget.ts'
 import { dropConnection, LINGER_MS, rejectConnection, toProblemCode } from './reject-connection.ts'
 
 /** Timeouts and size limits that protect the server from slow or malicious clients. */
@@ -96,6 +97,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   const limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits }
   const { maxConnections } = limits
   const connections = new Connections()
+  const rejections = new LogBudget(log, () => performance.now())
   const errors = { reportError: (error: unknown) => logUnexpected(log, error) }
   const guard = (socket: Socket, handler: () => unknown) =>
     runGuarded(errors, handler, () => socket.destroy())
@@ -116,7 +118,8 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   }
   let lastPipelined = Promise.resolve()
   const onRequest: RequestListener = (request, response) => {
-    if (connections.countPending(request.socket) >= MAX_PIPELINED) return dropConnection(request.socket, log)
+    if (connections.countPending(request.socket) >= MAX_PIPELINED)
+      return dropConnection(request.socket, rejections)
     connections.addResponse(request.socket, response)
     connectionLimit.requested(request, response)
     const start = () => {
@@ -150,14 +153,14 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     guard(socket, () => handle(request, createUpgradeResponse(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
-    rejectConnection(socket, log, 'invalid_request', 'this server is not a proxy'),
+    rejectConnection(socket, rejections, 'invalid_request', 'this server is not a proxy'),
   )
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     const code = toProblemCode(error.code)
     if (connections.isResponding(socket)) socket.destroy()
     else if (code === 'invalid_request')
-      rejectConnection(socket, log, code, 'the request is not valid HTTP/1.1')
-    else rejectConnection(socket, log, code)
+      rejectConnection(socket, rejections, code, 'the request is not valid HTTP/1.1')
+    else rejectConnection(socket, rejections, code)
   })
   await bind(server, host, port)
   // Log errors from accepting a connection, such as running out of file descriptors. An unhandled `error` event would
@@ -171,7 +174,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     },
     close(graceMs) {
       handshakes.abortAll()
-      return close(server, connections, graceMs, log)
+      return close(server, connections, graceMs, rejections)
     },
   }
 }
@@ -349,20 +352,26 @@ class Connections {
   }
 
   /** Closes all connections. A request that is still waiting for its response gets `shutting_down`. */
-  abortAll(log: Logger): void {
+  abortAll(rejections: LogBudget): void {
     for (const [socket, responses] of this.#responses) {
-      if (responses.length > 0 && !this.isResponding(socket)) rejectConnection(socket, log, 'shutting_down')
+      if (responses.length > 0 && !this.isResponding(socket))
+        rejectConnection(socket, rejections, 'shutting_down')
       else socket.destroy()
     }
   }
 }
 
-async function close(server: Server, connections: Connections, graceMs: number, log: Logger): Promise<void> {
+async function close(
+  server: Server,
+  connections: Connections,
+  graceMs: number,
+  rejections: LogBudget,
+): Promise<void> {
   const closed = new Promise<void>((resolve) => {
     server.close(() => resolve())
   })
   connections.stop()
-  const timer = setTimeout(() => connections.abortAll(log), graceMs)
+  const timer = setTimeout(() => connections.abortAll(rejections), graceMs)
   await closed
   clearTimeout(timer)
 }

@@ -14,6 +14,8 @@ export interface RequestLocals {
   context: RequestContext
   /** The sender of the request. It is anonymous until the `allow` middleware has run. */
   caller: Caller
+  /** True if the route checks who its caller is. */
+  isProtectedRoute?: boolean
   /** The user and session IDs for the request's log line. Handlers set each ID as soon as it is known. */
   userId?: string
   sessionId?: string

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Logger } from '../../base/logger-port.ts'
 import { PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
+import type { LogBudget } from './log-budget.ts'
 import { createProblemDocument, type ProblemCode, problemKind } from './problems.ts'
 
 /** Maps the error code from Node's `clientError` event to a problem code. */
@@ -31,7 +31,7 @@ const STOP_PARSING = 2
  */
 export function dropConnection(
   socket: Socket & { readonly parser?: { onIncoming: unknown } | null },
-  log: Logger,
+  log: LogBudget,
 ): void {
   log.info('closed a connection with too many pipelined requests', { client_ip: socket.remoteAddress })
   if (socket.parser) socket.parser.onIncoming = () => STOP_PARSING
@@ -45,7 +45,7 @@ export const LINGER_MS = 500
  * Writes a problem document directly to the socket, then closes the socket. Use this function for errors that occur
  * outside of Express.
  */
-export function rejectConnection(socket: Socket, log: Logger, code: ProblemCode, detail?: string): void {
+export function rejectConnection(socket: Socket, log: LogBudget, code: ProblemCode, detail?: string): void {
   // The connection was already rejected. After a parse error, Node reports a new error for every further chunk.
   if (socket.writableEnded) return
   if (!socket.writable) return void socket.destroy()

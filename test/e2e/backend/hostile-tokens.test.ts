@@ -2,6 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
+import { LINES_PER_MINUTE } from '../../../src/platform/http/log-budget.ts'
+import { recordingLog } from '../../backend/api/fixture.ts'
 import { newMain } from '../../backend/composed-main.ts'
 import { Wire, type WireResponse } from '../http-wire.ts'
 
@@ -68,4 +70,20 @@ describe('a request to a protected server', () => {
     const log = JSON.stringify(main.lines)
     for (const part of good.split('.')) expect(log).not.toContain(part)
   })
+})
+
+it('[TEL-4] a flood of rejected tokens and malformed requests writes few log lines', async () => {
+  const flooded = newMain({}, KEY)
+  const lines: Parameters<typeof recordingLog>[0] = []
+  const http = await listen(flooded.app, { host: '127.0.0.1', port: 0, log: recordingLog(lines) })
+  const forged = 'GET /game/sessions HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer x\r\n\r\n'
+  for (let sent = 0; sent < 2 * LINES_PER_MINUTE; sent++)
+    for (const bytes of [forged, 'not HTTP\r\n\r\n']) {
+      const wire = new Wire(http.port)
+      await wire.write(bytes).responses()
+      wire.socket.destroy()
+    }
+  await http.close(0)
+  for (const log of [flooded.lines, lines])
+    expect(log.filter(({ level }) => level === 'info')).toHaveLength(LINES_PER_MINUTE)
 })

@@ -39,6 +39,7 @@ export function createAuth(authenticator: Authenticator, onAuthorized?: (caller:
   function middleware(roles: readonly Role[], isSocket: boolean): RequestHandler {
     const needsCredential = authenticator.requiresCredential(roles)
     return async (req, res, next) => {
+      res.locals.isProtectedRoute = true
       const caller = (res.locals.caller = await authenticator.identify(req))
       const authenticatesLater = isSocket && isUpgrade(req) && caller.kind === 'anonymous'
       if (needsCredential && !authenticatesLater) {

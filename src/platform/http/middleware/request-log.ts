@@ -3,6 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { getHeader } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
+import { LogBudget } from '../log-budget.ts'
 import { type RequestHead, routeName } from './request-context.ts'
 
 export interface RequestLogDeps {
@@ -24,8 +25,9 @@ const MAX_FORWARDED_FOR_LENGTH = 128
 
 /** Writes one log line and records metrics for each request. */
 export function requestLog(deps: RequestLogDeps): RequestHandler {
+  const startRecording = requestRecorder(deps)
   return (req, res, next) => {
-    const record = startRecording(deps, req, res.locals)
+    const record = startRecording(req, res.locals)
     res.on('close', () => {
       const wasSent = res.writableFinished || res.headersSent || res.statusCode === 101
       runGuarded(deps.runtime, () => record(wasSent ? res.statusCode : CLIENT_CLOSED_REQUEST))
@@ -44,10 +46,17 @@ export const logQuietly: RequestHandler = (_req, res, next) => {
 }
 
 /**
- * Starts timing a request. Call the returned function with the final status to log the request and record its metrics.
+ * Returns a function that starts timing a request. Call its result with the final status to log the request and record
+ * its metrics.
  */
-export function startRecording(
+export function requestRecorder(deps: RequestLogDeps) {
+  const budget = new LogBudget(deps.log, () => deps.runtime.monotonicNowMs())
+  return (req: RequestHead, locals: RequestLocals) => startTiming(deps, budget, req, locals)
+}
+
+function startTiming(
   { runtime, log, events }: RequestLogDeps,
+  budget: LogBudget,
   req: RequestHead,
   locals: RequestLocals,
 ): (status: number) => void {
@@ -67,7 +76,7 @@ export function startRecording(
     const isAudited = operator !== undefined && method !== 'GET' && method !== 'HEAD'
     const isQuiet = locals.wasShed || (logging === 'quiet' && status < 500 && !isAudited)
     const isRejected = status >= 400
-    log[isQuiet ? 'debug' : 'info']('request', {
+    const fields = {
       method,
       path,
       status,
@@ -83,6 +92,19 @@ export function startRecording(
         ? getHeader(req.headers, 'x-forwarded-for')?.slice(-MAX_FORWARDED_FOR_LENGTH)
         : undefined,
       trace_id: span?.traceId,
-    })
+    }
+    if (isQuiet) log.debug('request', fields)
+    else if (!isAudited && canBeFlooded(locals, status)) budget.info('request', fields)
+    else log.info('request', fields)
   }
+}
+
+/**
+ * Returns true if a sender could repeat the request without a credential, or beyond its rate limit. Two kinds of
+ * anonymous requests succeed on protected routes and are always logged: those in an open cluster, and those with a
+ * match's server token.
+ */
+function canBeFlooded({ caller, isProtectedRoute }: RequestLocals, status: number): boolean {
+  if (caller.kind !== 'anonymous') return status === 429
+  return !isProtectedRoute || status < 200 || status >= 300
 }

@@ -1,16 +1,20 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
+import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
+import { LINES_PER_MINUTE } from '../../../../src/platform/http/log-budget.ts'
+import { createAuth } from '../../../../src/platform/http/middleware/auth.ts'
 import { logQuietly } from '../../../../src/platform/http/middleware/request-log.ts'
 import { testApp, testDeps } from '../test-app.ts'
 
-function createServer() {
-  const deps = testDeps()
+function createServer(deps = testDeps()) {
+  const { allow } = createAuth({ requiresCredential: () => false, identify: () => ANONYMOUS })
   return testApp((app) => {
     app.all('/sessions/:session_id', async (req, res) => {
       Object.assign(res.locals, { userId: 'ann', sessionId: req.params.session_id })
       await deps.advance(250)
       res.json({})
     })
+    app.get('/protected', allow('player'), (_req, res) => void res.json({}))
     app.get('/probe/:status', logQuietly, (req, res) => void res.sendStatus(Number(req.params['status'])))
     app.all('/admin', logQuietly, (_req, res) => {
       res.locals.caller = { kind: 'operator', name: 'bob', readOnly: false }
@@ -64,6 +68,27 @@ describe('requestLog', () => {
     await request(app).post('/admin')
     expect(logLines()).toMatchObject([{ level: 'debug' }, { level: 'info', operator: 'bob' }])
   })
+
+  it.each(['/nothing', '/sessions/public'])(
+    '[TEL-4] limits the lines that a stranger causes at %s',
+    async (path) => {
+      const deps = testDeps()
+      const { app, logLines, measurements } = createServer(deps)
+      for (let sent = 0; sent < LINES_PER_MINUTE + 10; sent++) await request(app).get(path)
+      const levels = logLines().map(({ level }) => level)
+      expect(levels.filter((level) => level !== 'debug')).toEqual([
+        ...Array(LINES_PER_MINUTE).fill('info'),
+        'warn',
+      ])
+      expect(measurements).toHaveLength(LINES_PER_MINUTE + 10)
+
+      await request(app).get('/protected')
+      expect(logLines().at(-1)).toMatchObject({ level: 'info', status: 200 })
+      await deps.advance(60_000)
+      await request(app).get(path)
+      expect(logLines().at(-1)).toMatchObject({ level: 'info' })
+    },
+  )
 
   it('[TEL-3] measures requests under a bounded set of labels', async () => {
     const { app, measurements } = createServer()
