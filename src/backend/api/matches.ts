@@ -20,7 +20,7 @@ import {
 } from './schemas/match-requests.ts'
 import { fullMatchView, memberMatchView, publicMatchView } from './schemas/match-views.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
-import { invalidField, validate } from './validate.ts'
+import { invalidField, noQuery, validate } from './validate.ts'
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middleware): Router {
@@ -32,7 +32,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id')
-    .get(allowReader, shedLoad, async (req, res) => {
+    .get(allowReader, noQuery, shedLoad, async (req, res) => {
       const actor = toActor(req, res.locals.caller)
       sendJson(res, matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
     })
@@ -40,7 +40,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/state')
-    .put(logQuietly, allowWriter, matchBytes, shedLoad, async (req, res) => {
+    .put(logQuietly, allowWriter, noQuery, matchBytes, shedLoad, async (req, res) => {
       const body = parseBody(stateRequest, req.body)
       checkSize('state', body.state)
       const actor = toActor(req, res.locals.caller)
@@ -51,7 +51,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/end')
-    .post(allowWriter, matchBytes, shedLoad, async (req, res) => {
+    .post(allowWriter, noQuery, matchBytes, shedLoad, async (req, res) => {
       const { result = 'null' } = parseBody(endRequest, req.body)
       checkSize('result', result)
       const actor = toActor(req, res.locals.caller)
@@ -61,17 +61,23 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/leave')
-    .post(allowStrictly('player', 'game-server', 'operator'), matchBytes, shedLoad, async (req, res) => {
-      const { caller, context } = res.locals
-      const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
-      const match = await matches.leave(matchId(req), userId, context)
-      sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
-    })
+    .post(
+      allowStrictly('player', 'game-server', 'operator'),
+      noQuery,
+      matchBytes,
+      shedLoad,
+      async (req, res) => {
+        const { caller, context } = res.locals
+        const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
+        const match = await matches.leave(matchId(req), userId, context)
+        sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
+      },
+    )
     .all(methodNotAllowed)
 
   router
     .route('/game/matches/:match_id/unreachable')
-    .post(allowStrictly('player', 'operator'), matchBytes, shedLoad, async (req, res) => {
+    .post(allowStrictly('player', 'operator'), noQuery, matchBytes, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
       const reporter =

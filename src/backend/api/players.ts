@@ -16,7 +16,7 @@ import {
   playerRequest,
   rankingJson,
 } from './schemas/player.ts'
-import { validate } from './validate.ts'
+import { noQuery, validate } from './validate.ts'
 
 /**
  * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`,
@@ -39,7 +39,7 @@ export function playersRouter(
 
   router
     .route('/game/players/:player_id')
-    .put(allow('player', 'game-server', 'operator'), jsonBytes, shedLoad, async (req, res) => {
+    .put(allow('player', 'game-server', 'operator'), noQuery, jsonBytes, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(newPlayerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
       const update = parseUpdate(req.body, res.locals.caller, scoreWriters)
@@ -53,7 +53,7 @@ export function playersRouter(
           : await players.write(id, { score, metadata }, context)
       res.type('json').send(playerJson(id, state, serverMetadata))
     })
-    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       const { caller, context } = res.locals
       const [states, serverMetadata] = await Promise.all([
@@ -64,7 +64,7 @@ export function playersRouter(
         throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
       res.type('json').send(playerJson(id, states.get(id), serverMetadata))
     })
-    .delete(allow('game-server', 'operator'), shedLoad, async (req, res) => {
+    .delete(allow('game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       await players.removeScore(id, res.locals.context)
       res.status(204).end()

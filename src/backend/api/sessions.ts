@@ -8,7 +8,7 @@ import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
 import { sessionListQuery } from './schemas/session-list.ts'
 import { exitRequest, moveRequest, sessionParams } from './schemas/session.ts'
-import { validate } from './validate.ts'
+import { noQuery, validate } from './validate.ts'
 import { exitView, heartbeatView, movedSessionView, sessionPageView, sessionView } from './views.ts'
 
 /** Routes for existing sessions. Any server can handle any session. */
@@ -29,7 +29,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions/:session_id/heartbeat')
-    .post(logQuietly, allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
+    .post(logQuietly, allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       const result = await sessions.keepAlive(id, context, sessionOwner(caller))
@@ -40,7 +40,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions/:session_id/move')
-    .post(allow('operator'), json, shedLoad, async (req, res) => {
+    .post(allow('operator'), noQuery, json, shedLoad, async (req, res) => {
       const { context } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       const { region } = validate(moveRequest, req.body)
@@ -51,7 +51,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions/:session_id')
-    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       await sendSession(res, await sessions.find(id, context, sessionOwner(caller)))

@@ -12,7 +12,7 @@ import type { Middleware } from './middleware.ts'
 import { cancelQuery, ticketQuery, ticketRequest } from './schemas/match-requests.ts'
 import { ticketView } from './schemas/match-views.ts'
 import { newPlayerParams } from './schemas/player.ts'
-import { invalidField, validate } from './validate.ts'
+import { invalidField, noQuery, validate } from './validate.ts'
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
 export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middleware): Router {
@@ -22,7 +22,7 @@ export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middlewa
 
   router
     .route('/game/players/:player_id/ticket')
-    .put(allow, json, shedLoad, async (req, res) => {
+    .put(allow, noQuery, json, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       const body = validate(ticketRequest, req.body)

@@ -1,20 +1,22 @@
-import type { z } from 'zod'
+import type { RequestHandler } from 'express'
+import { z } from 'zod'
 import { type FieldError, RequestRejectedError } from '../../platform/http/problems.ts'
-import { MAX_FIELD_PATH_LENGTH } from './schemas/problem.ts'
+import { fieldErrors } from './schemas/problem.ts'
 
-/** A body can have thousands of validation errors, so the response lists only the first few. */
-const MAX_FIELD_ERRORS = 8
-
-/** Returns the parsed input with unknown fields removed. Throws a 400 error that lists the invalid fields. */
+/** Returns the parsed input. Throws a 400 error that lists the invalid fields. */
 export function validate<Schema extends z.ZodType>(schema: Schema, input: unknown): z.output<Schema> {
   const result = schema.safeParse(input)
   if (result.success) return result.data
-  const errors = result.error.issues.slice(0, MAX_FIELD_ERRORS).map(({ path, message }) => ({
-    path: path.join('.').slice(0, MAX_FIELD_PATH_LENGTH),
-    message,
-  }))
-  throw invalidFields(errors)
+  throw invalidFields(fieldErrors(result.error))
 }
+
+/** Middleware for routes that take no query parameters. A parameter that is ignored could change the wrong data. */
+export const noQuery: RequestHandler = (req, _res, next) => {
+  if (req.url.includes('?')) validate(EMPTY_QUERY, req.query)
+  next()
+}
+
+const EMPTY_QUERY = z.strictObject({})
 
 /** Returns a 400 error for a field. Use it for validation rules that a schema cannot express. */
 export function invalidField(path: string, message: string): RequestRejectedError {

@@ -4,6 +4,7 @@ import type { PlayerWrite, SessionRef } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { scoreUpdate } from '../api/schemas/player.ts'
+import { fieldErrors } from '../api/schemas/problem.ts'
 import { type liveQuery, nearestRegions, userId } from '../api/schemas/session.ts'
 
 /**
@@ -46,7 +47,7 @@ const writeNumber = z
 /**
  * Authenticates the client. To stay connected, the client sends a new token before the current token expires.
  */
-const tokenMessage = z.object({ type: z.literal('token'), token: z.string('must be a string') })
+const tokenMessage = z.strictObject({ type: z.literal('token'), token: z.string('must be a string') })
 
 const clientMessage = z.discriminatedUnion(
   'type',
@@ -64,7 +65,7 @@ const clientMessage = z.discriminatedUnion(
       server_metadata: z.unknown().optional(),
     }),
     /** Replaces the list of players that the client watches. */
-    z.object({
+    z.strictObject({
       type: z.literal('watch'),
       players: z.union(
         [z.literal('all'), boundedArray(userId, MAX_WATCHED_PLAYERS)],
@@ -75,7 +76,7 @@ const clientMessage = z.discriminatedUnion(
      * Checks that the connection still works, and optionally updates the player's nearest regions. `nearest` has no
      * message type of its own, because older servers close the socket on an unknown type but ignore unknown fields.
      */
-    z.object({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
+    z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
   ],
   'must be a JSON object whose type is token, score, watch or ping',
 )
@@ -84,19 +85,17 @@ export type FeedQuery = z.infer<typeof liveQuery>
 export type ClientMessage = z.infer<typeof clientMessage>
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
-/**
- * RFC 6455 limits a close reason to 123 bytes. The server's reasons are ASCII, so each character is one byte.
- */
+/** RFC 6455 limits a close reason to 123 bytes. A reason can quote a field name, so it is converted to ASCII first. */
 const MAX_REASON_LENGTH = 123
+const NOT_ASCII = /[^ -~]/g
 
 /** Parses a client message. For an invalid message, returns the WebSocket close reason. */
 export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
   const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
-  const [issue] = error.issues
-  const field = issue?.path.join('.')
-  const reason = `${field && field !== 'type' ? field : 'the message'} ${issue?.message}`
-  return { type: 'invalid', reason: reason.slice(0, MAX_REASON_LENGTH) }
+  const [issue] = fieldErrors(error)
+  const reason = `${issue?.path && issue.path !== 'type' ? issue.path : 'the message'} ${issue?.message}`
+  return { type: 'invalid', reason: reason.replace(NOT_ASCII, '?').slice(0, MAX_REASON_LENGTH) }
 }
 
 /**

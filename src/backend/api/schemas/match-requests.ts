@@ -22,7 +22,7 @@ const NUMBER_DESCRIPTION =
   'Makes the request safe to retry. A player’s first ticket is number 1, and each new ticket takes the next number.'
 
 export const ticketRequest = z
-  .object({
+  .strictObject({
     queue: name.meta({ description: 'A queue in the MATCH_QUEUES file.', example: 'duel' }),
     number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
     skill: integer(0, MAX_SKILL).default(0).meta({ example: 1500 }),
@@ -40,14 +40,14 @@ export const ticketRequest = z
   })
   .meta({ id: 'TicketRequest' })
 
-export const ticketQuery = z.object({
+export const ticketQuery = z.strictObject({
   keep_alive: z.enum(['true', 'false'], 'must be true or false').optional().meta({
     description:
       'Set it to `false` to inspect a ticket without keeping it in the queue. The response then has no join token.',
   }),
 })
 
-export const cancelQuery = z.object({
+export const cancelQuery = z.strictObject({
   number: z
     .string('must appear only once')
     .regex(/^[1-9][0-9]{0,14}$/, 'must be an integer of at least 1')
@@ -76,7 +76,7 @@ const jsonValue = z
   .meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
 
 export const stateRequest = z
-  .object({
+  .strictObject({
     state_version: integer(0).meta({ description: 'The version that the new state is based on.' }),
     state: jsonValue,
     update_id: name
@@ -89,16 +89,16 @@ export const stateRequest = z
   })
   .meta({ id: 'StateRequest' })
 
-export const endRequest = z.object({ result: jsonValue.optional() }).meta({ id: 'EndRequest' })
+export const endRequest = z.strictObject({ result: jsonValue.optional() }).meta({ id: 'EndRequest' })
 
 const memberId = userId.optional().meta({
   description: 'The member that the request is for. It defaults to the user in a player token.',
 })
 
-export const leaveRequest = z.object({ user_id: memberId }).meta({ id: 'LeaveRequest' })
+export const leaveRequest = z.strictObject({ user_id: memberId }).meta({ id: 'LeaveRequest' })
 
 export const unreachableRequest = z
-  .object({
+  .strictObject({
     epoch: integer(1).meta({ description: 'The epoch whose game server is unreachable.' }),
     user_id: memberId,
   })

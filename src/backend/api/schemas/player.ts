@@ -52,7 +52,7 @@ const serverMetadataField = metadataText.meta({
 export const playerParams = z.object({ player_id: userId })
 export const newPlayerParams = z.object({ player_id: newUserId })
 
-export const scoreUpdate = z.object({ score, metadata: metadata.optional() })
+export const scoreUpdate = z.strictObject({ score, metadata: metadata.optional() })
 
 export const playerRequest = scoreUpdate
   .extend({ score: score.optional(), server_metadata: serverMetadataField.optional() })
@@ -117,7 +117,7 @@ export function rankingJson(ranking: readonly RankedPlayer[]): string {
   return `{"players":[${players.join(',')}]}`
 }
 
-export const bestPlayersQuery = z.object({
+export const bestPlayersQuery = z.strictObject({
   limit: z
     .string('must appear only once')
     .refine(

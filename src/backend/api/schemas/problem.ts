@@ -1,10 +1,10 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
-import { PROBLEM_KINDS } from '../../../platform/http/problems.ts'
+import { type FieldError, PROBLEM_KINDS } from '../../../platform/http/problems.ts'
 import { regionName, sessionId } from './session.ts'
 
-export const MAX_FIELD_PATH_LENGTH = 256
+const MAX_FIELD_PATH_LENGTH = 256
 
 const fieldError = z.strictObject({
   path: boundedString(MAX_FIELD_PATH_LENGTH).meta({ example: 'user_id' }),
@@ -62,3 +62,20 @@ export const retryHeaders = z.object({
     .optional()
     .meta({ description: 'The number of seconds to wait before retrying.' }),
 })
+
+/** A body can have thousands of validation errors, so a response lists only the first few. */
+const MAX_FIELD_ERRORS = 8
+
+export function fieldErrors({ issues }: z.ZodError): FieldError[] {
+  return issues
+    .flatMap((issue) =>
+      issue.code === 'unrecognized_keys'
+        ? issue.keys.map((key) => ({ path: [...issue.path, key], message: 'is not a known field' }))
+        : [issue],
+    )
+    .slice(0, MAX_FIELD_ERRORS)
+    .map(({ path, message }) => ({
+      path: path.join('.').slice(0, MAX_FIELD_PATH_LENGTH).toWellFormed(),
+      message,
+    }))
+}

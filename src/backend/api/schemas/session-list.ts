@@ -35,7 +35,7 @@ const cursor = z
   })
 
 export const sessionListQuery = z
-  .object({
+  .strictObject({
     user_id: userId
       .optional()
       .meta({ description: 'List this user’s sessions. Cannot be combined with `region`.' }),

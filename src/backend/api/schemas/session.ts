@@ -173,7 +173,7 @@ export const nearestRegions = z
   .regex(REGION_LIST, REGION_LIST_ERROR)
   .transform((names) => names.split(','))
 
-export const liveQuery = z.object({
+export const liveQuery = z.strictObject({
   after: z
     .string('must appear only once')
     .refine((value) => /^\d{1,15}$/.test(value), 'must be the version from the last session message')
@@ -217,7 +217,7 @@ export const exitResponse = z
   .meta({ id: 'ExitedSession' })
 
 export const moveRequest = z
-  .object({ region: regionName.meta({ description: 'The destination region.' }) })
+  .strictObject({ region: regionName.meta({ description: 'The destination region.' }) })
   .meta({ id: 'MoveRequest' })
 
 export const sessionView = z
