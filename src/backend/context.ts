@@ -130,7 +130,7 @@ export function composeServer(deps: ComposeDeps, role: Role): ComposedServer & S
     deps.emitSessionEvent?.(type, session)
   })
   const sessions = new SessionService(store, runtime, config.region, events, regionHealth, deps.guardStart)
-  const players = new PlayerService(deps.players, runtime, () => [feeds, changes])
+  const players = new PlayerService(deps.players, runtime, () => [feeds.players, changes])
   const activeCount = new ActiveCount(store, runtime, config.region)
   const { chooseRegion, ...startDeps } = role.serve(sessions, regionHealth, activeCount)
   const sweep =
@@ -160,8 +160,8 @@ export function composeServer(deps: ComposeDeps, role: Role): ComposedServer & S
     onBroadcast: (text) =>
       dispatchChanges(text, {
         sessionChanged: (id, version) => feeds.sessionChanged(id, version),
-        playerChanged: (id, state) => feeds.playerChanged(id, state),
-        playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
+        playerChanged: (id, state) => feeds.players.playerChanged(id, state),
+        playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
         ticketChanged: (id, position) => matchmaking.followedTickets?.changed(id, position),
         sessionsMoved,
       }),

@@ -1,74 +1,45 @@
-import { errorMessage } from '../../base/errors.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
-import type { PlayerState } from '../players/player.ts'
+import { every } from '../../base/runtime-port.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import {
-  actsForAnyUser,
-  type Caller,
-  hasSameAccess,
-  hasTokenExpired,
-  sessionOwner,
-} from '../../platform/http/callers.ts'
+import { actsForAnyUser, type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
 import { type AcceptSocket, guardSocket, type SocketListener } from '../../platform/http/sockets.ts'
-import {
-  parsingCost,
-  type PlayerRateLimiter,
-  RATE_LIMIT_EXCEEDED,
-  readingCost,
-} from '../auth/player-rate-limiter.ts'
-import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
+import { parsingCost, RATE_LIMIT_EXCEEDED, readingCost } from '../auth/player-rate-limiter.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
+import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { FollowedTickets } from './followed-tickets.ts'
-import type { ChangeListener } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
+import { PlayerSubscriptions, type PlayerSubscriptionsDeps } from './player-subscriptions.ts'
 import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage } from './protocol.ts'
 import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
-import { WatchedPlayers } from './watched-players.ts'
 
 const MAX_FEEDS = 10_000
 const TICK_MS = 1_000
-const CALL_TIMEOUT_MS = 5_000
-const PLAYERS_POLL_INTERVAL_MS = 10_000
-/** The maximum number of individually watched players to read in one poll. */
-const MAX_PLAYERS_PER_POLL = 1_000
-/** The minimum interval between leaderboard reads. Clients that connect within the interval share one read. */
-const LEADERBOARD_INTERVAL_MS = 1_000
-const TOKEN_TIMEOUT_MS = 5_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
 
-export interface LiveFeedsDeps extends FollowedSessionsDeps, ScoreSaverDeps {
+export interface LiveFeedsDeps
+  extends FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
-  readonly rateLimiter: PlayerRateLimiter
-  /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
-  readonly identify?: (token: string) => Caller | Promise<Caller>
   readonly tickets?: Pick<FollowedTickets, 'add' | 'remove'> | undefined
   readonly maxFeeds?: number
 }
 
-/** Manages client WebSockets. Clients receive session and player updates, and send their scores. */
-export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticketChanged'> {
+/** Opens and closes the clients' WebSockets, and routes their messages. */
+export class LiveFeeds {
+  /** Notify this listener of every change to a player, on any server. */
+  readonly players: PlayerSubscriptions
   readonly #deps: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
   readonly #scores: ScoreSaver
-  readonly #watchedPlayers: WatchedPlayers
-  /** The next leaderboard read, or undefined if no read is waiting to start. */
-  #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
-  #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
-  /** Players that were on the leaderboard at the last poll, or may have entered it since. */
-  #rankedIds = new Set<string>()
-  /** The lowest score on the leaderboard, or undefined if the leaderboard is not full. */
-  #lowestRankedScore: bigint | undefined
-  #pollCursor = 0
-  #pollPlayersAtMs = 0
+  readonly #access: FeedAccess
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
 
@@ -76,7 +47,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
     this.#deps = deps
     this.#sessions = new FollowedSessions(deps)
     this.#scores = new ScoreSaver(deps, this.#stop.signal)
-    this.#watchedPlayers = new WatchedPlayers(deps.runtime)
+    this.#access = new FeedAccess(deps, (feed, session) => this.#followSession(feed, session))
+    this.players = new PlayerSubscriptions(deps, this.#stop.signal)
   }
 
   get size(): number {
@@ -95,7 +67,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       every(
         runtime,
         this.#stop.signal,
-        () => this.#pollPlayers(),
+        () => this.players.poll(),
         () => TICK_MS,
       ),
     ]
@@ -131,17 +103,19 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       )
     // Start the probe now, so that it runs while the session is read.
     if (query.unreachable) void this.#deps.isSilent(query.unreachable)
-    const isAllowed = !this.#needsToken(caller)
-    const foundSession = isAllowed ? await this.#findSession(sessionId, caller, context.deadline) : undefined
+    const isAllowed = !this.#access.needsToken(caller)
+    const foundSession = isAllowed
+      ? await this.#access.findSession(sessionId, caller, context.deadline)
+      : undefined
     // The middleware cannot rate limit a request that has no token, so count the request against the session's player.
     if (foundSession && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(foundSession.userId, 1)
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
-      if (this.#feeds.size === 0) this.#pollPlayersAtMs = nowMs + SECOND_POLL_MS
+      if (this.#feeds.size === 0) this.players.pollAt(nowMs + SECOND_POLL_MS)
       const feed = new Feed(socket, sessionId, caller, query, nowMs)
       this.#feeds.add(feed)
       if (foundSession) guardSocket(this.#deps.runtime, feed, () => this.#followSession(feed, foundSession))
-      else guardSocket(this.#deps.runtime, feed, () => this.#waitForToken(feed))
+      else guardSocket(this.#deps.runtime, feed, () => this.#access.waitForToken(feed, this.#stop.signal))
       return this.#createSocketListener(feed)
     }
   }
@@ -150,33 +124,9 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
     this.#sessions.changed(sessionId, version)
   }
 
-  playerChanged(id: string, state: PlayerState): void {
-    this.#watchedPlayers.playerChanged(id, state)
-    // Track a player who may have entered the leaderboard, so that the next poll can detect the player's removal.
-    const isRanked = this.#lowestRankedScore === undefined || state.score > this.#lowestRankedScore
-    if (isRanked && this.#watchedPlayers.isAllWatched) this.#addRanked(id)
-  }
-
-  playerRemoved(id: string, timestamp: bigint): void {
-    this.#watchedPlayers.playerRemoved(id, timestamp)
-  }
-
   /** Notifies the session's feeds of a change that this server made. */
   sessionUpdated(session: Session): void {
     this.#sessions.update(session)
-  }
-
-  async #findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
-    const { store, runtime } = this.#deps
-    const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
-    if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
-    return session
-  }
-
-  async #waitForToken(feed: Feed): Promise<void> {
-    await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, this.#stop.signal)
-    if (this.#needsToken(feed.caller) && !this.#stop.signal.aborted)
-      feed.close(CLOSE.unauthorized, 'the first message must be a token')
   }
 
   #followSession(feed: Feed, session: Session): void {
@@ -201,7 +151,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
     feed.isOpen = false
     this.#feeds.delete(feed)
     this.#playerSockets.remove(feed)
-    this.#watchedPlayers.remove(feed)
+    this.players.remove(feed)
     this.#sessions.remove(feed)
     this.#deps.tickets?.remove(feed)
   }
@@ -223,11 +173,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
     // the burst that follows a network stall.
     if (!feed.countMessage(this.#deps.runtime.monotonicNowMs()) && feed.playerId === undefined)
       return feed.close(CLOSE.tooManyMessages, 'too many messages; send at most 20 per second')
-    if (!this.#needsToken(feed.caller)) return this.#handleMessage(feed, text)
+    if (!this.#access.needsToken(feed.caller)) return this.#handleMessage(feed, text)
     if (feed.authentication) return feed.authentication.then(() => this.#handleMessage(feed, text))
     const token = parseTokenMessage(text)
     if (token === undefined) return feed.close(CLOSE.unauthorized, 'the first message must be a token')
-    feed.authentication = this.#authenticate(feed, token)
+    feed.authentication = this.#access.authenticate(feed, token)
     return feed.authentication
   }
 
@@ -238,7 +188,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       case 'invalid':
         return feed.close(CLOSE.invalid, message.reason)
       case 'token':
-        return this.#authenticate(feed, message.token)
+        return this.#access.authenticate(feed, message.token)
       case 'ping':
         return feed.handlePing(message.nearest)
       case 'watch':
@@ -246,6 +196,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       default:
         return this.#scores.receive(feed, this.#sessions.activeSession(feed), message)
     }
+  }
+
+  #watchPlayers(feed: Feed, players: 'all' | readonly string[]): void | Promise<void> {
+    const rows = players === 'all' ? MAX_BEST_PLAYERS : players.length
+    if (this.#tryCharge(feed, readingCost(rows))) return this.players.watch(feed, players)
   }
 
   /** Counts `units` against the player's rate limit. If the limit is exceeded, closes the feed and returns false. */
@@ -257,91 +212,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
 
   /** Evicts the oldest unauthenticated feed, so that anonymous connections cannot lock out players. */
   #closeUnauthenticated(): boolean {
-    const oldest = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
+    const oldest = this.#feeds.values().find(({ caller }) => this.#access.needsToken(caller))
     // The client may be a real player whose token is still in flight, so use a close code that makes the client
     // reconnect.
     if (oldest) this.#evictFeed(oldest, CLOSE.restart, 'the server is full; connect to another server')
     return oldest !== undefined
-  }
-
-  #needsToken(caller: Caller): boolean {
-    return this.#deps.identify !== undefined && caller.kind === 'anonymous'
-  }
-
-  async #authenticate(feed: Feed, token: string): Promise<void> {
-    const { identify } = this.#deps
-    if (!identify) return
-    try {
-      const caller = await identify(token)
-      if (caller.kind !== 'player' && !actsForAnyUser(caller))
-        throw new RequestRejectedError('unauthorized', 'A player, game server or operator token is required.')
-      const isFirstToken = this.#needsToken(feed.caller)
-      // The feed's subscriptions and limits were set up for its first caller.
-      if (!isFirstToken && !hasSameAccess(caller, feed.caller))
-        return feed.close(
-          CLOSE.forbidden,
-          'a new token must have the same role as the first; open a new socket',
-        )
-      if (isFirstToken && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
-      const session = await this.#withTimeout((deadline) =>
-        this.#findSession(feed.sessionId, caller, deadline),
-      )
-      feed.caller = caller
-      if (isFirstToken && feed.isOpen) this.#followSession(feed, session)
-    } catch (error) {
-      const code = problemCode(error)
-      if (code === 'internal') throw error
-      if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'session not found')
-      else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
-      else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
-      else feed.close(CLOSE.restart, 'the token could not be verified; try again')
-    }
-  }
-
-  async #watchPlayers(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
-    if (!this.#tryCharge(feed, readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length))) return
-    this.#watchedPlayers.watch(feed, players)
-    try {
-      if (players === 'all') {
-        const bestPlayers = await this.#getLeaderboard()
-        this.#watchedPlayers.sendSnapshot(
-          feed,
-          bestPlayers.map(({ id, state }) => [id, state]),
-        )
-      } else
-        this.#watchedPlayers.sendSnapshot(
-          feed,
-          await this.#withContext((context) => this.#deps.players.read(players, context)),
-        )
-    } catch (error) {
-      // The next poll will read these players again.
-      this.#logStoreFailure('failed to read watched players', error)
-    }
-  }
-
-  /**
-   * Returns the leaderboard from a read that starts after this call. A read that is already in flight could
-   * miss changes made just before the client subscribed.
-   */
-  #getLeaderboard(): ReturnType<PlayerService['best']> {
-    this.#nextLeaderboard ??= this.#readLeaderboard()
-    return this.#nextLeaderboard
-  }
-
-  async #readLeaderboard(): ReturnType<PlayerService['best']> {
-    const { players, runtime } = this.#deps
-    const waitMs = Math.max(0, this.#leaderboardReadAtMs + LEADERBOARD_INTERVAL_MS - runtime.monotonicNowMs())
-    await runtime.sleep(waitMs, this.#stop.signal)
-    this.#nextLeaderboard = undefined
-    this.#leaderboardReadAtMs = runtime.monotonicNowMs()
-    const best = await this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
-    for (const { id } of best) this.#addRanked(id)
-    this.#lowestRankedScore = best[MAX_BEST_PLAYERS - 1]?.state.score
-    return best
-  }
-
-  #addRanked(id: string): void {
-    if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
   }
 
   #tick(): void {
@@ -353,56 +228,5 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticket
       if (feed.isOpen) guardSocket(this.#deps.runtime, feed, () => feed.tick(nowMs))
     }
     this.#sessions.tick(nowMs)
-  }
-
-  async #pollPlayers(): Promise<void> {
-    const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (!this.#watchedPlayers.hasWatchers || nowMs < this.#pollPlayersAtMs) return
-    this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
-    try {
-      if (this.#watchedPlayers.isAllWatched) await this.#pollLeaderboard()
-      const watchedIds = this.#watchedPlayers.watchedIds
-      if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
-      const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
-      this.#pollCursor += batch.length
-      await this.#refreshPlayers(batch)
-    } catch (error) {
-      this.#logStoreFailure('failed to read watched players', error)
-    }
-  }
-
-  async #pollLeaderboard(): Promise<void> {
-    const best = await this.#getLeaderboard()
-    for (const { id, state } of best) this.#watchedPlayers.playerChanged(id, state)
-    // If a player dropped off the leaderboard, check whether the player was removed.
-    const ranked = new Set(best.map(({ id }) => id))
-    const unranked = [...this.#rankedIds].filter((id) => !ranked.has(id))
-    this.#rankedIds = ranked
-    if (unranked.length === 0) return
-    await this.#refreshPlayers(unranked).catch((error: unknown) => {
-      for (const id of unranked) this.#addRanked(id)
-      throw error
-    })
-  }
-
-  #refreshPlayers(ids: readonly string[]): Promise<void> {
-    return this.#watchedPlayers.refresh(ids, () =>
-      this.#withContext((context) => this.#deps.players.read(ids, context)),
-    )
-  }
-
-  /** Logs a store failure. Unexpected errors are rethrown, because retrying would hide the bug. */
-  #logStoreFailure(message: string, error: unknown): void {
-    if (problemCode(error) === 'internal') throw error
-    this.#deps.log.debug(message, { error: errorMessage(error) })
-  }
-
-  #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {
-    const { runtime, log } = this.#deps
-    return this.#withTimeout((deadline) => work({ requestId: runtime.newId(), deadline, log }))
-  }
-
-  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#deps.runtime, CALL_TIMEOUT_MS, work)
   }
 }

@@ -58,7 +58,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
   const { runtime, advance } = manualRuntime()
   const store = new MemorySessionStore(new MemorySessionData(), rules, runtime, noStoreEvents)
   const unavailable = new Set<string>()
-  const players = new PlayerService(memoryPlayers(), runtime, () => [feeds])
+  const players = new PlayerService(memoryPlayers(), runtime, () => [feeds.players])
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,

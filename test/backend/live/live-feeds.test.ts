@@ -226,7 +226,7 @@ describe('player updates in a live feed', () => {
     const client = await connect()
     client.say({ type: 'watch', players: ['bob'] })
     await advance(200)
-    feeds.playerChanged('bob', { score: 1n, timestamp: 1n })
+    feeds.players.playerChanged('bob', { score: 1n, timestamp: 1n })
     await advance(200)
     expect(scores(client)).toEqual(['bob 2'])
   })
@@ -236,7 +236,7 @@ describe('player updates in a live feed', () => {
     const client = await connect()
     client.say({ type: 'watch', players: ['bob'] })
     for (const score of [7n, 8n, 8n]) {
-      feeds.playerChanged('bob', { score, timestamp: 1n })
+      feeds.players.playerChanged('bob', { score, timestamp: 1n })
       await advance(200)
     }
     expect(scores(client)).toEqual(['bob 7', 'bob 8'])

@@ -14,7 +14,7 @@ const SECRET = '{"note":"suspect"}'
 /** Returns the feeds of one server, and a second server that shares its store and sends it change events. */
 async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
   const store = memoryPlayers()
-  const players = new PlayerService(store, manualRuntime().runtime, () => [local.feeds])
+  const players = new PlayerService(store, manualRuntime().runtime, () => [local.feeds.players])
   const local: Awaited<ReturnType<typeof createFeeds>> = await createFeeds({ players, ...deps })
   const { feeds, runtime } = local
   const mesh = { isLossy: false, sent: [] as string[] }
@@ -25,8 +25,8 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
       sessionChanged: () => {},
       sessionsMoved: () => {},
       ticketChanged: () => {},
-      playerChanged: (id, state) => feeds.playerChanged(id, state),
-      playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
+      playerChanged: (id, state) => feeds.players.playerChanged(id, state),
+      playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
     })
   })
   const remote = new PlayerService(store, runtime, () => [publisher])
@@ -59,7 +59,7 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     await remove('never played')
     await advance(200)
     expect(client.take('players')).toEqual(REMOVED)
-    feeds.playerChanged('bob', state)
+    feeds.players.playerChanged('bob', state)
     await advance(15_000)
     expect(client.take('players')).toEqual([])
     await put('bob', 1n)

@@ -1,0 +1,81 @@
+import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { actsForAnyUser, type Caller, hasSameAccess, sessionOwner } from '../../platform/http/callers.ts'
+import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
+import { type PlayerRateLimiter, RATE_LIMIT_EXCEEDED } from '../auth/player-rate-limiter.ts'
+import type { SessionStore } from '../sessions/ports.ts'
+import type { Session } from '../sessions/session.ts'
+import type { Feed } from './feed.ts'
+import { CLOSE } from './protocol.ts'
+
+const TOKEN_TIMEOUT_MS = 5_000
+const READ_TIMEOUT_MS = 5_000
+
+export interface FeedAccessDeps {
+  readonly store: Pick<SessionStore, 'find'>
+  readonly rateLimiter: PlayerRateLimiter
+  /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
+  readonly identify?: ((token: string) => Caller | Promise<Caller>) | undefined
+  readonly runtime: Runtime
+}
+
+/** Decides who may follow a session. A client sends its token in the handshake or in a message. */
+export class FeedAccess {
+  readonly #deps: FeedAccessDeps
+  readonly #onAuthenticated: (feed: Feed, session: Session) => void
+
+  /** `onAuthenticated` runs when the first token of a feed arrives in a message and is accepted. */
+  constructor(deps: FeedAccessDeps, onAuthenticated: (feed: Feed, session: Session) => void) {
+    this.#deps = deps
+    this.#onAuthenticated = onAuthenticated
+  }
+
+  needsToken(caller: Caller): boolean {
+    return this.#deps.identify !== undefined && caller.kind === 'anonymous'
+  }
+
+  /** Throws `session_not_found` if the session does not exist or belongs to another player. */
+  async findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
+    const { store, runtime } = this.#deps
+    const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
+    if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
+    return session
+  }
+
+  /** Closes the feed unless its client authenticates in time. */
+  async waitForToken(feed: Feed, stopped: AbortSignal): Promise<void> {
+    await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, stopped)
+    if (this.needsToken(feed.caller) && !stopped.aborted)
+      feed.close(CLOSE.unauthorized, 'the first message must be a token')
+  }
+
+  /** Accepts a feed's first token or a replacement for it. If the token is rejected, closes the feed. */
+  async authenticate(feed: Feed, token: string): Promise<void> {
+    const { identify, rateLimiter, runtime } = this.#deps
+    if (!identify) return
+    try {
+      const caller = await identify(token)
+      if (caller.kind !== 'player' && !actsForAnyUser(caller))
+        throw new RequestRejectedError('unauthorized', 'A player, game server or operator token is required.')
+      const isFirstToken = this.needsToken(feed.caller)
+      // The feed's subscriptions and limits were set up for its first caller.
+      if (!isFirstToken && !hasSameAccess(caller, feed.caller))
+        return feed.close(
+          CLOSE.forbidden,
+          'a new token must have the same role as the first; open a new socket',
+        )
+      if (isFirstToken && caller.kind === 'player') rateLimiter.charge(caller.userId, 1)
+      const session = await withDeadline(runtime, READ_TIMEOUT_MS, (deadline) =>
+        this.findSession(feed.sessionId, caller, deadline),
+      )
+      feed.caller = caller
+      if (isFirstToken && feed.isOpen) this.#onAuthenticated(feed, session)
+    } catch (error) {
+      const code = problemCode(error)
+      if (code === 'internal') throw error
+      if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'session not found')
+      else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
+      else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
+      else feed.close(CLOSE.restart, 'the token could not be verified; try again')
+    }
+  }
+}

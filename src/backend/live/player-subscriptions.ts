@@ -1,0 +1,160 @@
+import { errorMessage } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import type { RequestContext } from '../../base/request-context.ts'
+import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { problemCode } from '../../platform/http/problems.ts'
+import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
+import type { PlayerListener, PlayerService } from '../players/player-service.ts'
+import type { PlayerState } from '../players/player.ts'
+import type { Feed } from './feed.ts'
+import { WatchedPlayers } from './watched-players.ts'
+
+const READ_TIMEOUT_MS = 5_000
+const POLL_INTERVAL_MS = 10_000
+/** The maximum number of individually watched players to read in one poll. */
+const MAX_PLAYERS_PER_POLL = 1_000
+/** The minimum interval between leaderboard reads. Clients that connect within the interval share one read. */
+const LEADERBOARD_INTERVAL_MS = 1_000
+
+export interface PlayerSubscriptionsDeps {
+  readonly players: Pick<PlayerService, 'read' | 'best'>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** Reads the players and the leaderboard that feeds watch: once when a feed subscribes, and then periodically. */
+export class PlayerSubscriptions implements PlayerListener {
+  readonly #deps: PlayerSubscriptionsDeps
+  readonly #stopped: AbortSignal
+  readonly #watchedPlayers: WatchedPlayers
+  /** The next leaderboard read, or undefined if no read is waiting to start. */
+  #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
+  #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
+  /** Players that were on the leaderboard at the last poll, or may have entered it since. */
+  #rankedIds = new Set<string>()
+  /** The lowest score on the leaderboard, or undefined if the leaderboard is not full. */
+  #lowestRankedScore: bigint | undefined
+  #pollCursor = 0
+  #pollAtMs = 0
+
+  constructor(deps: PlayerSubscriptionsDeps, stopped: AbortSignal) {
+    this.#deps = deps
+    this.#stopped = stopped
+    this.#watchedPlayers = new WatchedPlayers(deps.runtime)
+  }
+
+  /** Replaces the players that a feed watches, and sends their current states. */
+  async watch(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
+    this.#watchedPlayers.watch(feed, players)
+    try {
+      if (players === 'all') {
+        const bestPlayers = await this.#getLeaderboard()
+        this.#watchedPlayers.sendSnapshot(
+          feed,
+          bestPlayers.map(({ id, state }) => [id, state]),
+        )
+      } else
+        this.#watchedPlayers.sendSnapshot(
+          feed,
+          await this.#withContext((context) => this.#deps.players.read(players, context)),
+        )
+    } catch (error) {
+      // The next poll will read these players again.
+      this.#logStoreFailure('failed to read watched players', error)
+    }
+  }
+
+  remove(feed: Feed): void {
+    this.#watchedPlayers.remove(feed)
+  }
+
+  playerChanged(id: string, state: PlayerState): void {
+    this.#watchedPlayers.playerChanged(id, state)
+    // Track a player who may have entered the leaderboard, so that the next poll can detect the player's removal.
+    const isRanked = this.#lowestRankedScore === undefined || state.score > this.#lowestRankedScore
+    if (isRanked && this.#watchedPlayers.isAllWatched) this.#addRanked(id)
+  }
+
+  playerRemoved(id: string, timestamp: bigint): void {
+    this.#watchedPlayers.playerRemoved(id, timestamp)
+  }
+
+  pollAt(monotonicMs: number): void {
+    this.#pollAtMs = monotonicMs
+  }
+
+  /** Reads the watched players if a poll is due, in case a change event was lost. */
+  async poll(): Promise<void> {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (!this.#watchedPlayers.hasWatchers || nowMs < this.#pollAtMs) return
+    this.#pollAtMs = nowMs + POLL_INTERVAL_MS
+    try {
+      if (this.#watchedPlayers.isAllWatched) await this.#pollLeaderboard()
+      const watchedIds = this.#watchedPlayers.watchedIds
+      if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
+      const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
+      this.#pollCursor += batch.length
+      await this.#refreshPlayers(batch)
+    } catch (error) {
+      this.#logStoreFailure('failed to read watched players', error)
+    }
+  }
+
+  async #pollLeaderboard(): Promise<void> {
+    const best = await this.#getLeaderboard()
+    for (const { id, state } of best) this.#watchedPlayers.playerChanged(id, state)
+    // If a player dropped off the leaderboard, check whether the player was removed.
+    const ranked = new Set(best.map(({ id }) => id))
+    const unranked = [...this.#rankedIds].filter((id) => !ranked.has(id))
+    this.#rankedIds = ranked
+    if (unranked.length === 0) return
+    await this.#refreshPlayers(unranked).catch((error: unknown) => {
+      for (const id of unranked) this.#addRanked(id)
+      throw error
+    })
+  }
+
+  /**
+   * Returns the leaderboard from a read that starts after this call. A read that is already in flight could
+   * miss changes made just before the client subscribed.
+   */
+  #getLeaderboard(): ReturnType<PlayerService['best']> {
+    this.#nextLeaderboard ??= this.#readLeaderboard()
+    return this.#nextLeaderboard
+  }
+
+  async #readLeaderboard(): ReturnType<PlayerService['best']> {
+    const { players, runtime } = this.#deps
+    const waitMs = Math.max(0, this.#leaderboardReadAtMs + LEADERBOARD_INTERVAL_MS - runtime.monotonicNowMs())
+    await runtime.sleep(waitMs, this.#stopped)
+    this.#nextLeaderboard = undefined
+    this.#leaderboardReadAtMs = runtime.monotonicNowMs()
+    const best = await this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
+    for (const { id } of best) this.#addRanked(id)
+    this.#lowestRankedScore = best[MAX_BEST_PLAYERS - 1]?.state.score
+    return best
+  }
+
+  #addRanked(id: string): void {
+    if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
+  }
+
+  #refreshPlayers(ids: readonly string[]): Promise<void> {
+    return this.#watchedPlayers.refresh(ids, () =>
+      this.#withContext((context) => this.#deps.players.read(ids, context)),
+    )
+  }
+
+  /** Logs a store failure. Unexpected errors are rethrown, because retrying would hide the bug. */
+  #logStoreFailure(message: string, error: unknown): void {
+    if (problemCode(error) === 'internal') throw error
+    this.#deps.log.debug(message, { error: errorMessage(error) })
+  }
+
+  #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {
+    const { runtime, log } = this.#deps
+    return withDeadline(runtime, READ_TIMEOUT_MS, (deadline) =>
+      work({ requestId: runtime.newId(), deadline, log }),
+    )
+  }
+}
