@@ -10,7 +10,6 @@ import {
   laggingServer,
   NOW,
   numbered,
-  previous,
   RED,
   SECOND,
   server,
@@ -65,15 +64,6 @@ describe('erasing a player', () => {
     expect((await traces('ann')).length).toBeGreaterThanOrEqual(4)
     await server().erase('ann')
     expect(await traces('ann')).toEqual([])
-  })
-
-  it('[PLAYER-11] leaves no trace of a row that an older server wrote', async () => {
-    await previous.write('veteran', 9n, { metadata: RED, ...numbered(5) })
-    await server().erase('veteran')
-    expect(await traces('veteran')).toEqual([])
-    const state = await server().write('veteran', 1n, numbered(6))
-    expect(state).toEqual({ score: 1n, timestamp: state.timestamp })
-    expect((await previous.read('veteran'))?.state).toEqual(state)
   })
 
   it('[PLAYER-11] can be retried after a crash at any statement', async () => {

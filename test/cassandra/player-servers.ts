@@ -1,21 +1,13 @@
 import cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { fnv1a } from '../../src/base/rng.ts'
-import {
-  decideWrite,
-  parseStoredPlayer,
-  type PlayerWrite,
-  serializePlayer,
-  type SessionRef,
-} from '../../src/backend/players/player-store.ts'
+import type { PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
 import { connect, type Connection } from '../../src/backend/storage/cassandra/connect.ts'
 import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
 import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/player-store.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000
-const SHARDS = 16
 export const SECOND = 1_000_000_000n
 export const NOW = 1_700_000_000n * SECOND
 export const HOUR_AHEAD = NOW + 3_600n * SECOND
@@ -113,27 +105,3 @@ export function laggingServer() {
 }
 
 export const numbered = (number: number, sessionId = 'session') => ({ order: { sessionId, number } })
-
-/** The statements of an older version, which knows only the `state` column. */
-export const previous = {
-  async read(id: string) {
-    const [row] = await keyspace.cql('SELECT player_id, state FROM KS.players WHERE player_id IN ?', [[id]])
-    return parseStoredPlayer(row?.['state'])
-  },
-  async write(id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) {
-    const stored = await previous.read(id)
-    const player = decideWrite(stored, { score, metadata: 'keep', ...more }, now)
-    if (player === stored) return
-    const { timestamp } = player.state
-    const micros = String(timestamp / 1_000n)
-    await keyspace.cql(
-      'INSERT INTO KS.players_by_score (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?',
-      [fnv1a(id) % SHARDS, String(score), String(timestamp), id, micros],
-    )
-    await keyspace.cql('INSERT INTO KS.players (player_id, state) VALUES (?, ?) USING TIMESTAMP ?', [
-      id,
-      serializePlayer(player),
-      micros,
-    ])
-  },
-}

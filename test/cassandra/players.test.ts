@@ -10,7 +10,6 @@ import {
   laggingServer,
   NOW,
   numbered,
-  previous,
   RED,
   SECOND,
   server,
@@ -61,6 +60,13 @@ describe('writes from several sites', () => {
     const result = await laggingServer().write('superseded', 7n, numbered(7), NOW + SECOND)
     expect(result).toMatchObject({ score: 8n, supersededBy: 8 })
     expect(await server().ranked('superseded')).toEqual([8n])
+  })
+
+  it('[PLAYER-2] a lagging site keeps metadata that it has not received yet', async () => {
+    await server().write('unseen', 9n, { metadata: RED })
+    const state = await laggingServer().write('unseen', 2n, {}, NOW + SECOND)
+    expect(state).toMatchObject({ score: 2n, metadata: RED.text })
+    expect(await server().read('unseen')).toEqual(state)
   })
 
   it('[PLAYER-8] a lagging site overwrites a score from a clock that is an hour ahead', async () => {
@@ -148,48 +154,5 @@ describe('the ranking', () => {
       reader.skipTime(5_000)
     }
     expect(ranked).toEqual([5n])
-  })
-})
-
-describe('a rolling upgrade', () => {
-  it('[PLAYER-10] both versions see and keep each other’s writes', async () => {
-    const current = server()
-    const steps = [
-      [previous, 1n, { metadata: RED, ...numbered(1) }, 1n, RED.text],
-      [current, 0n, numbered(0), 1n, RED.text],
-      [current, 2n, {}, 2n, RED.text],
-      [current, 3n, { metadata: BLUE, ...numbered(3) }, 3n, BLUE.text],
-      [previous, 2n, numbered(2), 3n, BLUE.text],
-      [previous, 5n, numbered(5), 5n, BLUE.text],
-      [current, 6n, {}, 6n, BLUE.text],
-      [current, 4n, numbered(4), 6n, BLUE.text],
-      [previous, 7n, { metadata: { text: undefined } }, 7n, undefined],
-      [current, 8n, numbered(8), 8n, undefined],
-    ] as const
-    for (const [writer, score, more, expectedScore, expectedMetadata] of steps) {
-      await writer.write('upgrade', score, more)
-      const state = await current.read('upgrade')
-      expect([state?.score, state?.metadata]).toEqual([expectedScore, expectedMetadata])
-      expect((await previous.read('upgrade'))?.state).toEqual(state)
-      expect(await current.ranked('upgrade')).toEqual([expectedScore])
-    }
-  })
-
-  it('[PLAYER-10] a lagging site keeps the metadata that either version wrote', async () => {
-    for (const [id, writer] of Object.entries({ previous, current: server() })) {
-      await writer.write(id, 9n, { metadata: RED })
-      const state = await laggingServer().write(id, 2n, {}, NOW + SECOND)
-      expect(state).toMatchObject({ score: 2n, metadata: RED.text })
-      expect(await server().read(id)).toEqual(state)
-      expect((await previous.read(id))?.state).toEqual(state)
-    }
-  })
-
-  it('[PLAYER-14] an older server neither sees nor overwrites the server metadata', async () => {
-    await server().write('private', 1n)
-    await server().writeServerMetadata('private', BLUE.text)
-    expect((await previous.read('private'))?.state).toEqual({ score: 1n, timestamp: NOW })
-    await previous.write('private', 2n, { metadata: RED })
-    expect(await server().readServerMetadata('private')).toBe(BLUE.text)
   })
 })

@@ -79,18 +79,6 @@ export function isRemovedCell({ writer, number, state }: Cell, removal: Removal)
   return state.timestamp <= removal.at || number <= lastRemovedSequence(removal, writer)
 }
 
-/** Converts a whole record to cells. The record counts as one write of both fields. */
-export function playerToCells({ state: { score, timestamp, metadata }, writes }: StoredPlayer): PlayerCells {
-  return mergeCells(
-    writeToCells({ score, metadata: { text: metadata } }, timestamp),
-    // These cells exist only to record each session's sequence number. Their descending timestamps preserve the order
-    // of the sessions.
-    ...writes.map((order, index) =>
-      writeToCells({ score, metadata: 'keep', order }, timestamp - BigInt(index + 1)),
-    ),
-  )
-}
-
 export function mergeCells(...players: readonly PlayerCells[]): PlayerCells {
   const merged = new Map<string, Cell>()
   let updatedAt = 0n

@@ -29,7 +29,7 @@ import {
 import { boundedMap, Call } from './call.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import { entryFor, PlayerRanking } from './player-ranking.ts'
-import { NO_ROW, type PlayerRow, type StateColumn, stateCopy } from './player-rows.ts'
+import { NO_ROW, type PlayerRow } from './player-rows.ts'
 import { type Entry, PlayerTables } from './player-tables.ts'
 import { erasePlayer, removeScore } from './remove-player.ts'
 import { writeServerMetadata } from './server-metadata.ts'
@@ -78,14 +78,14 @@ export class CassandraPlayerStore implements PlayerStore {
   }
 
   removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
-    const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
+    const deps = { tables: this.#tables, clock: this.#clockFrom(nowNanos) }
     return this.#runCall('removing the score', deadline, (call) =>
       this.#queue.run(id, () => removeScore(id, endedSessions, { ...deps, call })),
     )
   }
 
   erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
-    const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
+    const deps = { tables: this.#tables, clock: this.#clockFrom(nowNanos) }
     return this.#runCall('erasing the player', deadline, (call) =>
       this.#queue.run(id, () => erasePlayer(id, endedSessions, { ...deps, call })),
     )
@@ -138,7 +138,7 @@ export class CassandraPlayerStore implements PlayerStore {
     const written = writeToCells(write, decided.state.timestamp)
     const expected = mergeCells(local, written)
     const entry = await this.#addEntry(id, expected, call)
-    const [copy, latest] = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
+    const latest = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
     const current = await this.#readIfDiscarded(id, write, known, call)
     if (hasNewRemoval(current ?? latest, local)) {
       void this.#ranking.remove(entry)
@@ -147,16 +147,13 @@ export class CassandraPlayerStore implements PlayerStore {
     if (current) return writeResult(await this.#saveMerged(id, current, current, call), write)
     const merged = mergeCells(expected, latest)
     const player = existingPlayer(merged)
-    const isCopyShadowed =
-      latest.stateColumn.writtenAtUs >= copy.writtenAtUs && latest.stateColumn.text !== copy.text
-    if (isSamePlayer(merged, expected) && !isCopyShadowed) return writeResult(player, write)
+    if (isSamePlayer(merged, expected)) return writeResult(player, write)
 
     // A stored timestamp in the future comes from a server whose clock is ahead. That server's write may have been
     // acknowledged before this write began, so this write must override it. A timestamp that is later than this write
     // but not in the future belongs to a newer write, which must win.
     const mustOvertake = merged.updatedAt > clock() && writeResult(player, write).supersededBy === undefined
-    const row = { ...latest, stateColumn: isCopyShadowed ? latest.stateColumn : copy }
-    const saved = await this.#saveMerged(id, merged, row, call, mustOvertake ? write : undefined)
+    const saved = await this.#saveMerged(id, merged, latest, call, mustOvertake ? write : undefined)
     void this.#ranking.remove(entry)
     return writeResult(saved, write)
   }
@@ -197,9 +194,8 @@ export class CassandraPlayerStore implements PlayerStore {
    * acknowledgment implies that the row is durable, but the row may not have reached a quorum yet.
    */
   async #ensureDurable(id: string, local: PlayerRow, call: Call): Promise<StoredPlayer> {
-    const { storedCells, updatedAt, stateColumn } = local
-    const change = { put: storedCells, remove: [], updatedAt, stateColumn }
-    const [, latest] = await this.#readDuring(
+    const change = { put: local.cells, remove: [], updatedAt: local.updatedAt }
+    const latest = await this.#readDuring(
       call.write(() => this.#tables.changeRow(id, change)),
       id,
       call,
@@ -214,23 +210,23 @@ export class CassandraPlayerStore implements PlayerStore {
    * replicas, so the read stalls if their site stops responding. The fallback is a SERIAL read, which costs more but
    * queries all replicas.
    */
-  async #readDuring<T>(write: Promise<T>, id: string, call: Call): Promise<[T, PlayerRow]> {
+  async #readDuring(write: Promise<void>, id: string, call: Call): Promise<PlayerRow> {
     const done = new AbortController()
     const read = this.#readRow(id, 'quorum', call)
     const hedge = write
       .then(() => this.#runtime.sleep(HEDGE_AFTER_MS, done.signal))
       .then(() => (done.signal.aborted ? read : this.#readRow(id, 'serial', call)))
     try {
-      return await Promise.all([write, Promise.race([read, hedge])])
+      const [, row] = await Promise.all([write, Promise.race([read, hedge])])
+      return row
     } finally {
       done.abort()
     }
   }
 
   /**
-   * Saves the merged result of concurrent writes. The result gets a new timestamp, so that the ranking, subscribed
-   * clients and the `state` column all treat it as the latest state. If `winner` is given, that write gets the new
-   * timestamp too.
+   * Saves the merged result of concurrent writes. The result gets a new timestamp, so that the ranking and subscribed
+   * clients treat it as the latest state. If `winner` is given, that write gets the new timestamp too.
    */
   async #saveMerged(id: string, merged: PlayerCells, row: PlayerRow, call: Call, winner?: PlayerWrite) {
     const updatedAt = merged.updatedAt + TIMESTAMP_STEP_NANOS
@@ -250,20 +246,13 @@ export class CassandraPlayerStore implements PlayerStore {
     return entry
   }
 
-  /**
-   * Writes the cells that are missing from `row`, and deletes the player's old ranking entry. Resolves with the new
-   * `state` column.
-   */
-  async #saveCells(id: string, player: PlayerCells, row: PlayerRow, call: Call): Promise<StateColumn> {
+  /** Writes the cells that are missing from `row`, and deletes the player's old ranking entry. */
+  async #saveCells(id: string, player: PlayerCells, row: PlayerRow, call: Call): Promise<void> {
     const remove = obsoleteCells(player)
-    const put = player.cells.filter((cell) => !row.storedCells.includes(cell) && !remove.includes(cell))
-    const stateColumn = stateCopy(existingPlayer(player), row.stateColumn)
-    await call.write(() =>
-      this.#tables.changeRow(id, { put, remove, updatedAt: player.updatedAt, stateColumn }),
-    )
+    const put = player.cells.filter((cell) => !row.cells.includes(cell) && !remove.includes(cell))
+    await call.write(() => this.#tables.changeRow(id, { put, remove, updatedAt: player.updatedAt }))
     const replaced = resolvePlayer(row)
     if (replaced) void this.#ranking.remove(entryFor(id, replaced.state))
-    return stateColumn
   }
 
   #clockFrom(nowNanos: bigint): () => bigint {

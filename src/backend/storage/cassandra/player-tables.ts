@@ -11,7 +11,7 @@ import {
 import { hashId, type Removal, REMOVAL_TTL_SECONDS, serializeRemoval } from '../../players/player-removal.ts'
 import { toUnavailableError } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
-import { parseRow, type PlayerRow, removalKey, serializeCell, type StateColumn } from './player-rows.ts'
+import { parseRow, type PlayerRow, removalKey, serializeCell } from './player-rows.ts'
 import type { ReadLevel } from './table-port.ts'
 
 /** The shard count must never change, because it determines the partition of every stored row. */
@@ -29,7 +29,6 @@ export interface RowChange {
   readonly put: readonly Cell[]
   readonly remove: readonly Cell[]
   readonly updatedAt: bigint
-  readonly stateColumn: StateColumn
 }
 
 /** Runs the statements on `players`, `players_by_score` and `server_metadata`. */
@@ -64,11 +63,10 @@ export class PlayerTables {
     return rows.map((row) => String(row['player_id']))
   }
 
-  async changeRow(id: string, { put, remove, updatedAt, stateColumn }: RowChange): Promise<void> {
+  async changeRow(id: string, { put, remove, updatedAt }: RowChange): Promise<void> {
     const cql = this.#cql
     await this.#batch([
       { query: cql.putUpdatedAt, params: [toMicros(updatedAt), updatedAt, id] },
-      { query: cql.putState, params: [stateColumn.writtenAtUs, stateColumn.text, id] },
       ...put.map((cell) => ({
         query: cql.putCell(cell),
         params: [cellVersion(cell), cell.writer, serializeCell(cell), id],
@@ -103,19 +101,11 @@ export class PlayerTables {
     }))
     await this.#batch([
       { query: cql.removeUpdatedAt, params: [toMicros(updatedAt), id] },
-      { query: cql.removeState, params: [toMicros(at), id] },
       ...[...cells, ...httpCells].map((cell) => ({
         query: cql.removeCell(cell),
         params: [cell.writer, cellVersion(cell), id],
       })),
     ])
-  }
-
-  /**
-   * Deletes a row that has only a primary key. To avoid a row tombstone, this method gives the row a one-second TTL.
-   */
-  async expireKey(id: string, at: bigint): Promise<void> {
-    await this.#execute(this.#cql.expireKey, [id, toMicros(at)], this.#levels.global)
   }
 
   async #batch(queries: { query: string; params: unknown[] }[]): Promise<void> {
@@ -181,7 +171,7 @@ function statements(keyspace: string) {
   const players = `${keyspace}.players`
   const ranking = `${keyspace}.players_by_score`
   const serverMetadata = `${keyspace}.server_metadata`
-  const columns = `player_id, ${FIELDS.join(', ')}, removal, updated_at, state, WRITETIME(state) AS state_us`
+  const columns = `player_id, ${FIELDS.join(', ')}, removal, updated_at`
   const unset = (column: string) => `DELETE ${column} FROM ${players} USING TIMESTAMP ? WHERE player_id = ?`
   const set = (column: string) => `UPDATE ${players} USING TIMESTAMP ? SET ${column} = ? WHERE player_id = ?`
   return {
@@ -189,12 +179,9 @@ function statements(keyspace: string) {
     firstPlayers: `SELECT player_id FROM ${players} LIMIT ?`,
     nextPlayers: `SELECT player_id FROM ${players} WHERE token(player_id) > token(?) LIMIT ?`,
     putUpdatedAt: set('updated_at'),
-    putState: set('state'),
     putCell: ({ field }: Cell) => set(`${field}[?]`),
     removeCell: ({ field }: Cell) => unset(`${field}[?]`),
     removeUpdatedAt: unset('updated_at'),
-    removeState: unset('state'),
-    expireKey: `INSERT INTO ${players} (player_id) VALUES (?) USING TIMESTAMP ? AND TTL 1`,
     putRemoval: `UPDATE ${players} USING TIMESTAMP ? AND TTL ${REMOVAL_TTL_SECONDS} SET removal = ? WHERE player_id = ?`,
     findEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? AND player_id = ? ALLOW FILTERING`,
     readEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? LIMIT ?`,

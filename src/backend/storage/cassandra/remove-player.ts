@@ -1,4 +1,3 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
 import { resolvePlayer } from '../../players/player-cells.ts'
 import { extendRemoval } from '../../players/player-removal.ts'
 import {
@@ -15,23 +14,12 @@ import type { Entry, PlayerTables } from './player-tables.ts'
 import { eraseServerMetadata } from './server-metadata.ts'
 
 const DELETE_CONCURRENCY = 8
-const KEY_EXPIRY_MS = 1_000
 
 interface RemovalDeps {
   readonly tables: PlayerTables
-  readonly runtime: Runtime
   readonly call: Call
   /** Returns the current time in nanoseconds. */
   readonly clock: () => bigint
-}
-
-/** Removes the score and its current ranking entry. Leaderboard reads skip and delete any stale entries. */
-export async function removeScore(
-  id: string,
-  endedSessions: readonly SessionRef[],
-  deps: RemovalDeps,
-): Promise<bigint | undefined> {
-  return deleteRow(id, await readRow(id, deps), [], endedSessions, deps)
 }
 
 /**
@@ -44,38 +32,31 @@ export async function erasePlayer(
   endedSessions: readonly SessionRef[],
   deps: RemovalDeps,
 ): Promise<bigint | undefined> {
-  const { tables, runtime, call, clock } = deps
+  const { tables, call, clock } = deps
   const removedAt = await removeScore(id, endedSessions, deps)
   await eraseServerMetadata(id, clock(), tables, call)
 
   // Use a new `Call` to limit the retries. `call` has already written data, so it would retry a failed read until the
   // deadline.
   const staleEntries = await call.fork().read(() => tables.findEntries(id))
-  const row = await readRow(id, deps)
-  const removedAgainAt = await deleteRow(id, row, staleEntries, endedSessions, deps)
-  if (row.isKeyOnly) {
-    await call.write(() => tables.expireKey(id, removalTime(row, staleEntries, clock())))
-    await runtime.sleep(KEY_EXPIRY_MS, call.deadline.signal)
-  }
+  const removedAgainAt = await removeScore(id, endedSessions, deps, staleEntries)
   return removedAgainAt ?? removedAt
 }
 
-async function readRow(id: string, { tables, call }: RemovalDeps): Promise<PlayerRow> {
-  return (await call.read(() => tables.readRows([id], 'quorum'))).get(id) ?? NO_ROW
-}
-
 /**
- * Writes the removal marker first, so that readers ignore the row even if this server crashes midway. Deletes the cells
- * last, because a retry needs the cells to find the ranking entry. Resolves with the marker's timestamp, or undefined
- * if there was no score.
+ * Removes the score, its current ranking entry and `staleEntries`. Leaderboard reads skip and delete any other entries.
+ * Resolves with the marker's timestamp, or undefined if there was no score.
+ *
+ * The removal marker is written first, so that readers ignore the row even if this server crashes midway. The cells are
+ * deleted last, because a retry needs them to find the ranking entry.
  */
-async function deleteRow(
+export async function removeScore(
   id: string,
-  row: PlayerRow,
-  staleEntries: readonly Entry[],
   endedSessions: readonly SessionRef[],
   { tables, call, clock }: RemovalDeps,
+  staleEntries: readonly Entry[] = [],
 ): Promise<bigint | undefined> {
+  const row = (await call.read(() => tables.readRows([id], 'quorum'))).get(id) ?? NO_ROW
   const at = removalTime(row, staleEntries, clock())
   const writes = [...blockingWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
   const removal = extendRemoval(row.removal, at, writes)
@@ -94,8 +75,8 @@ function removalTime(row: PlayerRow, entries: readonly Entry[], nowNanos: bigint
   return latest(
     toTimestamp(nowNanos),
     row.updatedAt,
-    // This value is never below the previous marker's timestamp, so the new marker overwrites the previous marker.
-    (row.stateColumn.writtenAtUs + 1n) * TIMESTAMP_STEP_NANOS,
+    // The new marker needs a higher timestamp to overwrite the previous marker.
+    (row.removal?.at ?? 0n) + TIMESTAMP_STEP_NANOS,
     ...entries.map((entry) => entry.at),
   )
 }

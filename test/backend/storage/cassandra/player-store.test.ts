@@ -3,8 +3,10 @@ import { describe, expect, it } from '@jest/globals'
 import { DeadlineExceededError } from '../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { fnv1a } from '../../../../src/base/rng.ts'
+import { UNNUMBERED } from '../../../../src/backend/players/player-cells.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { consistencyLevels } from '../../../../src/backend/storage/cassandra/levels.ts'
+import { serializeCell } from '../../../../src/backend/storage/cassandra/player-rows.ts'
 import { CassandraPlayerStore } from '../../../../src/backend/storage/cassandra/player-store.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 
@@ -70,7 +72,9 @@ describe('players in Cassandra', () => {
       }
       const rows = (first as string[]).flatMap((id) => {
         const score = stored.get(id)
-        return score === undefined ? [] : [{ player_id: id, state: `{"score":${score},"timestamp":${NOW}}` }]
+        if (score === undefined) return []
+        const cell = serializeCell({ field: 'scores', writer: UNNUMBERED, number: 0, state: { score, timestamp: NOW } })
+        return [{ player_id: id, scores: { [UNNUMBERED]: cell } }]
       })
       return { rows }
     })
