@@ -143,6 +143,10 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
     description:
       'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` или map, как в CQL. Чтобы пережить потерю площадки, нужны три дата-центра: см. docs/multi-region.md',
   },
+  CASSANDRA_REGION_TABLE: {
+    description:
+      'Записывать ли также таблицу `sessions_by_region_and_user` для ваших собственных запросов. Первый сервер сохраняет этот выбор в keyspace, и сервер с другим значением не запускается',
+  },
   CASSANDRA_SERIAL_CONSISTENCY: {
     description:
       'Согласованность условных записей: `SERIAL`, или `LOCAL_SERIAL`, если keyspace только в одном дата-центре',

@@ -10,7 +10,6 @@ import { cassandraOptions, type ServerConfig } from '../backend/config/server-co
 import { openStore } from '../backend/open-store.ts'
 import { hasStore } from '../backend/storage/embedded/data-file.ts'
 import type { OpenedStore } from '../backend/storage/opened-store.ts'
-import { UNKNOWN_REGION } from '../backend/sessions/session.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
 import type { Finding } from '../backend/storage/cassandra/findings.ts'
@@ -137,7 +136,7 @@ function findUnavailableRegions(
   regionsWithSessions: readonly string[],
 ): Finding[] {
   return [...new Set([...registry.authenticatedRegions, ...regionsWithSessions])]
-    .filter((region) => region !== UNKNOWN_REGION && !registry.drainedRegions.includes(region))
+    .filter((region) => !registry.drainedRegions.includes(region))
     .filter((region) => !hasLease(registry, region))
     .map((region) =>
       failure(

@@ -6,8 +6,8 @@ import { cassandraOptions, type ServerConfig } from '../backend/config/server-co
 import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './find-cluster.ts'
-import { choice, type Command, runCommand, UsageError } from './flags.ts'
-import { SHELL_COMMAND, shellQuote, printNotice } from './terminal.ts'
+import { type Command, runCommand } from './flags.ts'
+import { SHELL_COMMAND, shellQuote } from './terminal.ts'
 
 const RULES = {
   name: 'rules',
@@ -16,17 +16,12 @@ const RULES = {
   flags: {
     apply: { description: 'store the values of ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
     open: { description: 'turn off authentication, so that servers can start without PLAYER_KEY' },
-    regionTable: {
-      ...choice('maintain sessions_by_region_and_user for your own Cassandra queries', ['on', 'off']),
-      placeholder: 'on|off',
-    },
   },
 } satisfies Command
 
 export function rules(argv: readonly string[]): Promise<number> {
-  return runCommand(RULES, argv, ({ flags: { apply, open, regionTable } }) =>
+  return runCommand(RULES, argv, ({ flags: { apply, open } }) =>
     withServerConfig(async (config) => {
-      if (regionTable) await changeRegionTable(config, regionTable)
       const stored = await storedRules(config, apply ? config.rules : {})
       const needsToken = await useClusterValues(config, async (values) => {
         if (open) await setProtected(values, false)
@@ -38,8 +33,6 @@ export function rules(argv: readonly string[]): Promise<number> {
           ? 'the cluster is protected: callers need a token'
           : 'the cluster is open: anyone who can reach a server can start and end sessions',
       ]
-      if (stored.regionTable !== undefined)
-        lines.push(`servers ${stored.regionTable ? '' : 'do not '}write sessions_by_region_and_user`)
       return lines.join('\n')
     }),
   )
@@ -48,8 +41,6 @@ export function rules(argv: readonly string[]): Promise<number> {
 interface StoredRules {
   readonly before: SessionRules | undefined
   readonly now: SessionRules
-  /** Whether servers write to the `sessions_by_region_and_user` table, which exists only in Cassandra. */
-  readonly regionTable?: boolean
 }
 
 async function storedRules(config: ServerConfig, change: Partial<SessionRules>): Promise<StoredRules> {
@@ -60,14 +51,6 @@ async function storedRules(config: ServerConfig, change: Partial<SessionRules>):
   }
   const { updateCassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
   return updateCassandraRules(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
-}
-
-async function changeRegionTable(config: ServerConfig, change: 'on' | 'off') {
-  const { storage } = config
-  if (storage.kind === 'embedded') throw new UsageError('--region-table: only Cassandra has this table')
-  const { setCassandraRegionTable } = await import('../backend/storage/cassandra/open-session-store.ts')
-  if (change === 'on') printNotice('filling sessions_by_region_and_user; this takes half a minute or more')
-  await setCassandraRegionTable(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
 function reportLines({ before, now }: StoredRules, requested: SessionRules, apply: boolean): string[] {

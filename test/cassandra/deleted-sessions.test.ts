@@ -4,7 +4,7 @@ import { times } from '../contract/rules/parallel.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
 import { runtime } from './keyspaces.ts'
-import { writeDuplicateStart, writeExternalSession } from './stray-rows.ts'
+import { writeDuplicateStart } from './stray-rows.ts'
 
 const DAY_MS = 86_400_000
 const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_moves)/
@@ -118,7 +118,9 @@ describe('an erased session', () => {
 
   it('[DEL-5] is not restored by a repair that began before the erasure', async () => {
     const { userId, sessionId } = (await open().start(newStart())).session
-    await keyspace().cql('UPDATE KS.sessions SET region = ? WHERE session_id = ?', ['wrong', sessionId])
+    await keyspace().cql("UPDATE KS.sessions SET region = 'wrong', version = 1 WHERE session_id = ?", [
+      sessionId,
+    ])
     const { intercept, reached, release } = delayStatements(DERIVED_WRITES)
     const repairer = open({ intercept })
     await repairer.find(sessionId)
@@ -129,25 +131,15 @@ describe('an erased session', () => {
     expect(await findTraces(userId, sessionId)).toEqual([])
   })
 
-  it.each([
-    ['before it reads the session', /^SELECT .*\.user_sessions/],
-    ['just before it writes the session', /^INSERT INTO \w+\.user_sessions/],
-  ])('[DEL-5] is not imported by a lookup that was delayed %s', async (_name, pattern) => {
-    const userId = runtime.newId()
-    const sessionId = await writeExternalSession(keyspace(), userId)
-    const { intercept, reached, release } = delayStatements(pattern)
-    const lookup = open({ intercept }).find(sessionId)
-    await reached
+  it('[DEL-5] is not restored by the late row of a duplicate start request, which the next lookup deletes', async () => {
+    const { userId, sessionId, startedAtMs } = (await open().start(newStart())).session
     await open().eraseUser(userId)
-    release()
-    expect(await lookup).toBeUndefined()
-    expect(await findTraces(userId, sessionId)).toEqual([])
-  })
-
-  it('[DEL-5] is not imported after another program writes it again', async () => {
-    const { userId, sessionId } = (await open().start(newStart())).session
-    await open().eraseUser(userId)
-    await keyspace().cql('INSERT INTO KS.sessions (session_id, user_id) VALUES (?, ?)', [sessionId, userId])
+    await keyspace().cql(
+      'INSERT INTO KS.sessions (session_id, user_id, region, started_at, status, epoch, version) ' +
+        "VALUES (?, ?, 'us', ?, 'active', 0, 1) USING TIMESTAMP ?",
+      [sessionId, userId, new Date(startedAtMs + 50), (startedAtMs + 50) * 1_000 + 1],
+    )
+    expect(await findTraces(sessionId)).toEqual(['sessions'])
     expect(await open().find(sessionId)).toBeUndefined()
     expect(await findTraces(userId, sessionId)).toEqual([])
   })
@@ -196,15 +188,6 @@ describe('an erased session', () => {
 })
 
 describe('retention', () => {
-  it('[DEL-5] imports a session written by another program only if it ended within the retention period', async () => {
-    const server = open({ retentionMs: DAY_MS })
-    const write = (ageMs: number) => writeExternalSession(keyspace(), runtime.newId(), Date.now() - ageMs)
-    const [oldId, recentId] = [await write(2 * DAY_MS), await write(DAY_MS / 2)]
-    expect(await server.find(oldId)).toBeUndefined()
-    expect(await server.find(recentId)).toMatchObject({ status: 'exited' })
-    expect(await findTraces(oldId)).toEqual([])
-  })
-
   it("[DEL-6] leaves no trace of a user's last session", async () => {
     const server = open({ consistency: 'LOCAL_QUORUM' })
     const nowMs = Date.now() - 10 * DAY_MS

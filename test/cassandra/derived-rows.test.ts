@@ -105,56 +105,15 @@ describe('derived rows', () => {
     expect(active.sessions.map(({ sessionId }) => sessionId)).not.toContain(session.sessionId)
   })
 
-  describe('a session that exists only in the public table', () => {
-    const insert = async (status: string, userId = `user-${runtime.newId()}`) => {
-      const sessionId = runtime.newId()
-      await keyspace.cql(
-        'INSERT INTO KS.sessions (session_id, user_id, region, started_at, status) VALUES (?, ?, ?, ?, ?)',
-        [sessionId, userId, 'us', new Date('2024-01-15T10:30:00Z'), status],
-      )
-      return { sessionId, userId }
-    }
-
-    it('[CAS-3] is imported, and can then be found, resumed and ended', async () => {
-      const { sessionId, userId } = await insert('active')
-      const found = await find(sessionId)
-      const startedAtMs = Date.parse('2024-01-15T10:30:00Z')
-      expect(found).toMatchObject({ sessionId, userId, region: 'us', startedAtMs, status: 'active' })
-      expect(await startWith(command({ userId }))).toEqual({
-        outcome: 'resumed',
-        session: found,
-      })
-      const ended = await exit(sessionId, startedAtMs + 1)
-      expect(ended).toMatchObject({ outcome: 'ended', session: { exitedAtMs: startedAtMs + 1 } })
-      expect(await publicRow(sessionId)).toMatchObject({ status: 'exited' })
-      const listed = await inTime(DEADLINE_MS, (deadline) =>
-        store.listByUser({ userId, nowMs: runtime.wallNowMs(), limit: 10 }, deadline),
-      )
-      expect(listed.sessions).toEqual([ended?.session])
-    })
-
-    it('[CAS-3] is also imported by an exit request', async () => {
-      const { sessionId } = await insert('active')
-      const ended = await exit(sessionId, Date.parse('2024-01-15T11:00:00Z'))
-      expect(ended).toMatchObject({ outcome: 'ended', session: { status: 'exited' } })
-      expect(await publicRow(sessionId)).toMatchObject({ status: 'exited' })
-    })
-
-    it('[CAS-3] is treated as ended if the user has another active session', async () => {
-      const session = await start()
-      const { sessionId } = await insert('active', session.userId)
-      const found = await find(sessionId)
-      expect(found).toMatchObject({ status: 'exited', exitedAtMs: session.startedAtMs })
-      expect(await find(session.sessionId)).toEqual(session)
-      expect(await publicRow(sessionId)).toMatchObject({ status: 'exited' })
-    })
-
-    it('[CAS-3] keeps its exit time if it has already ended', async () => {
-      const { sessionId } = await insert('exited')
-      const found = await find(sessionId)
-      expect(found).toMatchObject({ status: 'exited' })
-      expect(await find(sessionId)).toEqual(found)
-      expect(await exit(sessionId, 1)).toEqual({ outcome: 'repeated', session: found })
-    })
+  it('[CAS-3] do not create a session if another program inserts them', async () => {
+    const { sessionId, userId } = command()
+    await keyspace.cql(
+      'INSERT INTO KS.sessions (session_id, user_id, region, started_at, status, epoch, version) ' +
+        "VALUES (?, ?, 'us', toTimestamp(now()), 'active', 0, 1)",
+      [sessionId, userId],
+    )
+    expect(await find(sessionId)).toBeUndefined()
+    expect(await exit(sessionId, Date.now())).toBeUndefined()
+    expect(await startWith(command({ userId }))).toMatchObject({ outcome: 'created' })
   })
 })

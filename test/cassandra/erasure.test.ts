@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { v4 } from 'uuid'
-import { writeDuplicateStart, writeExternalSession, writeOrphanOwner } from './stray-rows.ts'
+import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from './stray-rows.ts'
 import { testHosts, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 import { LibraryServers } from '../support/library-servers.ts'
 import { freePorts } from '../support/ports.ts'
@@ -42,12 +42,11 @@ beforeAll(async () => {
     CASSANDRA_HOSTS: testHosts().join(','),
     CASSANDRA_KEYSPACE: keyspace.name,
     CASSANDRA_TIMEOUT_SECONDS: '20',
+    CASSANDRA_REGION_TABLE: 'true',
     ACTIVE_SESSION_POLICY: 'replace',
     SESSION_TTL_SECONDS: '3600',
   }
   await withServers((servers) => servers.create({}, variables))
-  // Enables the region table.
-  await keyspace.cql("DELETE FROM KS.settings WHERE name = 'region_table'")
 })
 afterAll(() => keyspace.drop())
 
@@ -59,7 +58,7 @@ it.each(['QUORUM', 'LOCAL_QUORUM'])(
     const { erasedIds, matchedId, keptIds, keptTables } = await withServers(async (servers) => {
       const cluster = await startServers(servers, { ...variables, CASSANDRA_CONSISTENCY: consistency })
       const [user, bystander] = await Promise.all([createUser(cluster, v4()), createUser(cluster, v4())])
-      user.ids.push(await writeExternalSession(keyspace, user.userId))
+      user.ids.push(await writeOrphanSession(keyspace, user.userId))
       user.ids.push(await writeOrphanOwner(keyspace, user.userId))
       await writeDuplicateStart(keyspace, { userId: user.userId, sessionId: user.activeId }, 'eu')
       expect(await findTraces(user.ids)).toEqual(USER_TABLES)
@@ -89,9 +88,7 @@ it('[DEL-8] another server completes an erasure after the first server is killed
     const ids = [userId, await startSession(url, userId)]
     await request(url).put(`/game/players/${userId}`).send({ score: 1 }).expect(200)
     // These rows make the erasure take several pages, so that the kill interrupts it.
-    ids.push(
-      ...(await Promise.all(Array.from({ length: 500 }, () => writeExternalSession(keyspace, userId)))),
-    )
+    ids.push(...(await Promise.all(Array.from({ length: 500 }, () => writeOrphanSession(keyspace, userId)))))
     await eventually('the server is ready', () => request(victimUrl).get('/ready').expect(200))
 
     const erasure = fetch(`${victimUrl}/api/users/${userId}`, { method: 'DELETE' }).catch(() => 'interrupted')

@@ -21,7 +21,7 @@ type Send = () => Promise<cassandra.types.ResultSet>
 /** Decides when a statement reaches Cassandra, and what the server sees as its result. */
 export type Intercept = (query: string, send: Send) => Promise<cassandra.types.ResultSet>
 
-interface ServerOptions extends Pick<RepositoryDeps, 'sweep' | 'retentionMs'> {
+interface ServerOptions extends Pick<RepositoryDeps, 'sweep'> {
   readonly policy?: SessionPolicy
   readonly consistency?: CassandraOptions['consistency']
   readonly intercept?: Intercept

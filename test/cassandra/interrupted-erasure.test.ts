@@ -5,7 +5,7 @@ import type { Server } from '../contract/contract-servers.ts'
 import { times } from '../contract/rules/parallel.ts'
 import { type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
 import { inTime, runtime } from './keyspaces.ts'
-import { writeDuplicateStart, writeExternalSession, writeOrphanOwner } from './stray-rows.ts'
+import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from './stray-rows.ts'
 
 const { keyspace, open, findTraces } = useInterceptedServers()
 
@@ -62,7 +62,7 @@ describe('an erasure that is interrupted at any write', () => {
       await server.keepAlive(sessionId, startedAtMs + 1)
       await writeDuplicateStart(keyspace(), { userId, sessionId }, 'asia')
       const strayIds = [
-        await writeExternalSession(keyspace(), userId),
+        await writeOrphanSession(keyspace(), userId),
         await writeOrphanOwner(keyspace(), userId),
       ]
       return { userId, ids: [userId, sessionId, ...strayIds] }

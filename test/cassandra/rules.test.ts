@@ -35,13 +35,6 @@ describe('session rules', () => {
     await opens(reject)
   })
 
-  it('[CAS-4] adopt the TTL of the next server if the keyspace predates session expiry', async () => {
-    await opens(DEFAULT_RULES)
-    await keyspace.cql("DELETE FROM KS.settings WHERE name = 'session_ttl_ms' IF EXISTS")
-    await opens({ policy: 'resume', ttlMs: 60_000 })
-    await expect(opens(DEFAULT_RULES)).rejects.toThrow('SESSION_TTL_SECONDS=60')
-  })
-
   it('[CAS-4] come from exactly one server when several start concurrently with different rules', async () => {
     const competingRules = [DEFAULT_RULES, reject]
     const results = await Promise.allSettled(competingRules.map(opens))

@@ -1,9 +1,15 @@
-import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { SCHEMA_STEPS } from '../../src/backend/storage/cassandra/schema-steps.ts'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
+import { connect } from '../../src/backend/storage/cassandra/connect.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
+import { Schema } from '../../src/backend/storage/cassandra/schema.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep } from '../../src/backend/storage/cassandra/schema-steps.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES, describeRules } from '../../src/backend/sessions/session.ts'
-import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
+import {
+  openCassandraSessionStore,
+  updateCassandraRules,
+} from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
@@ -43,14 +49,12 @@ describe('the schema', () => {
     expect(await keyspace.cql(query, [keyspace.name])).toEqual(before)
   })
 
-  it('[CAS-1] is completed at the next startup if a migration was interrupted', async () => {
-    const readSteps = async () => (await keyspace.cql('SELECT step FROM KS.schema_steps')).length
-    const stepCount = await readSteps()
+  it('[CAS-1] is completed at the next startup if its creation was interrupted', async () => {
     await keyspace.cql('DROP TABLE KS.session_moves')
-    await keyspace.cql('DELETE FROM KS.schema_steps WHERE step IN (4, 7)')
+    await keyspace.cql('DELETE FROM KS.schema_steps WHERE step = 1')
     await closed(keyspace.open())
     expect(await keyspace.cql('SELECT * FROM KS.session_moves')).toEqual([])
-    expect(await readSteps()).toBe(stepCount)
+    expect(await keyspace.cql('SELECT step FROM KS.schema_steps')).toMatchObject([{ step: 1 }])
   })
 
   it('[CAS-2] defaults to SimpleStrategy with one replica', async () => {
@@ -116,6 +120,60 @@ describe('the schema', () => {
     await expect(keyspace.open({ keyspace: `${keyspace.name}_r`, replication })).rejects.toThrow(
       'is not a valid replication option',
     )
+  })
+})
+
+describe('a migration', () => {
+  let keyspace: TestKeyspace
+
+  beforeEach(async () => {
+    keyspace = await testKeyspace()
+  })
+  afterEach(() => keyspace.drop())
+
+  const migrate = async (...steps: SchemaStep[]) => {
+    const { options } = keyspace
+    const connection = await connect(options, runtime, silentLogger)
+    const schema = new Schema(
+      connection.client,
+      options,
+      consistencyLevels(options),
+      runtime,
+      silentLogger,
+      steps,
+    )
+    try {
+      await schema.prepare()
+    } finally {
+      await connection.close()
+    }
+  }
+  const addTable = (step: number, table: string): SchemaStep => ({
+    step,
+    name: table,
+    statements: (name) => [`CREATE TABLE IF NOT EXISTS ${name}.${table} (id int PRIMARY KEY)`],
+  })
+  const readTables = async () => {
+    const query = 'SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?'
+    return (await keyspace.cql(query, [keyspace.name])).map((row): string => row['table_name'])
+  }
+
+  it('[CAS-1] runs only the steps that are not recorded yet', async () => {
+    await migrate(addTable(1, 'first'))
+    await migrate(addTable(1, 'skipped'), addTable(2, 'second'))
+    expect(await readTables()).toEqual(['first', 'schema_steps', 'second'])
+  })
+
+  it.each([
+    ['no format number', '', /an earlier format \(0\).*CASSANDRA_KEYSPACE.*DROP KEYSPACE/],
+    ['a later format', `Gamemesh format ${FORMAT + 1}`, /a later format.*upgrade Gamemesh/],
+  ])('[CAS-42] rejects a keyspace with %s, and changes nothing', async (_name, comment, message) => {
+    await migrate(addTable(13, 'other'))
+    await keyspace.cql(`ALTER TABLE KS.schema_steps WITH comment = '${comment}'`)
+    await expect(keyspace.open()).rejects.toThrow(message)
+    await expect(updateCassandraRules(keyspace.options, {}, runtime, silentLogger)).rejects.toThrow(message)
+    expect(await readTables()).toEqual(['other', 'schema_steps'])
+    expect(await keyspace.cql('SELECT step FROM KS.schema_steps')).toMatchObject([{ step: 13 }])
   })
 })
 

@@ -7,16 +7,13 @@ function insert(keyspace: TestKeyspace, table: string, row: object, timestampUs:
   return keyspace.cql(`INSERT INTO KS.${table} JSON ? USING TIMESTAMP ?`, [JSON.stringify(row), timestampUs])
 }
 
-/** Writes an ended session to the two public tables, one after the other, as another program would. */
-export async function writeExternalSession(
-  keyspace: TestKeyspace,
-  userId: string,
-  exitedAtMs = Date.now() - 1_000,
-): Promise<string> {
-  const times = { started_at: exitedAtMs - 60_000, exited_at: exitedAtMs }
-  const row = { session_id: v4(), user_id: userId, region: 'legacy', status: 'exited', ...times }
-  await insert(keyspace, 'sessions', row, exitedAtMs * 1_000)
-  await insert(keyspace, 'sessions_by_region_and_user', row, (exitedAtMs + 20) * 1_000)
+/** Writes the public rows of a duplicate start request whose session no longer exists, and returns the session ID. */
+export async function writeOrphanSession(keyspace: TestKeyspace, userId: string): Promise<string> {
+  const startedAtMs = Date.now() - 60_000
+  const state = { region: 'us', started_at: startedAtMs, status: 'active', epoch: 0, version: 1 }
+  const row = { session_id: v4(), user_id: userId, ...state }
+  for (const table of ['sessions_by_region_and_user', 'sessions'])
+    await insert(keyspace, table, row, startedAtMs * 1_000 + 1)
   return row.session_id
 }
 

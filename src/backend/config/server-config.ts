@@ -27,10 +27,7 @@ interface CommonConfig extends Readonly<ReturnType<typeof commonConfig>> {
   readonly getSecrets: () => Secrets
 }
 
-export interface CassandraConfig extends Omit<
-  CassandraOptions,
-  'rules' | 'retentionMs' | 'password' | 'connectTimeoutMs'
-> {
+export interface CassandraConfig extends Omit<CassandraOptions, 'rules' | 'password' | 'connectTimeoutMs'> {
   readonly kind: 'cassandra'
 }
 
@@ -176,6 +173,7 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
     serialSingleDc: env.CASSANDRA_SERIAL_SINGLE_DC,
     timeoutMs: toMs(env.CASSANDRA_TIMEOUT_SECONDS),
     replication: env.CASSANDRA_REPLICATION,
+    regionTable: env.CASSANDRA_REGION_TABLE,
     ...omitUndefined({
       username: env.CASSANDRA_USERNAME,
       localDataCenter: env.CASSANDRA_LOCAL_DC,
@@ -184,13 +182,13 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
   }
 }
 
-/** Returns the Cassandra settings, extended with the session rules, the retention period and the password. */
+/** Returns the Cassandra settings, extended with the session rules and the password. */
 export function cassandraOptions(
   storage: CassandraConfig,
-  { rules, retentionMs, getSecrets }: ServerConfig,
+  { rules, getSecrets }: ServerConfig,
 ): CassandraOptions {
   const password = getSecrets().cassandraPassword
-  return { ...storage, rules, retentionMs, ...(password !== undefined && { password }) }
+  return { ...storage, rules, ...(password !== undefined && { password }) }
 }
 
 function tls(env: CleanEnv): TlsOptions {

@@ -207,6 +207,10 @@ const cassandra = {
     example: 'SimpleStrategy:1',
     desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL map. Surviving the loss of a site takes three data centers; see docs/multi-region.md.',
   }),
+  CASSANDRA_REGION_TABLE: bool({
+    default: false,
+    desc: 'Whether servers also write `sessions_by_region_and_user` for your own queries. The first server stores this choice in the keyspace, and a server with a different value does not start.',
+  }),
   CASSANDRA_SERIAL_CONSISTENCY: oneOf(['SERIAL', 'LOCAL_SERIAL'])({
     default: 'SERIAL',
     desc: 'Consistency level for conditional writes: `SERIAL`, or `LOCAL_SERIAL` if the keyspace is in a single data center.',

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import type { ListPosition, SessionEvents, SessionStore } from '../sessions/ports.ts'
-import { type Session, UNKNOWN_REGION } from '../sessions/session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { RegionHealth } from './region-health.ts'
 import { place, type RankedServer } from './placement/place.ts'
 import { PLACEMENT_POLICIES } from './placement/policies.ts'
@@ -137,7 +137,7 @@ export class Evacuation {
       this.#regionsWithSessions = await this.#withFallback(this.#regionsWithSessions, () =>
         this.#withTimeout((deadline) => store.activeRegions(deadline)),
       )
-      regions.watch(this.#regionsWithSessions.filter((region) => region !== UNKNOWN_REGION))
+      regions.watch(this.#regionsWithSessions)
     }
     const failedRegions = this.#regionsWithSessions.filter(
       (region) => regions.outageMs(region) >= failoverAfterMs,

@@ -77,7 +77,7 @@ export class RetentionSweep {
 
   /** Returns undefined if the batch failed and must be retried. */
   async #deleteBatch(after: string | undefined, signal: AbortSignal): Promise<RetentionStep | undefined> {
-    const endedBeforeMs = retentionCutoffMs(this.#runtime, this.#retentionMs)
+    const endedBeforeMs = this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs() - this.#retentionMs
     try {
       return await withDeadline(this.#runtime, BATCH_DEADLINE_MS, async (deadline) => {
         const cancel = () => deadline.cancel('the server is shutting down')
@@ -94,9 +94,4 @@ export class RetentionSweep {
       return undefined
     }
   }
-}
-
-/** Sessions that ended before the returned time are past the retention period. */
-export function retentionCutoffMs(runtime: Runtime, retentionMs: number): number {
-  return runtime.wallNowMs() - runtime.clockUncertaintyMs() - retentionMs
 }

@@ -9,9 +9,6 @@ export interface Move {
   readonly atMs: number
 }
 
-/** The placeholder region for a session that has no region because an external program wrote it. */
-export const UNKNOWN_REGION = 'unknown'
-
 /** The maximum number of region moves in a session's history. */
 export const MAX_MOVES_KEPT = 20
 

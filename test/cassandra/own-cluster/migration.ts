@@ -1,28 +1,48 @@
 import { expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
+import { connect } from '../../../src/backend/storage/cassandra/connect.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/levels.ts'
+import { Schema } from '../../../src/backend/storage/cassandra/schema.ts'
+import { SCHEMA_STEPS, type SchemaStep } from '../../../src/backend/storage/cassandra/schema-steps.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
+import { runtime } from '../keyspaces.ts'
 import { until } from './play.ts'
-import { admin, open, rig } from './shared-rig.ts'
+import { admin, defaultOptions, rig } from './shared-rig.ts'
 
-const STEP = 'game_backend.schema_steps WHERE step = 10'
+const NEXT_STEP: SchemaStep = {
+  step: SCHEMA_STEPS.length + 1,
+  name: 'a new table',
+  statements: (keyspace) => [`CREATE TABLE IF NOT EXISTS ${keyspace}.added (id int PRIMARY KEY)`],
+}
 
 export function migrationTests(): void {
   it('[CAS-1] waits while a site is unreachable, and completes when the site recovers', async () => {
-    const run = (query: string) =>
-      admin.execute(query, [], { consistency: cassandra.types.consistencies.all })
-    await run(`DELETE FROM ${STEP}`)
-    rig.cutOff('asia')
     const { log, lines } = recordingLogger()
-    const opening = open({ localDataCenter: 'eu', timeoutMs: 1_000 }, log)
-    opening.catch(() => {})
+    const options = { ...defaultOptions(), localDataCenter: 'eu', timeoutMs: 1_000 }
+    const connection = await connect(options, runtime, log)
+    const steps = [...SCHEMA_STEPS, NEXT_STEP]
+    rig.cutOff('asia')
+    const migration = new Schema(
+      connection.client,
+      options,
+      consistencyLevels(options),
+      runtime,
+      log,
+      steps,
+    ).prepare()
+    migration.catch(() => {})
     try {
       await until('the store explains the wait', () =>
         lines.some((line) => line.includes('an upgrade requires every node to be up')),
       )
     } finally {
       await rig.heal()
-      await (await opening).close()
+      await Promise.allSettled([migration])
+      await connection.close()
     }
-    expect((await run(`SELECT step FROM ${STEP}`)).rows).toHaveLength(1)
+    await migration
+    const query = `SELECT step FROM game_backend.schema_steps WHERE step = ${NEXT_STEP.step}`
+    const { rows } = await admin.execute(query, [], { consistency: cassandra.types.consistencies.all })
+    expect(rows).toHaveLength(1)
   })
 }

@@ -40,7 +40,7 @@ export async function setSessionTtl(ttlMs: number): Promise<void> {
   await updateCassandraRules(defaultOptions(), { ttlMs }, runtime, silentLogger)
 }
 
-function defaultOptions(): CassandraOptions {
+export function defaultOptions(): CassandraOptions {
   return {
     contactPoints: SITES.map((site) => rig.node(site).host),
     keyspace: 'game_backend',

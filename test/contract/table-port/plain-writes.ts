@@ -10,17 +10,8 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
       const session = newSession()
       expect(await publicRow(session.sessionId)).toBeUndefined()
       await call((tables) => tables.write([{ table: 'sessions', session }], 1_000))
-      const { sessionId, userId, region, startedAtMs } = session
-      expect(await publicRow(sessionId)).toEqual({
-        sessionId,
-        userId,
-        region,
-        startedAtMs,
-        status: 'active',
-        exitedAtMs: undefined,
-        version: 1,
-        writtenAtUs: 1_000,
-      })
+      const { sessionId } = session
+      expect(await publicRow(sessionId)).toEqual({ ...session, writtenAtUs: 1_000 })
       expect(await call((tables) => tables.readPublicRow(sessionId, 'plain'))).toBeDefined()
     })
 

@@ -152,7 +152,7 @@ export class FinalState {
       row.region === region &&
       row.status === session.status &&
       row.startedAtMs === session.startedAtMs &&
-      row.exitedAtMs === exitedAtMs
+      endTime(row) === exitedAtMs
     if (!isConsistent)
       yield [
         'a row in the sessions table does not match its session',

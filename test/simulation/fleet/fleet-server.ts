@@ -216,7 +216,6 @@ export class FleetServer {
       events: noMetrics,
       log,
       sweep: FAST_SWEEP,
-      retentionMs: plan.retentionMs,
     })
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`

@@ -1,10 +1,4 @@
-import { SESSION_STATUSES, type Session } from '../../../src/backend/sessions/session.ts'
-import type {
-  PlainWrite,
-  PublicRow,
-  ReadLevel,
-  TablePort,
-} from '../../../src/backend/storage/cassandra/table-port.ts'
+import type { PlainWrite, ReadLevel, TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
@@ -39,13 +33,6 @@ function localWriteBug(name: string, table: PlainWrite['table']): PlantedBug {
   }))
 }
 
-function toSession(row: PublicRow): Session {
-  const { sessionId, userId, region = '', startedAtMs = 0, exitedAtMs = 0, version = 1 } = row
-  const status = SESSION_STATUSES.find((known) => known === row.status) ?? 'active'
-  const fields = { sessionId, userId, region, startedAtMs, version, epoch: 0 }
-  return status === 'active' ? { ...fields, status } : { ...fields, status, exitedAtMs }
-}
-
 const BUGS: readonly PlantedBug[] = [
   tableBug('user_sessions is read at QUORUM instead of SERIAL', (tables) => {
     const weaken = (level: ReadLevel) => (level === 'serial' ? 'quorum' : level)
@@ -67,7 +54,7 @@ const BUGS: readonly PlantedBug[] = [
           withMethods(store, {
             async find(sessionId, ...rest) {
               const row = await tablesByServer.get(server)?.readPublicRow(sessionId, 'plain')
-              return row ? toSession(row) : store.find(sessionId, ...rest)
+              return row ?? store.find(sessionId, ...rest)
             },
           }),
       }

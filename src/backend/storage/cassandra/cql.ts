@@ -1,8 +1,9 @@
 import type cassandra from 'cassandra-driver'
 import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
-import { type Move, type Session, SESSION_STATUSES } from '../../sessions/session.ts'
+import type { Move, Session } from '../../sessions/session.ts'
 import { deletionWriteStatement } from './deletion-cql.ts'
+import { insertParams, parseSession, SESSION_CQL, updateParams } from './session-columns.ts'
 import { OWNER_TTL_SECONDS } from './session-owners.ts'
 import type { Statement } from './statement.ts'
 import {
@@ -35,6 +36,11 @@ export function statements(keyspace: string) {
   const activeInBucket = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
   const beforeCursor = 'AND (started_at, session_id) < (?, ?)'
   const atPosition = 'AND started_at = ? AND session_id = ?'
+  const { names, placeholders, assignments } = SESSION_CQL
+  const authorityColumns = `${names}, started_by, ended_by, kept_by`
+  const insertAuthority = `INSERT INTO ${authority} (${names}, started_by) VALUES (${placeholders}, ?)`
+  const putCopy = (table: string) =>
+    `INSERT INTO ${keyspace}.${table} (${names}) VALUES (${placeholders}) USING TIMESTAMP ?`
   return {
     keyspace,
     // DISTINCT returns the static columns even if the partition has no rows.
@@ -45,26 +51,18 @@ export function statements(keyspace: string) {
       `UPDATE ${authority} SET kept_by = null WHERE user_id = ? AND session_id = '-' ` +
       'IF version = 0 AND active_session_id = null AND last_session_id = null',
     readUserSessions:
-      'SELECT active_session_id, last_session_id, session_id, region, started_at, status, exited_at, epoch, ' +
-      `version, started_by, ended_by, kept_by, moved_from, moved_at FROM ${authority} ` +
+      `SELECT active_session_id, last_session_id, ${authorityColumns} FROM ${authority} ` +
       'WHERE user_id = ? AND session_id IN ?',
 
-    insertDecided:
-      `INSERT INTO ${authority} (user_id, session_id, region, started_at, status, exited_at, epoch, version, ` +
-      'started_by) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
+    insertDecided: `${insertAuthority} IF NOT EXISTS`,
     updateDecided:
-      `UPDATE ${authority} SET region = ?, status = ?, exited_at = ?, epoch = ?, version = ?, ended_by = ?, ` +
-      'moved_from = ?, moved_at = ? WHERE user_id = ? AND session_id = ? ' +
+      `UPDATE ${authority} SET ${assignments}, ended_by = ? WHERE user_id = ? AND session_id = ? ` +
       'IF version = ? AND kept_by = ? AND started_at = ?',
     markKept:
       `UPDATE ${authority} SET kept_by = ? WHERE user_id = ? AND session_id = ? ` +
       "IF version = ? AND status = 'active'",
-    insertUnconditionally:
-      `INSERT INTO ${authority} (user_id, session_id, region, started_at, status, epoch, version, started_by) ` +
-      'VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
-    readAuthority:
-      'SELECT user_id, session_id, region, started_at, status, exited_at, epoch, version, started_by, ended_by, ' +
-      `kept_by, moved_from, moved_at FROM ${authority} WHERE token(user_id) > ? AND token(user_id) <= ?`,
+    insertUnconditionally: `${insertAuthority} USING TIMESTAMP ?`,
+    readAuthority: `SELECT ${authorityColumns} FROM ${authority} WHERE token(user_id) > ? AND token(user_id) <= ?`,
     putKeepAlive:
       `INSERT INTO ${keyspace}.session_keep_alives (session_id, seen_at) VALUES (?, ?) ` +
       'USING TIMESTAMP ? AND TTL ?',
@@ -79,16 +77,9 @@ export function statements(keyspace: string) {
       'IF active_session_id = ? AND last_session_id = ?',
     freeSlot: `UPDATE ${authority} SET active_session_id = null WHERE user_id = ? IF active_session_id = ?`,
 
-    readPublicRow:
-      'SELECT user_id, region, started_at, status, exited_at, version, writetime(user_id) AS w1, ' +
-      'writetime(region) AS w2, writetime(started_at) AS w3, writetime(status) AS w4 ' +
-      `FROM ${keyspace}.sessions WHERE session_id = ?`,
-    putSession:
-      `INSERT INTO ${keyspace}.sessions (session_id, user_id, region, started_at, status, exited_at, epoch, ` +
-      'version) VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
-    putByRegionAndUser:
-      `INSERT INTO ${keyspace}.sessions_by_region_and_user (region, user_id, session_id, started_at, status, ` +
-      'exited_at, version) VALUES (?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
+    readPublicRow: `SELECT ${names}, writetime(version) AS written_at FROM ${keyspace}.sessions WHERE session_id = ?`,
+    putSession: putCopy('sessions'),
+    putByRegionAndUser: putCopy('sessions_by_region_and_user'),
     putByUser:
       `INSERT INTO ${keyspace}.sessions_by_user (user_id, started_at, session_id) VALUES (?, ?, ?) ` +
       'USING TIMESTAMP ?',
@@ -143,19 +134,17 @@ export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: s
 }
 
 function insertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
-  const { userId, sessionId, region, status, epoch } = session
-  const startedAt = new Date(session.startedAtMs)
-  const stateParams = [status, exitedAtParam(session), epoch, BigInt(session.version), startedBy]
-  return { query: cql.insertDecided, params: [userId, sessionId, region, startedAt, ...stateParams] }
+  return { query: cql.insertDecided, params: [...insertParams(session), startedBy] }
 }
 
 function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, ifVersion: number): Statement {
-  const { userId, sessionId, region, status, epoch, lastMove } = session
-  const updateParams = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
-  const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
+  const { userId, sessionId } = session
   // Pass null to require that `kept_by` is empty. Passing undefined would leave the parameter unbound.
   const conditions = [BigInt(ifVersion), keptBy ?? null, new Date(session.startedAtMs)]
-  return { query: cql.updateDecided, params: [...updateParams, ...move, userId, sessionId, ...conditions] }
+  return {
+    query: cql.updateDecided,
+    params: [...updateParams(session), endedBy, userId, sessionId, ...conditions],
+  }
 }
 
 function slotStatement(cql: Cql, session: Session, slot: SlotChange): Statement | undefined {
@@ -215,13 +204,9 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
 }
 
 function unconditionalInsertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
-  const { userId, sessionId, region, startedAtMs, status, epoch, version } = session
-  assert(status === 'active', 'a new session must be active')
-  const fields = [region, new Date(startedAtMs), status, epoch, BigInt(version), startedBy]
-  return {
-    query: cql.insertUnconditionally,
-    params: [userId, sessionId, ...fields, BigInt(INSERT_TIMESTAMP_US)],
-  }
+  assert(session.status === 'active', 'a new session must be active')
+  const params = [...insertParams(session), startedBy, BigInt(INSERT_TIMESTAMP_US)]
+  return { query: cql.insertUnconditionally, params }
 }
 
 type SessionWrite = Extract<
@@ -242,29 +227,12 @@ function sessionStatement(cql: Cql, row: SessionWrite, at: bigint): Statement {
     }
   }
   const { session, table } = row
-  const { sessionId, userId, region, status, epoch } = session
-  const startedAt = new Date(session.startedAtMs)
-  const version = BigInt(session.version)
-  const exitedAt = exitedAtParam(session)
-  switch (table) {
-    case 'sessions':
-      return {
-        query: cql.putSession,
-        params: [sessionId, userId, region, startedAt, status, exitedAt, epoch, version, at],
-      }
-    case 'sessions_by_region_and_user':
-      return {
-        query: cql.putByRegionAndUser,
-        params: [region, userId, sessionId, startedAt, status, exitedAt, version, at],
-      }
-    default:
-      return { query: cql.putByUser, params: [userId, startedAt, sessionId, at] }
+  if (table === 'sessions_by_user') {
+    const params = [session.userId, new Date(session.startedAtMs), session.sessionId, at]
+    return { query: cql.putByUser, params }
   }
-}
-
-/** Returns undefined for an active session, so that the column stays unset. Binding null would write a tombstone. */
-function exitedAtParam(session: Session): Date | undefined {
-  return session.status === 'active' ? undefined : new Date(session.exitedAtMs)
+  const query = table === 'sessions' ? cql.putSession : cql.putByRegionAndUser
+  return { query, params: [...insertParams(session), at] }
 }
 
 type Row = cassandra.types.Row
@@ -292,58 +260,26 @@ export function parseSlot(row: Row): Slot {
   }
 }
 
-export function parseAuthorityRow(row: Row, userId: string): AuthorityRow {
-  const startedBy = stringColumn(row, 'started_by')
-  const endedBy = stringColumn(row, 'ended_by')
-  const keptBy = stringColumn(row, 'kept_by')
-  return {
-    session: parseSession(row, userId),
-    ...(startedBy === undefined ? {} : { startedBy }),
-    ...(endedBy === undefined ? {} : { endedBy }),
-    ...(keptBy === undefined ? {} : { keptBy }),
-  }
+/** Skips incomplete rows. */
+export function parseAuthorityRows(rows: readonly Row[]): AuthorityRow[] {
+  return rows.flatMap((row) => {
+    const session = parseSession(row)
+    if (!session) return []
+    const startedBy = stringColumn(row, 'started_by')
+    const endedBy = stringColumn(row, 'ended_by')
+    const keptBy = stringColumn(row, 'kept_by')
+    return {
+      session,
+      ...(startedBy === undefined ? {} : { startedBy }),
+      ...(endedBy === undefined ? {} : { endedBy }),
+      ...(keptBy === undefined ? {} : { keptBy }),
+    }
+  })
 }
 
-function parseSession(row: Row, userId: string): Session {
-  const sessionId = stringColumn(row, 'session_id')
-  const region = stringColumn(row, 'region')
-  const startedAtMs = timestampColumn(row, 'started_at')
-  const status = SESSION_STATUSES.find((known) => known === row['status'])
-  const version = numberColumn(row, 'version')
-  assert(
-    sessionId !== undefined && region !== undefined && startedAtMs !== undefined && status && version,
-    `the row of session ${sessionId} in user_sessions is incomplete`,
-  )
-  const from = stringColumn(row, 'moved_from')
-  const fields = {
-    sessionId,
-    userId,
-    region,
-    startedAtMs,
-    epoch: numberColumn(row, 'epoch') ?? 0,
-    version,
-    ...(from !== undefined && {
-      lastMove: { from, to: region, atMs: timestampColumn(row, 'moved_at') ?? startedAtMs },
-    }),
-  }
-  if (status === 'active') return { ...fields, status }
-  return { ...fields, status, exitedAtMs: timestampColumn(row, 'exited_at') ?? startedAtMs }
-}
-
-/** Returns undefined for a row that has no user ID, because such a row is not a session. */
-export function parsePublicRow(row: Row, sessionId: string): PublicRow | undefined {
-  const userId = stringColumn(row, 'user_id')
-  if (userId === undefined) return undefined
-  return {
-    sessionId,
-    userId,
-    region: stringColumn(row, 'region'),
-    startedAtMs: timestampColumn(row, 'started_at'),
-    status: stringColumn(row, 'status'),
-    exitedAtMs: timestampColumn(row, 'exited_at'),
-    version: numberColumn(row, 'version'),
-    writtenAtUs: Math.max(...['w1', 'w2', 'w3', 'w4'].map((column) => numberColumn(row, column) ?? 0)),
-  }
+export function parsePublicRow(row: Row): PublicRow | undefined {
+  const session = parseSession(row)
+  return session && { ...session, writtenAtUs: countColumn(row, 'written_at') }
 }
 
 export function parseMove(row: Row): Move {
@@ -364,29 +300,4 @@ export function parseActiveEntry(row: Row): ActiveEntry {
 
 export function countColumn(row: Row | undefined, column: string): number {
   return (row && numberColumn(row, column)) ?? 0
-}
-
-/**
- * Parses rows from a table scan. Skips incomplete rows, such as the row for a partition that has only static columns.
- */
-export function parseAuthorityRows(rows: readonly Row[]): AuthorityRow[] {
-  return rows.flatMap((row) => {
-    const userId = stringColumn(row, 'user_id')
-    return userId === undefined || !isComplete(row) ? [] : [parseAuthorityRow(row, userId)]
-  })
-}
-
-/**
- * Returns whether the row has all required columns. Columns can be missing if a replica received an update before the
- * original insert.
- */
-export function isComplete(row: Row): boolean {
-  const hasKeys = stringColumn(row, 'session_id') !== undefined && stringColumn(row, 'region') !== undefined
-  const isKnown = SESSION_STATUSES.some((known) => known === row['status'])
-  return (
-    hasKeys &&
-    isKnown &&
-    timestampColumn(row, 'started_at') !== undefined &&
-    Boolean(numberColumn(row, 'version'))
-  )
 }

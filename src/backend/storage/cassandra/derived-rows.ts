@@ -35,22 +35,16 @@ export function derivedTimestampUs(session: Session): number {
 export class DerivedRows {
   readonly #tables: TablePort
   readonly #active: ActiveList
-  readonly #regionTable: { readonly isEnabled: boolean }
+  readonly #hasRegionTable: boolean
   readonly #runtime: Runtime
   readonly #random: RandomStream
   readonly #log: Logger
   readonly #inFlight = new Map<string, Promise<void>>()
 
-  constructor(
-    tables: TablePort,
-    active: ActiveList,
-    regionTable: { readonly isEnabled: boolean },
-    runtime: Runtime,
-    log: Logger,
-  ) {
+  constructor(tables: TablePort, active: ActiveList, hasRegionTable: boolean, runtime: Runtime, log: Logger) {
     this.#tables = tables
     this.#active = active
-    this.#regionTable = regionTable
+    this.#hasRegionTable = hasRegionTable
     this.#runtime = runtime
     this.#random = runtime.random('cassandra-derived')
     this.#log = log
@@ -85,7 +79,7 @@ export class DerivedRows {
   async ensure(session: Session, call: Call): Promise<boolean> {
     const level = this.#tables.usesLocalQuorum ? 'plain' : 'quorum'
     const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, level))
-    if (row?.version === undefined || row.version < session.version) await this.rewrite(session)
+    if (!row || row.version < session.version) await this.rewrite(session)
     return row !== undefined
   }
 
@@ -95,7 +89,7 @@ export class DerivedRows {
     return (
       rows.isInUserList &&
       rows.isInActiveList === (session.status === 'active') &&
-      (!this.#regionTable.isEnabled || (rows.regionRowVersion ?? 0) >= session.version)
+      (!this.#hasRegionTable || (rows.regionRowVersion ?? 0) >= session.version)
     )
   }
 
@@ -129,7 +123,7 @@ export class DerivedRows {
         { table: 'sessions_by_user', session },
         await this.#active.buildWrite(session),
       ]
-      if (this.#regionTable.isEnabled) rows.push({ table: 'sessions_by_region_and_user', session })
+      if (this.#hasRegionTable) rows.push({ table: 'sessions_by_region_and_user', session })
       rows.push(...moveWrites(session))
       await this.#tables.write(rows, timestampUs)
     }, session)

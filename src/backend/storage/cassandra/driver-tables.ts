@@ -12,12 +12,10 @@ import { scanPage } from './token-scan.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import {
   parseActiveEntry,
-  parseAuthorityRow,
   parseAuthorityRows,
   countColumn,
   timestampColumn,
   decisionStatements,
-  isComplete,
   markKeptStatement,
   parseMove,
   plainWriteStatement,
@@ -104,10 +102,7 @@ export class DriverTables implements TablePort {
     const rows = await this.#readRows(this.#cql.readUserSessions, params, this.#levels.read(level))
     const [first] = rows
     if (!first) return { rows: [] }
-    return {
-      slot: parseSlot(first),
-      rows: rows.filter(isComplete).map((row) => parseAuthorityRow(row, userId)),
-    }
+    return { slot: parseSlot(first), rows: parseAuthorityRows(rows) }
   }
 
   async decide(decision: Decision): Promise<DecisionOutcome> {
@@ -124,7 +119,7 @@ export class DriverTables implements TablePort {
   async readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined> {
     const consistency = level === 'plain' ? this.#levels.lookup : this.#levels.read(level)
     const [row] = await this.#readRows(this.#cql.readPublicRow, [sessionId], consistency)
-    return row && parsePublicRow(row, sessionId)
+    return row && parsePublicRow(row)
   }
 
   async readOwner(sessionId: string): Promise<string | undefined> {

@@ -69,8 +69,8 @@ export class Erasure {
   }
 
   /**
-   * Deletes the user's remaining `sessions` rows. These come from an external program, or from a session that started
-   * during the erasure.
+   * Deletes the user's remaining `sessions` rows. These come from a duplicate start request, or from a session that
+   * started during the erasure.
    */
   async #deletePublicRows(ids: readonly string[]): Promise<void> {
     const rows = await Promise.all(
@@ -78,7 +78,7 @@ export class Erasure {
     )
     await this.#deleteSessions(ids)
     const ownRows = rows.flatMap((row) => (row?.userId === this.#userId ? [row] : []))
-    await Promise.all(ownRows.map((row) => this.#deleter.deletePublicRow(row, this.#call)))
+    await Promise.all(ownRows.map((row) => this.#deleter.deleteStrayRows(row, [row], this.#call)))
   }
 
   /**

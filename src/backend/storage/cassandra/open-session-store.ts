@@ -15,13 +15,12 @@ import { LocalCommitGuard } from './local-commit.ts'
 import { CassandraMatchStore } from './match-store.ts'
 import { readNodes } from './node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
-import { isRegionTableEnabled, RegionTable, disableRegionTable, enableRegionTable } from './region-table.ts'
 import { SLOW_SWEEP } from './repair.ts'
 import { Schema } from './schema.ts'
 import { CassandraPlayerStore } from './player-store.ts'
 import { CassandraServerRegistry } from './server-registry.ts'
 import { SessionRepository } from './session-repository.ts'
-import { checkRules, readRules, initRules, writeRules } from './rules.ts'
+import { initSettings, readRules, writeRules } from './rules.ts'
 
 /**
  * Connects to Cassandra, migrates the schema and opens the session store. If startup fails, rejects with an
@@ -59,25 +58,22 @@ export async function openCassandraSessionStore(
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     const schema = new Schema(client, options, levels, runtime, log)
-    await schema.prepare(async () => checkRules(keyspace, await initRules(settings, rules), rules))
+    await schema.prepare(() => initSettings(settings, options))
     const dataCenters = client.hosts.values().map((host) => host.datacenter)
     checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
     await connection.close()
     throw error
   }
-  const regionTable = new RegionTable(settings, runtime, log)
-  await regionTable.check()
   const repository = new SessionRepository({
     tables: new DriverTables(connection, keyspace, levels),
     rules,
     runtime,
     events,
     log,
-    readRules: async () => ({ ...rules, ...(await readRules(settings)) }),
-    regionTable,
+    readRules: () => readRules(settings),
+    regionTable: options.regionTable ?? false,
     sweep: SLOW_SWEEP,
-    retentionMs: options.retentionMs,
   })
   repository.run()
   return Object.assign(repository, {
@@ -110,34 +106,12 @@ export function updateCassandraRules(
   change: Partial<SessionRules>,
   runtime: Runtime,
   log: Logger,
-): Promise<{
-  readonly before: SessionRules | undefined
-  readonly now: SessionRules
-  readonly regionTable: boolean
-}> {
+): Promise<{ readonly before: SessionRules | undefined; readonly now: SessionRules }> {
   return withKeyspace(options, runtime, log, async ({ settings }) => {
-    const storedRules = await readRules(settings)
-    const before = storedRules && { ...DEFAULT_RULES, ...storedRules }
+    const before = await readRules(settings)
     const now = { ...DEFAULT_RULES, ...before, ...change }
     if (!before || !sameRules(before, now)) await writeRules(settings, now)
-    return { before, now, regionTable: await isRegionTableEnabled(settings) }
-  })
-}
-
-/**
- * Enables or disables writes to `sessions_by_region_and_user`. If writes are enabled, the promise resolves
- * after the table has been backfilled.
- */
-export function setCassandraRegionTable(
-  options: CassandraOptions,
-  change: 'on' | 'off',
-  runtime: Runtime,
-  log: Logger,
-): Promise<void> {
-  return withKeyspace(options, runtime, log, async ({ settings }, connection) => {
-    if (change === 'off') return disableRegionTable(settings)
-    const tables = new DriverTables(connection, keyspaceName(options), consistencyLevels(options))
-    return enableRegionTable(settings, tables, runtime)
+    return { before, now }
   })
 }
 

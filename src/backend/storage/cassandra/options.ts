@@ -44,8 +44,8 @@ export interface CassandraOptions {
   readonly tls?: TlsOptions
   /** The session rules. They must match the rules stored in the keyspace. */
   readonly rules: SessionRules
-  /** A session is not imported if it ended before this retention period. 0 or undefined means no limit. */
-  readonly retentionMs?: number
+  /** Whether to write `sessions_by_region_and_user`. It must match the setting stored in the keyspace. */
+  readonly regionTable?: boolean
 }
 
 export const DEFAULT_TIMEOUT_MS = 5_000

@@ -6,7 +6,7 @@ import type { Session } from '../../sessions/session.ts'
 import { bucketFor } from './active-list.ts'
 import { boundedMap, Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
-import { indexRowDeletions, type SessionDeleter } from './session-deleter.ts'
+import { indexRowDeletions, type SessionDeleter, type SessionKey } from './session-deleter.ts'
 import type { AuthorityRow, PlainWrite, PublicRow, ScanCursor, TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
@@ -27,18 +27,19 @@ interface StrayEntry {
 }
 
 export function isStale(row: PublicRow, session: Session): boolean {
-  return row.version === undefined || row.version < session.version
+  return row.version < session.version
 }
 
-/** Returns whether a `sessions` row differs from the session's state in `user_sessions`. */
+/**
+ * Returns whether a `sessions` row differs from the session's state in `user_sessions`. Every change raises the version,
+ * but the rows of a duplicate start request can have the same version with another region or start time.
+ */
 export function conflicts(row: PublicRow, session: Session): boolean {
-  const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
   return (
     row.version !== session.version ||
     row.region !== session.region ||
     row.startedAtMs !== session.startedAtMs ||
-    row.status !== session.status ||
-    row.exitedAtMs !== exitedAtMs
+    row.status !== session.status
   )
 }
 
@@ -64,26 +65,25 @@ export class Repair {
   }
 
   /** Repairs a `sessions` row that is missing, stale or inconsistent with `user_sessions`. */
-  publicRow({ userId, sessionId }: Pick<PublicRow, 'userId' | 'sessionId'>): Promise<void> {
+  publicRow({ userId, sessionId }: SessionKey): Promise<void> {
+    const { tables, authority, derived, deleter } = this.#deps
     return this.#runDeduplicated(sessionId, async (call) => {
-      const confirmedRow = await this.#deps.authority.confirm(userId, sessionId, call)
+      const confirmedRow = await authority.confirm(userId, sessionId, call)
       if (!confirmedRow) return
       const { session } = confirmedRow
-      const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
+      const present = await call.read(() => tables.readPublicRow(sessionId, 'quorum'))
       if (!present) {
-        const wasDeleted = (await this.#deps.deleter.finishDeletion(session, call)) !== undefined
-        return wasDeleted ? undefined : this.#deps.derived.rewrite(session)
+        const wasDeleted = (await deleter.finishDeletion(session, call)) !== undefined
+        return wasDeleted ? undefined : derived.rewrite(session)
       }
       // A normal write can replace the stored row only if that row has a lower timestamp. A duplicate start request may
       // have left a row with a higher timestamp.
       const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
-      if (canOverwrite && isStale(present, session)) return this.#deps.derived.rewrite(session)
+      if (canOverwrite && isStale(present, session)) return derived.rewrite(session)
       if (present.userId !== userId || !conflicts(present, session)) return
-      const raisedRow = await this.#deps.authority.raiseVersionAbove(present, confirmedRow, call)
-      if (raisedRow) await this.#deps.derived.write(raisedRow)
-      const { region, startedAtMs } = present
-      if (region === undefined || startedAtMs === undefined) return
-      await this.#removeStrayEntry({ userId, sessionId, region, startedAtMs }, session)
+      const raisedRow = await authority.raiseVersionAbove(present, confirmedRow, call)
+      if (raisedRow) await derived.write(raisedRow)
+      await this.#removeStrayEntry(present, session)
     })
   }
 

@@ -3,61 +3,43 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime } from '../../../base/runtime-port.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
-import {
-  DEFAULT_RULES,
-  describeRules,
-  sameRules,
-  SESSION_POLICIES,
-  type SessionPolicy,
-  type SessionRules,
-} from '../../sessions/session.ts'
-import { CassandraStartError } from './options.ts'
+import { describeRules, sameRules, type SessionRules } from '../../sessions/session.ts'
+import { type CassandraOptions, CassandraStartError, keyspaceName } from './options.ts'
 
-const POLICY = 'session_policy'
-const TTL = 'session_ttl_ms'
+/** The names of rows in the `settings` table. */
+const RULES = 'session_rules'
+const REGION_TABLE = 'region_table'
 
 /**
- * Stores `rules` if the keyspace has no rules yet, and returns the stored rules. The policy and the TTL are written
- * separately. A server writes its TTL only if its policy matches the stored policy. Otherwise, concurrent startups
- * could combine one server's policy with another server's TTL.
+ * Stores the session rules and the region table setting if the keyspace has none yet, and throws if the stored values
+ * differ. All servers must agree on the region table, or it would silently miss some sessions.
  */
-export async function initRules(settings: ClusterValues, rules: SessionRules): Promise<SessionRules> {
-  const policy = parsePolicy(await settings.replace(POLICY, undefined, rules.policy))
-  if (policy !== rules.policy) return { ...DEFAULT_RULES, ...(await readRules(settings)), policy }
-  return { policy, ttlMs: Number(await settings.replace(TTL, undefined, String(rules.ttlMs))) }
-}
-
-/** Returns undefined if the keyspace has no rules yet. */
-export async function readRules(settings: ClusterValues): Promise<Partial<SessionRules> | undefined> {
-  const [policy, ttl] = await Promise.all([settings.read(POLICY), settings.read(TTL)])
-  if (policy === undefined && ttl === undefined) return undefined
-  return {
-    ...(policy !== undefined && { policy: parsePolicy(policy) }),
-    ...(ttl !== undefined && { ttlMs: Number(ttl) }),
-  }
-}
-
-export async function writeRules(settings: ClusterValues, { policy, ttlMs }: SessionRules): Promise<void> {
-  await write(settings, POLICY, policy)
-  await write(settings, TTL, String(ttlMs))
-}
-
-async function write(settings: ClusterValues, name: string, value: string): Promise<void> {
-  let storedValue = await settings.read(name)
-  while (storedValue !== value) storedValue = await settings.replace(name, storedValue, value)
-}
-
-function parsePolicy(storedValue: string | undefined): SessionPolicy {
-  const policy = SESSION_POLICIES.find((known) => known === storedValue)
-  if (policy) return policy
+export async function initSettings(settings: ClusterValues, options: CassandraOptions): Promise<void> {
+  const { rules, regionTable = false } = options
+  const keyspace = `keyspace ${keyspaceName(options)}`
+  const storedRules = parseRules(await settings.replace(RULES, undefined, JSON.stringify(rules))) ?? rules
+  if (!sameRules(storedRules, rules)) throw new RulesMismatchError(keyspace, storedRules, rules)
+  const storedRegionTable = await settings.replace(REGION_TABLE, undefined, String(regionTable))
+  if (storedRegionTable === String(regionTable)) return
   throw new CassandraStartError(
-    `the keyspace uses the session policy "${storedValue}", which this version does not support; upgrade Gamemesh`,
+    `${keyspace} was created with CASSANDRA_REGION_TABLE=${storedRegionTable}, which cannot be changed; ` +
+      'use that value, or set CASSANDRA_KEYSPACE to a new name',
   )
 }
 
-export function checkRules(keyspace: string, storedRules: SessionRules, configured: SessionRules): void {
-  if (sameRules(storedRules, configured)) return
-  throw new RulesMismatchError(`keyspace ${keyspace}`, storedRules, configured)
+/** Returns undefined if the keyspace has no rules yet. */
+export async function readRules(settings: ClusterValues): Promise<SessionRules | undefined> {
+  return parseRules(await settings.read(RULES))
+}
+
+export async function writeRules(settings: ClusterValues, rules: SessionRules): Promise<void> {
+  const value = JSON.stringify(rules)
+  let storedValue = await settings.read(RULES)
+  while (storedValue !== value) storedValue = await settings.replace(RULES, storedValue, value)
+}
+
+function parseRules(storedValue: string | undefined): SessionRules | undefined {
+  return storedValue === undefined ? undefined : JSON.parse(storedValue)
 }
 
 /** How often a running server checks whether the stored rules have changed. */

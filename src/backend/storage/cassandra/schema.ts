@@ -4,22 +4,25 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { RulesMismatchError } from '../../sessions/errors.ts'
-import { CassandraClusterValues } from './cluster-values.ts'
 import { describeError, responseCode } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from './options.ts'
-import { disableRegionTable } from './region-table.ts'
-import { SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
 
 const { types } = cassandra
 const { unauthorized, configError, syntaxError } = types.responseErrorCodes
 
-/** The statements that create the tables for the migration history and the shared settings. */
-function metadataTables(keyspace: string): readonly string[] {
-  return [
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp)`,
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.settings (name text PRIMARY KEY, value text)`,
-  ]
+/**
+ * The table comment of `schema_steps` is the keyspace's format. That table is created first, and its comment is part of
+ * the same statement, so even a half-created keyspace has a format.
+ */
+const FORMAT_COMMENT = /^Gamemesh format (\d+)$/
+
+function createStepsTable(keyspace: string): string {
+  return (
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp) ` +
+    `WITH comment = 'Gamemesh format ${FORMAT}'`
+  )
 }
 
 /** Startup fails if the migration takes longer than this. */
@@ -33,7 +36,8 @@ const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
 /**
  * Migrates the schema to the current version. Several servers can migrate at once: every statement is
  * idempotent, all servers send their statements to the same node, and failed statements are retried. A
- * server that finds the schema up to date sends no schema change, so it can start while a site is down.
+ * server that finds the schema up to date sends no schema change, so it can start while a site is down. A keyspace
+ * in another format is rejected before anything is written.
  */
 export class Schema {
   readonly #client: cassandra.Client
@@ -42,6 +46,7 @@ export class Schema {
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #keyspace: string
+  readonly #steps: readonly SchemaStep[]
 
   constructor(
     client: cassandra.Client,
@@ -49,6 +54,7 @@ export class Schema {
     levels: ConsistencyLevels,
     runtime: Runtime,
     log: Logger,
+    steps = SCHEMA_STEPS,
   ) {
     this.#client = client
     this.#options = options
@@ -56,6 +62,7 @@ export class Schema {
     this.#runtime = runtime
     this.#log = log
     this.#keyspace = keyspaceName(options)
+    this.#steps = steps
   }
 
   /** Runs the migrations and then `afterMigration`. If either step fails, both steps are retried. */
@@ -95,8 +102,10 @@ export class Schema {
   }
 
   async #migrate(): Promise<void> {
-    const done = await this.#completedSteps()
-    const pending = SCHEMA_STEPS.filter(({ step }) => !done.has(step))
+    const format = await this.#readFormat()
+    if (format !== undefined) this.#checkFormat(format)
+    const done = format === undefined ? new Set<number>() : await this.#completedSteps()
+    const pending = this.#steps.filter(({ step }) => !done.has(step))
     if (pending.length === 0) return
     const keyspace = this.#keyspace
     const node = this.#schemaNode()
@@ -105,13 +114,14 @@ export class Schema {
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
     if (!(await this.replication())) await this.#createKeyspace(node)
-    const statements = [...metadataTables(keyspace), ...pending.flatMap((step) => step.statements(keyspace))]
-    for (const statement of statements) await this.#client.execute(statement, [], node)
+    await this.#client.execute(createStepsTable(keyspace), [], node)
+    // A server with another format may have created the table first.
+    this.#checkFormat((await this.#readFormat(node)) ?? FORMAT)
+    for (const statement of pending.flatMap((step) => step.statements(keyspace)))
+      await this.#client.execute(statement, [], node)
     // Schema agreement takes seconds, so wait only once, after all steps have run. The steps are recorded as done only
     // after the nodes agree.
     await this.#waitForAgreement(node)
-    if (done.size === 0)
-      await disableRegionTable(new CassandraClusterValues(this.#client, `${keyspace}.settings`, this.#levels))
     await Promise.all(pending.map((step) => this.#recordStep(step)))
     this.#log.info('schema migration applied', {
       steps: pending.map(({ step }) => step).join(', '),
@@ -119,10 +129,30 @@ export class Schema {
     })
   }
 
-  /**
-   * Rejects if a replica is down, because the nodes could not reach schema agreement. Servers that run the previous
-   * version cannot restart until the nodes agree.
-   */
+  /** Returns undefined if the keyspace has no schema yet, or 0 if its schema has no format number. */
+  async #readFormat(node: cassandra.QueryOptions = {}): Promise<number | undefined> {
+    const { rows } = await this.#client.execute(
+      "SELECT comment FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'schema_steps'",
+      [this.#keyspace],
+      node,
+    )
+    return rows[0] && Number(FORMAT_COMMENT.exec(rows[0]['comment'])?.[1] ?? 0)
+  }
+
+  #checkFormat(format: number): void {
+    if (format === FORMAT) return
+    const keyspace = this.#keyspace
+    const [age, remedy] =
+      format < FORMAT
+        ? ['an earlier', `delete its data with DROP KEYSPACE ${keyspace}`]
+        : ['a later', 'upgrade Gamemesh']
+    throw new CassandraStartError(
+      `keyspace ${keyspace} has ${age} format (${format}) than this version of Gamemesh supports (${FORMAT}), ` +
+        `and was not changed; set CASSANDRA_KEYSPACE to a new name, or ${remedy}`,
+    )
+  }
+
+  /** Rejects if a replica is down, because the nodes could not reach schema agreement after a change. */
   async #requireAllReplicas(): Promise<void> {
     const options = { consistency: cassandra.types.consistencies.all }
     try {
@@ -166,17 +196,11 @@ export class Schema {
   }
 
   async #completedSteps(): Promise<Set<number>> {
-    const tables = await this.#client.execute(
-      "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'schema_steps'",
-      [this.#keyspace],
-      { prepare: true },
-    )
-    if (tables.rows.length === 0) return new Set()
     // Select by key instead of scanning. Cassandra uses speculative retry to avoid a slow replica, but only for key
     // lookups.
     const { rows } = await this.#client.execute(
       `SELECT step FROM ${this.#keyspace}.schema_steps WHERE step IN ?`,
-      [SCHEMA_STEPS.map(({ step }) => step)],
+      [this.#steps.map(({ step }) => step)],
       { prepare: true, consistency: this.#levels.read('plain') },
     )
     return new Set(rows.map((row): number => row['step']))

@@ -10,7 +10,7 @@ import {
 import { stringColumn } from './cql.ts'
 import type { ConsistencyLevels } from './levels.ts'
 
-/** The partition key (the `book` column). All rows share one partition, so that one query can read them. */
+/** The partition key. All rows share one partition, so that one query can read them. */
 const PARTITION = 'servers'
 
 /** The server registry in Cassandra. Leases expire by TTL, so servers never compare their clocks. */
@@ -27,7 +27,7 @@ export class CassandraServerRegistry implements ServerRegistry {
 
   async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
     const { name, entry } = toLeaseRow(server)
-    const query = `INSERT INTO ${this.#table} (book, name, entry) VALUES (?, ?, ?) USING TTL ?`
+    const query = `INSERT INTO ${this.#table} (registry, name, entry) VALUES (?, ?, ?) USING TTL ?`
     await this.#client.execute(query, [PARTITION, name, entry, Math.ceil(ttlMs / 1000)], {
       prepare: true,
       consistency: this.#levels.global,
@@ -36,7 +36,7 @@ export class CassandraServerRegistry implements ServerRegistry {
   }
 
   async read(): Promise<RegistryContent> {
-    const query = `SELECT name, entry FROM ${this.#table} WHERE book = ?`
+    const query = `SELECT name, entry FROM ${this.#table} WHERE registry = ?`
     const { rows } = await this.#client.execute(query, [PARTITION], {
       prepare: true,
       consistency: this.#levels.read('quorum'),
@@ -49,7 +49,7 @@ export class CassandraServerRegistry implements ServerRegistry {
 
   /** Uses a conditional write, so that the last write wins regardless of the writers' clocks. */
   async put({ name, entry }: RegistryRow): Promise<void> {
-    const query = `UPDATE ${this.#table} SET entry = ? WHERE book = ? AND name = ? IF entry != ?`
+    const query = `UPDATE ${this.#table} SET entry = ? WHERE registry = ? AND name = ? IF entry != ?`
     await this.#client.execute(query, [entry, PARTITION, name, entry], {
       prepare: true,
       consistency: this.#levels.global,

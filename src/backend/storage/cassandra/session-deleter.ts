@@ -6,7 +6,7 @@ import { bucketFor } from './active-list.ts'
 import type { Call } from './call.ts'
 import { derivedTimestampUs } from './derived-rows.ts'
 import { MAX_CLOCK_SKEW_MS } from './keep-alives.ts'
-import type { PlainWrite, PublicRow, TablePort } from './table-port.ts'
+import type { PlainWrite, TablePort } from './table-port.ts'
 
 /** The maximum number of sessions per call to `delete`. Each call sends one conditional batch. */
 export const MAX_DELETED_PER_BATCH = 100
@@ -37,7 +37,7 @@ export interface IndexRowLocation {
 /**
  * Deletes sessions from every table, in three steps:
  *
- * 1. Write a deletion marker, keyed by a hash. The marker stops servers from importing a stale `sessions` row.
+ * 1. Write a deletion marker, keyed by a hash. It lets servers recognize the session's leftover rows.
  * 2. Delete the derived rows. The tombstones have a higher timestamp than any version of the session, so they also
  *    hide repairs and writes that arrive late.
  * 3. Delete the row in `user_sessions`, conditionally. This step comes last so that a retry can find the session.
@@ -113,14 +113,6 @@ export class SessionDeleter {
     return call.read(() => this.#tables.deletions.readMarker(markerKey(key)))
   }
 
-  /** Deletes a `sessions` row that has no matching row in `user_sessions`. */
-  deletePublicRow(row: PublicRow, call: Call): Promise<void> {
-    // If an external program wrote the row, delete with the current timestamp. That program's row in
-    // `sessions_by_region_and_user` may have a higher timestamp than its `sessions` row.
-    const nowUs = row.version === undefined ? Math.floor(this.#runtime.wallNowMs()) * MICROSECONDS_PER_MS : 0
-    return this.deleteStrayRows(row, [{ ...row, writtenAtUs: Math.max(row.writtenAtUs, nowUs) }], call)
-  }
-
   /**
    * Deletes rows that `user_sessions` does not reference. Rows keyed by user ID are deleted last, because a
    * retry needs them to find the remaining rows.
@@ -193,8 +185,8 @@ export class SessionDeleter {
 }
 
 /**
- * Returns the writes that delete a session's index rows. `startedAtMs` and `region` can be missing if an
- * external program wrote the session.
+ * Returns the writes that delete a session's index rows. `startedAtMs` and `region` are missing if the session was
+ * found through a row that does not store them.
  */
 export function indexRowDeletions(
   { userId, sessionId }: SessionKey,

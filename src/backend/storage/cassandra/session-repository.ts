@@ -41,7 +41,6 @@ import { Call } from './call.ts'
 import { DerivedRows } from './derived-rows.ts'
 import { Erasure } from './erasure.ts'
 import { KeepAlives } from './keep-alives.ts'
-import type { RegionTable } from './region-table.ts'
 import { isStale, Repair, RepairSweep, type SweepOptions } from './repair.ts'
 import { deleteEnded } from './retention.ts'
 import { type ReadRules, RulesWatcher } from './rules.ts'
@@ -65,11 +64,10 @@ export interface RepositoryDeps {
   readonly log: Logger
   /** Reads the keyspace's current rules. If this function is omitted, the rules are assumed never to change. */
   readonly readRules?: ReadRules
-  /** Controls whether `sessions_by_region_and_user` is written. If undefined, the table is always written. */
-  readonly regionTable?: RegionTable
+  /** Whether to write `sessions_by_region_and_user`. The default is true. */
+  readonly regionTable?: boolean
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepOptions
-  readonly retentionMs?: number | undefined
 }
 
 /**
@@ -92,7 +90,6 @@ export class SessionRepository implements SessionStore {
   readonly #starter: SessionStarter
   readonly #resolver: SessionResolver
   readonly #rulesWatcher: RulesWatcher | undefined
-  readonly #regionTable: RegionTable | undefined
   readonly #sweep: RepairSweep | undefined
   readonly #queue = new UserQueue()
   readonly #inFlight = new Set<Promise<unknown>>()
@@ -101,7 +98,7 @@ export class SessionRepository implements SessionStore {
   #closing: Promise<void> | undefined
 
   constructor(deps: RepositoryDeps) {
-    const { tables, rules, runtime, events, log, readRules, regionTable, sweep, retentionMs = 0 } = deps
+    const { tables, rules, runtime, events, log, readRules, regionTable = true, sweep } = deps
     this.#log = log
     this.#tables = tables
     this.#rules = rules
@@ -109,7 +106,7 @@ export class SessionRepository implements SessionStore {
     this.#keepAlives = new KeepAlives(tables, rules, runtime)
     this.#authority = new UserAuthority(tables, this.#keepAlives, rules, runtime)
     this.#active = new ActiveList(tables, runtime, log)
-    this.#derived = new DerivedRows(tables, this.#active, regionTable ?? { isEnabled: true }, runtime, log)
+    this.#derived = new DerivedRows(tables, this.#active, regionTable, runtime, log)
     this.#deleter = new SessionDeleter(tables, runtime)
     const shared = {
       tables,
@@ -125,10 +122,8 @@ export class SessionRepository implements SessionStore {
       keepAlives: this.#keepAlives,
       repair: this.#repair,
       events,
-      retentionMs,
     })
     this.#starter = new SessionStarter({ ...shared, resolver: this.#resolver, queue: this.#queue })
-    this.#regionTable = regionTable
     this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
       this.#resolver.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
@@ -138,11 +133,7 @@ export class SessionRepository implements SessionStore {
   /** Starts the background tasks, which run until the store is closed. */
   run(): void {
     const { signal } = this.#stop
-    this.#loops = Promise.all([
-      this.#rulesWatcher?.run(signal),
-      this.#regionTable?.run(signal),
-      this.#sweep?.run(signal),
-    ])
+    this.#loops = Promise.all([this.#rulesWatcher?.run(signal), this.#sweep?.run(signal)])
   }
 
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {

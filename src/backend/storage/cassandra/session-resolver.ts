@@ -1,11 +1,8 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
 import { expireIfDue } from '../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../sessions/ports.ts'
-import { retentionCutoffMs } from '../../sessions/retention-sweep.ts'
-import { hasEndedBefore, type Session, type SessionRules } from '../../sessions/session.ts'
+import type { Session, SessionRules } from '../../sessions/session.ts'
 import { boundedMap, type Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
-import { sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { conflicts, type Repair } from './repair.ts'
 import type { SessionDeleter } from './session-deleter.ts'
@@ -29,8 +26,6 @@ interface SessionResolverDeps {
   readonly derived: DerivedRows
   readonly repair: Repair
   readonly deleter: SessionDeleter
-  readonly retentionMs: number
-  readonly runtime: Runtime
   readonly events: StoreEvents
 }
 
@@ -77,8 +72,7 @@ export class SessionResolver {
     const session = (await authority.confirm(userId, sessionId, call))?.session
     if (!session) return undefined
     await derived.rewrite(session)
-    const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
-    return { ...session, exitedAtMs, writtenAtUs: derivedTimestampUs(session) }
+    return { ...session, writtenAtUs: derivedTimestampUs(session) }
   }
 
   /**
@@ -90,10 +84,7 @@ export class SessionResolver {
     return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest))?.session
   }
 
-  /**
-   * Like `currentState`, but also applies `next` if the session is active. If the session exists only in the
-   * `sessions` table, it is first imported into `user_sessions`.
-   */
+  /** Like `currentState`, but also applies `next` if the session is active. */
   async resolve(
     row: PublicRow,
     checkExpiryAtMs: number,
@@ -101,35 +92,19 @@ export class SessionResolver {
     call: Call,
     requireLatest = false,
   ): Promise<(ResolvedSession & { readonly session: Session }) | undefined> {
-    const { authority, repair } = this.#deps
-    const { userId, sessionId, version: minVersion = 0, startedAtMs } = row
+    const { authority, repair, deleter } = this.#deps
+    const { userId, sessionId, version: minVersion, startedAtMs } = row
     const request = { userId, sessionId, minVersion, startedAtMs, checkExpiryAtMs, next, requireLatest }
-    let resolved = await authority.resolve(request, call)
-    if (!resolved && (await this.#importSession(row, call))) resolved = await authority.resolve(request, call)
-    if (!resolved) return undefined
+    const resolved = await authority.resolve(request, call)
+    if (!resolved) {
+      // The row has outlived its session. It comes from a stale replica or from a duplicate start request.
+      if ((await deleter.readMarker(row, call)) !== undefined) await deleter.deleteStrayRows(row, [row], call)
+      return undefined
+    }
     const { session } = resolved.tracked
     if (resolved.didChange) await this.publish([session])
     else if (conflicts(row, session)) void repair.publicRow(row)
     return { ...resolved, session }
-  }
-
-  /**
-   * Imports a `sessions` row into `user_sessions`. If the session was deleted or is past the retention period, deletes
-   * the row instead and returns false.
-   */
-  async #importSession(row: PublicRow, call: Call): Promise<boolean> {
-    const { authority, deleter, retentionMs, runtime } = this.#deps
-    const isTooOld =
-      retentionMs > 0 && hasEndedBefore(sessionFromPublicRow(row), retentionCutoffMs(runtime, retentionMs))
-    if (isTooOld || (await deleter.readMarker(row, call)) !== undefined) {
-      await deleter.deletePublicRow(row, call)
-      return false
-    }
-    const session = await authority.importSession(row, call)
-    // The user may have been erased during the import.
-    if ((await deleter.finishDeletion(session, call)) !== undefined) return false
-    await this.publish([session])
-    return true
   }
 
   /** Returns a page of the user's sessions. With a status filter, a short page is not necessarily the last. */

@@ -33,7 +33,7 @@ export class SessionStarter {
   }
 
   async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
-    const isKnown = command.idFrom === 'elsewhere' && (await this.#sessionExists(command, expiryNowMs, call))
+    const isKnown = command.idFrom === 'elsewhere' && (await this.#sessionExists(command, call))
     return this.#deps.rules.policy === 'allow' && !command.mayRepeat && !isKnown
       ? this.#insertUnconditionally(command, expiryNowMs, call)
       : this.#startConditionally(command, expiryNowMs, call)
@@ -93,13 +93,12 @@ export class SessionStarter {
   }
 
   /** Returns whether the command's session ID is already in use. Rejects if another user owns that session. */
-  async #sessionExists(command: StartCommand, expiryNowMs: number, call: Call): Promise<boolean> {
+  async #sessionExists(command: StartCommand, call: Call): Promise<boolean> {
     const row = await call.read(() => this.#deps.tables.readPublicRow(command.sessionId, 'plain'))
     if (!row) return false
     if (row.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user; generate a new ID`)
     }
-    await this.#deps.resolver.currentState(row, expiryNowMs, call)
     return true
   }
 }

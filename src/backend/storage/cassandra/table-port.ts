@@ -146,18 +146,8 @@ export type DecisionOutcome =
   /** The write was not applied and never will be. */
   | { readonly kind: 'not-sent'; readonly reason: string }
 
-/** A row of the public `sessions` table. External programs may read and write this table. */
-export interface PublicRow {
-  readonly sessionId: string
-  readonly userId: string
-  readonly region: string | undefined
-  readonly startedAtMs: number | undefined
-  readonly status: string | undefined
-  readonly exitedAtMs: number | undefined
-  readonly version: number | undefined
-  /** The highest write timestamp among the row's cells. */
-  readonly writtenAtUs: number
-}
+/** A row of the `sessions` table, which may be stale. The table is public, because external programs can query it. */
+export type PublicRow = Session & { readonly writtenAtUs: number }
 
 /** One partition of a region's list of active sessions. */
 export interface Bucket {

@@ -16,9 +16,7 @@ import {
   type SessionRules,
 } from '../../sessions/session.ts'
 import type { Call } from './call.ts'
-import { endedBySuccessor, sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
-import type { SessionKey } from './session-deleter.ts'
 import { writeOwners } from './session-owners.ts'
 import { SlotPredictor } from './slot-predictor.ts'
 import {
@@ -50,7 +48,7 @@ interface ResolveRequest {
   /** A version that is known to exist. A read that returns an older version is stale. */
   readonly minVersion?: number
   /** The session's start time, if known. */
-  readonly startedAtMs?: number | undefined
+  readonly startedAtMs?: number
   /** The time at which to check for expiry. If the session appears expired, its last keep-alive is read too. */
   readonly checkExpiryAtMs: number
   readonly next: NextState
@@ -108,33 +106,27 @@ export class UserAuthority {
 
   /** Reads a session and applies `request.next`. Returns undefined if the session is not in `user_sessions`. */
   async resolve(request: ResolveRequest, call: Call): Promise<ResolvedSession | undefined> {
-    const { userId, sessionId, minVersion = 0, startedAtMs } = request
-    // If two servers handled the same start request, some replicas may still have the row from the server that lost the
-    // race. That row has a different start time.
-    const matchesStartTime = ({ session }: AuthorityRow) =>
-      startedAtMs === undefined || session.startedAtMs === startedAtMs
+    const { userId, sessionId } = request
     const operation = this.#runtime.newId()
     // Try a cheap plain read first. A plain read returns only committed changes, but may miss the latest change. The
-    // loop falls back to a SERIAL read whenever a stale result would be unsafe.
-    let view = await this.#readUserView(userId, sessionId, 'plain', call)
+    // loop continues with SERIAL reads whenever a stale result would be unsafe.
     for (let isSerialRead = false; ; isSerialRead = true) {
+      const view = await this.#readUserView(userId, sessionId, isSerialRead ? 'serial' : 'plain', call)
       const [row] = view.rows
-      if (row && (isSerialRead || (row.session.version >= minVersion && matchesStartTime(row)))) {
-        const tracked = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
-        const session = isActive(tracked) ? await request.next(tracked) : undefined
-        if (session) {
-          const to = { ...row, session, endedBy: operation }
-          const slot = this.#slotChange(session, view.slot, isSerialRead)
-          const ifVersion = row.session.version
-          const outcome = await this.#decide({ to, ifVersion, slot }, call)
-          if (outcome.kind === 'applied') {
-            if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
-            return { row: to, tracked: { session }, didChange: true }
-          }
-        } else if (isSerialRead || !request.requireLatest)
-          return { row, tracked, didChange: row.endedBy === operation }
-      } else if (isSerialRead) return undefined
-      view = await this.#readUserView(userId, sessionId, 'serial', call)
+      if (!isSerialRead && (!row || isKnownToBeStale(row, request))) continue
+      if (!row) return undefined
+      const tracked = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
+      const session = isActive(tracked) ? await request.next(tracked) : undefined
+      if (!session) {
+        if (!isSerialRead && request.requireLatest) continue
+        return { row, tracked, didChange: row.endedBy === operation }
+      }
+      const to = { ...row, session, endedBy: operation }
+      const slot = this.#slotChange(session, view.slot, isSerialRead)
+      const outcome = await this.#decide({ to, ifVersion: row.session.version, slot }, call)
+      if (outcome.kind !== 'applied') continue
+      if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
+      return { row: to, tracked: { session }, didChange: true }
     }
   }
 
@@ -156,8 +148,8 @@ export class UserAuthority {
 
   /**
    * Raises the session's version so that the next write to `sessions` overwrites the `conflicting` row. A conflicting
-   * row comes from an external program, or from a start request that two servers handled. Returns the updated session,
-   * or undefined if the update may not have been applied.
+   * row comes from a start request that two servers handled. Returns the updated session, or undefined
+   * if the update may not have been applied.
    */
   async raiseVersionAbove(
     conflicting: PublicRow,
@@ -168,7 +160,7 @@ export class UserAuthority {
     const minOverwritingVersion = conflicting.writtenAtUs - startedAtMs * 1000 + 1
     const session = {
       ...row.session,
-      version: Math.max(version + 1, minOverwritingVersion, (conflicting.version ?? 0) + 1),
+      version: Math.max(version + 1, minOverwritingVersion, conflicting.version + 1),
     }
     const decision = { to: { ...row, session }, ifVersion: version, slot: { kind: 'keep' } } as const
     const outcome = await this.#decide(decision, call)
@@ -341,7 +333,7 @@ export class UserAuthority {
    * matches, the slot is read separately. The conditional batch detects any change between the two reads.
    */
   async #readSnapshot(
-    { userId, sessionId }: SessionKey,
+    { userId, sessionId }: StartCommand,
     expectedActiveId: string | undefined,
     call: Call,
   ): Promise<StartSnapshot> {
@@ -362,30 +354,21 @@ export class UserAuthority {
     }
   }
 
-  /** Imports a session that an external program wrote only to the public `sessions` table. */
-  async importSession(row: PublicRow, call: Call): Promise<Session> {
-    const operation = this.#runtime.newId()
-    const importedSession = sessionFromPublicRow(row)
-    for (;;) {
-      const {
-        requested,
-        active,
-        slot: expectedSlot,
-      } = await this.#readSnapshot(importedSession, undefined, call)
-      if (requested) return requested.session
-      const isReplaced = importedSession.status === 'active' && active !== undefined && this.#usesSlot
-      const session = isReplaced ? endedBySuccessor(importedSession, active.session) : importedSession
-      const takesSlot = session.status === 'active' && this.#usesSlot
-      const slot: SlotChange = takesSlot ? { kind: 'take', expectedSlot } : { kind: 'keep' }
-      const outcome = await this.#decide({ to: { session, startedBy: operation }, slot }, call)
-      if (outcome.kind === 'applied') return session
-    }
-  }
-
   /** Whether the policy limits each user to one active session. The user's slot enforces that limit. */
   get #usesSlot(): boolean {
     return this.#rules.policy !== 'allow'
   }
+}
+
+/**
+ * If two servers handled the same start request, some replicas may still have the row from the server that lost the
+ * race. That row has a different start time.
+ */
+function isKnownToBeStale(
+  { session }: AuthorityRow,
+  { minVersion = 0, startedAtMs }: ResolveRequest,
+): boolean {
+  return session.version < minVersion || (startedAtMs !== undefined && session.startedAtMs !== startedAtMs)
 }
 
 function isActiveRow(row: AuthorityRow): row is AuthorityRow & TrackedSession<ActiveSession> {

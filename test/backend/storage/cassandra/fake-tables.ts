@@ -143,11 +143,7 @@ export class FakeTables implements TablePort {
   async readPublicRow(sessionId: string, level: string): Promise<PublicRow | undefined> {
     this.statements.push(`public ${level}`)
     const row = this.publicRows.get(sessionId)
-    if (!row) return undefined
-    const { userId, region, startedAtMs, status, version } = row.value
-    const exitedAtMs = row.value.status === 'active' ? undefined : row.value.exitedAtMs
-    const writtenAtUs = row.timestampUs
-    return { sessionId, userId, region, startedAtMs, status, exitedAtMs, version, writtenAtUs }
+    return row && { ...row.value, writtenAtUs: row.timestampUs }
   }
 
   async readOwner(sessionId: string): Promise<string | undefined> {

@@ -73,7 +73,12 @@ describe('players in Cassandra', () => {
       const rows = (first as string[]).flatMap((id) => {
         const score = stored.get(id)
         if (score === undefined) return []
-        const cell = serializeCell({ field: 'scores', writer: UNNUMBERED, number: 0, state: { score, timestamp: NOW } })
+        const cell = serializeCell({
+          field: 'scores',
+          writer: UNNUMBERED,
+          number: 0,
+          state: { score, timestamp: NOW },
+        })
         return [{ player_id: id, scores: { [UNNUMBERED]: cell } }]
       })
       return { rows }

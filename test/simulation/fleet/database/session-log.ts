@@ -6,11 +6,6 @@ export interface Lifetime {
   session: Session
   /** Newest first. */
   readonly moves: Move[]
-  /**
-   * True if the row was imported from the `sessions` table. False if the row was created by a request to start a
-   * session.
-   */
-  readonly wasImported: boolean
   readonly insertedMs: number
   changedMs: number
   /** Infinity while the row exists. */
@@ -35,15 +30,7 @@ export class SessionLog {
     this.lifetimes.set(session.sessionId, lifetimes)
     const current = lifetimes.at(-1)
     if (current?.deletedMs !== Infinity) {
-      const wasImported = session.version > 1
-      lifetimes.push({
-        session,
-        moves: [],
-        wasImported,
-        insertedMs: nowMs,
-        changedMs: nowMs,
-        deletedMs: Infinity,
-      })
+      lifetimes.push({ session, moves: [], insertedMs: nowMs, changedMs: nowMs, deletedMs: Infinity })
       return
     }
     if (session.lastMove && session.epoch > current.session.epoch) current.moves.unshift(session.lastMove)

@@ -14,7 +14,7 @@ import {
   type PublicRow,
 } from '../../../../src/backend/storage/cassandra/table-port.ts'
 import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
-import { toCells, number, asString, UserPartition } from './user-partition.ts'
+import { toAuthorityRow, toCells, number, asString, UserPartition } from './user-partition.ts'
 
 /** The replicas that a read queries, and the time of the read. */
 export interface ReadView {
@@ -158,16 +158,8 @@ export class SimDatabase {
     const cells = this.#sessions.get(sessionId, ONLY, replicas, nowMs)
     const userId = asString(cells?.['userId'])
     if (!cells || userId === undefined) return undefined
-    return {
-      sessionId,
-      userId,
-      region: asString(cells['region']),
-      startedAtMs: number(cells['startedAtMs']),
-      status: asString(cells['status']),
-      exitedAtMs: number(cells['exitedAtMs']),
-      version: number(cells['version']),
-      writtenAtUs: number(cells['writtenAtUs']) ?? 0,
-    }
+    const row = toAuthorityRow(userId, sessionId, cells)
+    return row && { ...row.session, writtenAtUs: number(cells['writtenAtUs']) ?? 0 }
   }
 
   productionRow(

@@ -197,7 +197,7 @@ function changedCells({ session, endedBy }: AuthorityRow): Cells {
 }
 
 /** Returns undefined if only part of the row is visible. */
-function toAuthorityRow(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
+export function toAuthorityRow(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
   const region = asString(cells['region'])
   const startedAtMs = number(cells['startedAtMs'])
   const status = SESSION_STATUSES.find((known) => known === cells['status'])

@@ -45,7 +45,7 @@ const restart: Step = [40, 45, KEYED_START, shown(reused, 201)]
 function stored(session: Session, deletedMs = Infinity, more: Partial<StoredSession> = {}): StoredSession {
   const insertedMs = session.startedAtMs + 1
   const times = { insertedMs, changedMs: insertedMs, deletionStartedMs: deletedMs, deletedMs }
-  return { session, moves: [], wasImported: false, ...times, ...more }
+  return { session, moves: [], ...times, ...more }
 }
 
 function brokenRules(steps: readonly Step[], sessions: readonly StoredSession[]): string[] {
@@ -84,11 +84,6 @@ describe('the history checker with deletions', () => {
   it.each<[string, Step[], StoredSession[]]>([
     ['an erasure did not delete a session', [start, erase], [stored(active)]],
     ['an erased session was returned', [start, erase, [31, 35, FIND, shown(active)]], [stored(active, 25)]],
-    [
-      'a deleted session was imported again',
-      [start, erase],
-      [stored(active, 25), stored(active, Infinity, { wasImported: true, insertedMs: 33 })],
-    ],
     ['a session was deleted, but not by erasure or retention', [start], [stored(active, 10 * RETENTION_MS)]],
     [
       'a session was deleted, but not by erasure or retention',

@@ -16,7 +16,6 @@ import { clockCatchUpMs } from './session-rules.ts'
 export function* checkDeletions(history: HistoryDeps): Findings {
   for (const sessions of history.stored?.values() ?? []) {
     for (const stored of sessions) {
-      if (stored.wasImported) yield ['a deleted session was imported again', describeStored(stored)]
       yield* checkDeletionCause(history, stored)
       yield* checkErased(history, stored, sessions)
     }
@@ -61,7 +60,6 @@ function* checkErased(
     sessionsWithSameId.some(
       (other) =>
         other !== stored &&
-        !other.wasImported &&
         other.insertedMs <= endedMs &&
         (startedAtMs ?? other.session.startedAtMs) === other.session.startedAtMs,
     )

@@ -7,7 +7,6 @@ export interface StoredSession {
   readonly session: Session
   /** Newest first. */
   readonly moves: readonly Move[]
-  readonly wasImported: boolean
   readonly insertedMs: number
   readonly changedMs: number
   /**
