@@ -3,7 +3,12 @@ import { fnv1a } from '../../src/base/rng.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../src/backend/players/player.ts'
 import { PlayerRemovedError } from '../../src/backend/players/player-removal.ts'
-import type { PlayerStore, PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
+import {
+  type PlayerStore,
+  type PlayerWrite,
+  type SessionRef,
+  writerId,
+} from '../../src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
   readonly runtime: Runtime
@@ -178,7 +183,7 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
         const first = { sessionId: 'reused', startedAtMs: 1 }
         const second = { ...first, startedAtMs: Number((NOW + HOUR) / 1_000_000n) }
         const write = (session: SessionRef, number: number, nowNanos = NOW + HOUR) =>
-          put(0, id, BigInt(number), { session, ...numbered('reused', number) }, nowNanos)
+          put(0, id, BigInt(number), { session, ...numbered(writerId(session), number) }, nowNanos)
         await write(first, 5, NOW)
         await remove(1, id, isEnded ? [first] : [])
         await write(second, 2)

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
-import type { PlayerWrite, SessionRef } from '../players/player-store.ts'
+import { type PlayerWrite, type SessionRef, writerId } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { scoreUpdate } from '../api/schemas/player.ts'
@@ -113,7 +113,7 @@ export function toPlayerWrite(message: ScoreMessage, session: SessionRef): Playe
     score,
     metadata,
     session,
-    ...(number !== undefined && { order: { sessionId: session.sessionId, number } }),
+    ...(number !== undefined && { order: { sessionId: writerId(session), number } }),
   }
 }
 

@@ -1,6 +1,5 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
-import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { Session } from '../sessions/session.ts'
 import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
 import {
@@ -66,6 +65,7 @@ export type SessionRef = Pick<Session, 'sessionId' | 'startedAtMs'>
  * through another server. The store uses the number to ignore such a write.
  */
 export interface WriteOrder {
+  /** The session's `writerId`. */
   readonly sessionId: string
   readonly number: number
 }
@@ -100,25 +100,12 @@ export function latest(...timestamps: readonly bigint[]): bigint {
   return timestamps.reduce((a, b) => (a > b ? a : b), 0n)
 }
 
-function uniqueId({ sessionId, startedAtMs }: SessionRef): string {
-  return `${sessionId}@${startedAtMs}`
-}
-
 /**
- * A new session can reuse a deleted session's ID, and its sequence numbers then start over. The deleted session's
- * removal marker would discard the new session's writes. To prevent that, this function adds the session's start time
- * to the ID in those writes.
- *
- * All other writes are returned unchanged, because older servers use the plain session ID.
+ * Returns the ID under which a session's writes are ordered. It includes the start time, because a new session can reuse
+ * a deleted session's ID. Otherwise, the deleted session's removal marker would discard the new session's writes.
  */
-export function disambiguateSessionId(write: PlayerWrite, removal: Removal | undefined): PlayerWrite {
-  const { order, session } = write
-  if (!removal || !order || !session) return write
-  const sessionId = uniqueId(session)
-  const isReused =
-    lastRemovedSequence(removal, sessionId) >= 0 ||
-    (lastRemovedSequence(removal, session.sessionId) >= 0 && msToNanos(session.startedAtMs) > removal.at)
-  return isReused ? { ...write, order: { ...order, sessionId } } : write
+export function writerId({ sessionId, startedAtMs }: SessionRef): string {
+  return `${sessionId}@${startedAtMs}`
 }
 
 /** Returns an error if the write must be discarded because the player was removed. */
@@ -127,7 +114,7 @@ export function checkPlayerRemoved(
   removal: Removal | undefined,
 ): PlayerRemovedError | undefined {
   const { order, session } = write
-  if (session && lastRemovedSequence(removal, uniqueId(session)) === SESSION_ENDED)
+  if (session && lastRemovedSequence(removal, writerId(session)) === SESSION_ENDED)
     return new PlayerRemovedError()
   if (!order) return undefined
   const removedNumber = lastRemovedSequence(removal, order.sessionId)
@@ -140,7 +127,7 @@ export function checkPlayerRemoved(
  * blocks all further writes from the sessions.
  */
 export function blockingWrites(sessions: readonly SessionRef[]): WriteOrder[] {
-  return sessions.map((session) => ({ sessionId: uniqueId(session), number: SESSION_ENDED }))
+  return sessions.map((session) => ({ sessionId: writerId(session), number: SESSION_ENDED }))
 }
 
 /** Builds the removal marker for a player. Only stores with transactions use this function. */

@@ -17,7 +17,6 @@ import {
   latest as latestTimestamp,
   MAX_TRACKED_SESSIONS,
   checkPlayerRemoved,
-  disambiguateSessionId,
   type PlayerStore,
   type PlayerWrite,
   type StoredPlayer,
@@ -124,13 +123,12 @@ export class CassandraPlayerStore implements PlayerStore {
    */
   async #write(
     id: string,
-    sent: PlayerWrite,
+    write: PlayerWrite,
     nowNanos: bigint,
     clock: () => bigint,
     call: Call,
   ): Promise<WriteResult> {
     const local = await this.#readRow(id, 'plain', call)
-    const write = disambiguateSessionId(sent, local.removal)
     const known = resolvePlayer(local)
     const decided = decideWrite(known, write, nowNanos, local.removal)
     if (decided === known) return writeResult(await this.#ensureDurable(id, local, call), write)
@@ -142,7 +140,7 @@ export class CassandraPlayerStore implements PlayerStore {
     const current = await this.#readIfDiscarded(id, write, known, call)
     if (hasNewRemoval(current ?? latest, local)) {
       void this.#ranking.remove(entry)
-      return this.#writeAfterRemoval(id, sent, written, current ?? latest, call)
+      return this.#writeAfterRemoval(id, write, written, current ?? latest, call)
     }
     if (current) return writeResult(await this.#saveMerged(id, current, current, call), write)
     const merged = mergeCells(expected, latest)
@@ -162,8 +160,7 @@ export class CassandraPlayerStore implements PlayerStore {
    * Handles a write that raced with a removal. If the removal marker covers the write, the write is rolled back.
    * Otherwise, the write is saved again with a timestamp later than the marker's.
    */
-  async #writeAfterRemoval(id: string, sent: PlayerWrite, written: PlayerCells, row: PlayerRow, call: Call) {
-    const write = disambiguateSessionId(sent, row.removal)
+  async #writeAfterRemoval(id: string, write: PlayerWrite, written: PlayerCells, row: PlayerRow, call: Call) {
     const error = checkPlayerRemoved(write, row.removal)
     if (error) {
       await this.#ranking.deleteLeftovers(id, { ...row, leftovers: written })

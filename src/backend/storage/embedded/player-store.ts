@@ -3,7 +3,6 @@ import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../
 import {
   decideRemoval,
   decideWrite,
-  disambiguateSessionId,
   type StoredPlayer,
   parseStoredPlayer,
   type PlayerStore,
@@ -35,12 +34,11 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#removals = new PlayerRemovals(environment)
   }
 
-  async write(id: string, sent: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
+  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     const { result } = await this.#commit('the score update', deadline, () => {
       const { players, ranking } = this.#environment.tables
       const storedPlayer = this.#readPlayer(id)
       const removal = this.#removals.get(id)
-      const write = disambiguateSessionId(sent, removal)
       const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, removal)
       if (updatedPlayer === storedPlayer) return { result: writeResult(updatedPlayer, write) }
       return {

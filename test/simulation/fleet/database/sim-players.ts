@@ -12,7 +12,6 @@ import type { Removal } from '../../../../src/backend/players/player-removal.ts'
 import {
   decideRemoval,
   decideWrite,
-  disambiguateSessionId,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
@@ -46,12 +45,11 @@ export class SimPlayerStore implements PlayerStore {
    * Reads the player and then writes the merged cells, as the Cassandra store does. The result omits any writes that
    * other servers make between the two statements.
    */
-  write(id: string, requested: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
+  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
       const [known, removal] = await this.#statement(
         () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
       )
-      const write = disambiguateSessionId(requested, removal)
       const player = decideWrite(known, write, nowNanos, removal)
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {

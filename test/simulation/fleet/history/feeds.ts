@@ -63,7 +63,7 @@ export class LiveHistory {
 /** Maps each player ID to the player's past states, oldest first. */
 export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>
 
-/** Parses the session ID that is stored with a score. A reused ID has the form `<sessionId>@<startedAtMs>`. */
+/** Parses the writer ID that is stored with a score, which has the form `<sessionId>@<startedAtMs>`. */
 export function parseWriterId(writer: string): { sessionId: string; startedAtMs: number | undefined } {
   const [sessionId = '', startedAt] = writer.split('@')
   return { sessionId, startedAtMs: startedAt === undefined ? undefined : Number(startedAt) }
