@@ -6,7 +6,7 @@ import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middle
 import { requestContext } from '../platform/http/middleware/request-context.ts'
 import { requestLog } from '../platform/http/middleware/request-log.ts'
 import { consoleRouter } from './api/console.ts'
-import type { AppDeps } from './api/deps.ts'
+import type { AppDeps } from './api/ports.ts'
 import { docsRouter } from './api/docs.ts'
 import { healthRouter } from './api/health.ts'
 import { liveRouter } from './api/live.ts'

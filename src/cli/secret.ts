@@ -1,5 +1,5 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { generateSecret } from '../backend/open-access.ts'
+import { generateSecret } from '../backend/startup/open-access.ts'
 import { ClusterSecret, renewSecret } from '../backend/regions/cluster-secret.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { useClusterValues, withServerConfig } from './find-cluster.ts'

@@ -9,7 +9,7 @@ import {
 } from '../backend/auth/token-list.ts'
 import { TokenStore } from '../backend/auth/token-store.ts'
 import type { ServerConfig } from '../backend/config/server-config.ts'
-import { generateSecret } from '../backend/open-access.ts'
+import { generateSecret } from '../backend/startup/open-access.ts'
 import { ClusterSecret, type ClusterValues } from '../backend/regions/cluster-secret.ts'
 import { duration, oneOf, type Parser, quote } from '../platform/config/parsers.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'

@@ -30,8 +30,8 @@ import {
   type ServerMetadata,
 } from '../../src/backend/regions/server-registry.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
-import { openMeshNode } from '../../src/backend/mesh-node.ts'
-import { NO_DEMO } from '../../src/backend/supervisor-link.ts'
+import { openMeshNode } from '../../src/backend/startup/mesh-node.ts'
+import { NO_DEMO } from '../../src/backend/startup/supervisor-link.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { memoryMatchPorts, testQueues } from '../support/memory-matches.ts'

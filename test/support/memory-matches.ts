@@ -1,4 +1,4 @@
-import { composeMatchmaking, type MatchmakingPorts } from '../../src/backend/matchmaking-context.ts'
+import { composeMatchmaking, type MatchmakingPorts } from '../../src/backend/wiring/matchmaking.ts'
 import type { MatchStore, VersionedRow } from '../../src/backend/matches/ports.ts'
 import type { Queue, Queues } from '../../src/backend/matches/queue.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'

@@ -1,7 +1,7 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 
 /** Liveness and readiness probes. */
 export function healthRouter({ readiness }: AppDeps): Router {

@@ -1,7 +1,7 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { guardedAccept } from '../../platform/http/sockets.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import { type Middleware, requireWebSocket } from './middleware.ts'
 import { liveQuery, sessionParams } from './schemas/session.ts'
 import { validate } from './validate.ts'

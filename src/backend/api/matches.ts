@@ -8,7 +8,7 @@ import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import {
   endRequest,

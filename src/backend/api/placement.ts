@@ -1,7 +1,7 @@
 import type { Router } from 'express'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { PlacementPort } from './deps.ts'
+import type { PlacementPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { parseStart } from './start-request.ts'
 import { explanationView } from './views.ts'

@@ -6,7 +6,7 @@ import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
 import { canReadServerMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import {
   bestPlayersQuery,

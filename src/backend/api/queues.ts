@@ -1,6 +1,6 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { queueListView } from './schemas/queue.ts'
 

@@ -9,7 +9,7 @@ import { isPublicHost, isForbiddenAddress } from '../forwarding/forbidden-addres
 import { sessionsByServer } from '../regions/region-load.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 import { OutcomeUnknownError } from '../sessions/errors.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { type DrainResponse, regionParams, registerRequest, type RemovalResponse } from './schemas/region.ts'
 import { validate } from './validate.ts'

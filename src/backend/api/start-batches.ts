@@ -6,7 +6,7 @@ import { checkJsonObject, parseJsonBytes } from '../../platform/http/middleware/
 import { handleError } from '../../platform/http/middleware/error-handler.ts'
 import { openContext } from '../../platform/http/middleware/request-context.ts'
 import { CLIENT_CLOSED_REQUEST, requestRecorder } from '../../platform/http/middleware/request-log.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import { problemDetails } from './middleware.ts'
 import {
   encodeBatchResponse,

@@ -16,7 +16,7 @@ import { parseLocation } from '../regions/location.ts'
 import type { PlacedStartRequest } from '../regions/ports.ts'
 import { isRegionName } from '../regions/region.ts'
 import { isRandomSessionId, sessionIdForKey } from '../sessions/session.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import { IDEMPOTENCY_KEY, startRequest } from './schemas/session.ts'
 import { validate } from './validate.ts'
 

@@ -1,7 +1,7 @@
 import type { Router } from 'express'
 import type { RequestContext } from '../../base/request-context.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { AppDeps } from './deps.ts'
+import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { userParams } from './schemas/session.ts'
 import { validate } from './validate.ts'

@@ -1,7 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger-port.ts'
 import { ClusterCredentials } from '../../backend/auth/cluster-credentials.ts'
-import { generateSecret } from '../../backend/open-access.ts'
+import { generateSecret } from '../../backend/startup/open-access.ts'
 import { ClusterSecret } from '../../backend/regions/cluster-secret.ts'
 import type { ServerLease } from '../../backend/regions/server-registry.ts'
 import { type Environment, isSet, getOrDefault, readEnvironment } from '../../platform/config/env.ts'

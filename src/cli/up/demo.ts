@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { DemoCommand, DemoEvent, DemoState, Kill } from '../../backend/console/state.ts'
-import { type SupervisorMessage, NO_DEMO } from '../../backend/supervisor-link.ts'
+import { type SupervisorMessage, NO_DEMO } from '../../backend/startup/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
 import type { PlayersState, PlayersCommand } from './demo-players.ts'
 

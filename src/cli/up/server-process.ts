@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DemoCommand } from '../../backend/console/state.ts'
-import type { SupervisorMessage } from '../../backend/supervisor-link.ts'
+import type { SupervisorMessage } from '../../backend/startup/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
 import { SERVER_V8_FLAGS } from '../v8-flags.ts'
 import { LineSplitter } from './server-output.ts'

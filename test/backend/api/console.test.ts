@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
+import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
 import { newMain } from '../composed-main.ts'
 import { Client } from '../live/feeds-fixture.ts'
 import { get, post, upgrade } from './fixture.ts'

@@ -4,7 +4,7 @@ import { ClusterCredentials } from '../../../src/backend/auth/cluster-credential
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
 import { MAX_REVOKED_NAMES, MAX_TOKENS, type TokenRequest } from '../../../src/backend/auth/token-list.ts'
 import { TokenCache, TokenStore } from '../../../src/backend/auth/token-store.ts'
-import { generateSecret } from '../../../src/backend/open-access.ts'
+import { generateSecret } from '../../../src/backend/startup/open-access.ts'
 import { ClusterSecret, renewSecret } from '../../../src/backend/regions/cluster-secret.ts'
 import { errorMessage } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'

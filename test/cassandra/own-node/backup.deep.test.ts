@@ -5,7 +5,7 @@ import { v4 } from 'uuid'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import { ClusterSecret, type HasClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
-import { generateSecret } from '../../../src/backend/open-access.ts'
+import { generateSecret } from '../../../src/backend/startup/open-access.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import {

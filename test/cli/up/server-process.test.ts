@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { fileURLToPath } from 'node:url'
 import { SupervisedServer, launchServer } from '../../../src/cli/up/server-process.ts'
-import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
+import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
 import { freePorts } from '../../support/ports.ts'
 
 const SCRIPT = fileURLToPath(new URL('../stub-server.js', import.meta.url))

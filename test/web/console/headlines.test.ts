@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
-import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
+import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
 import { overviewHeadline } from '../../../src/cluster-summary/headline.ts'
 import { failoverGuideRegion } from '../../../web/console/failover-guide-region.ts'
 import { meshHeadline } from '../../../web/console/mesh-headline.ts'

@@ -1,6 +1,6 @@
 import { connect, isIP } from 'node:net'
-import { formatAddress } from '../mesh/transport/addresses.ts'
-import { isLoopback } from '../platform/config/parsers.ts'
+import { formatAddress } from '../../mesh/transport/addresses.ts'
+import { isLoopback } from '../../platform/config/parsers.ts'
 
 const CONNECT_TIMEOUT_MS = 2_000
 

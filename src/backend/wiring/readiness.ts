@@ -1,8 +1,8 @@
-import { errorMessage } from '../base/errors.ts'
-import type { Logger } from '../base/logger-port.ts'
-import type { Deadline, Runtime } from '../base/runtime-port.ts'
-import type { Readiness } from './api/deps.ts'
-import type { SessionStore } from './sessions/ports.ts'
+import { errorMessage } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import type { Readiness } from '../api/ports.ts'
+import type { SessionStore } from '../sessions/ports.ts'
 
 /**
  * If the caller cancels a readiness probe within this time, the failure is not logged, because the store had too little

@@ -1,6 +1,6 @@
-import type { Demo } from './console/console-feeds.ts'
-import { isSupervised } from '../platform/config/env.ts'
-import type { DemoCommand, DemoEvent, DemoState } from './console/state.ts'
+import type { Demo } from '../console/console-feeds.ts'
+import { isSupervised } from '../../platform/config/env.ts'
+import type { DemoCommand, DemoEvent, DemoState } from '../console/state.ts'
 
 export type SupervisorMessage = { readonly demo: DemoState } | { readonly event: DemoEvent }
 

@@ -1,7 +1,7 @@
-import { MAX_BATCH_STARTS } from './api/schemas/start-batch.ts'
-import type { ServerConfig } from './config/server-config.ts'
-import type { RegionRegistration } from './regions/region.ts'
-import type { ActiveCount } from './sessions/active-count.ts'
+import { MAX_BATCH_STARTS } from '../api/schemas/start-batch.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import type { RegionRegistration } from '../regions/region.ts'
+import type { ActiveCount } from '../sessions/active-count.ts'
 
 /** Returns the registration that this server publishes in heartbeats, the registry and the mesh. */
 export function describeServer(

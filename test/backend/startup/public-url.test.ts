@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { type Server, createServer } from 'node:net'
-import { publicUrlFinder } from '../../src/backend/public-url.ts'
+import { publicUrlFinder } from '../../../src/backend/startup/public-url.ts'
 
 const servers: Server[] = []
 

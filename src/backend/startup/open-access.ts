@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import type { Lifecycle } from '../base/lifecycle.ts'
-import type { Logger } from '../base/logger-port.ts'
-import type { Runtime } from '../base/runtime-port.ts'
-import { ClusterCredentials } from './auth/cluster-credentials.ts'
-import type { PlayerTokens } from './auth/player-tokens.ts'
-import { TokenCache } from './auth/token-store.ts'
-import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './regions/cluster-secret.ts'
-import { ClusterProtectedError } from './regions/errors.ts'
-import type { RegionClient } from './regions/ports.ts'
-import type { ComposeDeps } from './context.ts'
-import type { PlayerKey } from './config/parsers.ts'
-import type { ServerConfig } from './config/server-config.ts'
+import type { Lifecycle } from '../../base/lifecycle.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { ClusterCredentials } from '../auth/cluster-credentials.ts'
+import type { PlayerTokens } from '../auth/player-tokens.ts'
+import { TokenCache } from '../auth/token-store.ts'
+import { ClusterSecret, type ClusterValues, isProtected, setProtected } from '../regions/cluster-secret.ts'
+import { ClusterProtectedError } from '../regions/errors.ts'
+import type { RegionClient } from '../regions/ports.ts'
+import type { ComposeDeps } from '../wiring/compose-server.ts'
+import type { PlayerKey } from '../config/parsers.ts'
+import type { ServerConfig } from '../config/server-config.ts'
 
 const SECRET_BYTES = 32
 const MAX_KEY_SET_BYTES = 256 * 1024
@@ -69,10 +69,10 @@ async function openPlayerTokens(
   runtime: Runtime,
   log: Logger,
 ): Promise<PlayerTokens> {
-  const { PlayerTokens: Tokens, sharedSecretKeys } = await import('./auth/player-tokens.ts')
+  const { PlayerTokens: Tokens, sharedSecretKeys } = await import('../auth/player-tokens.ts')
   const now = () => runtime.wallNowMs()
   if (key.kind === 'secrets') return new Tokens(sharedSecretKeys(key.secrets, audience), now, issuer)
-  const { LoginServiceKeys } = await import('./auth/login-service-keys.ts')
+  const { LoginServiceKeys } = await import('../auth/login-service-keys.ts')
   const load = async (url: string, signal: AbortSignal) => {
     const { status, body } = await client.send({
       method: 'GET',
