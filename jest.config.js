@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { execPinnedNode, isNodeTooOld } from './scripts/pinned-node.js'
 
@@ -8,9 +9,12 @@ const SUPPORT = '<rootDir>/test/support/jest'
 const DEEP = String.raw`\.deep\.test\.ts$`
 const NOT_DEEP = String.raw`(?<!\.deep)\.test\.ts$`
 
+/** The unit tests are in the folders of `test/` that mirror `src/` and `web/`. */
+const UNIT_FOLDERS = [...readdirSync(new URL('src', import.meta.url)), 'web']
+
 /**
- * The tests that need a service, as patterns relative to `test/`. A file belongs to the first project that matches it. Jest runs a
- * project's `globalSetup` only if one of its files is selected.
+ * The tests, grouped by what they need, as patterns relative to `test/`. A file belongs to the first project that matches it.
+ * Jest runs a project's `globalSetup` only if one of its files is selected.
  *
  * The site tests measure real failovers, so they run in a separate phase, in which only low-priority simulations share the machine.
  */
@@ -28,6 +32,12 @@ const PROJECTS = [
   { name: 'cassandra', pattern: 'cassandra/', setup: 'start-cassandra.ts' },
   { name: 'compose', pattern: String.raw`deploy/compose\.deep\.`, setup: 'check-compose.ts' },
   { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
+  {
+    name: 'unit',
+    pattern: `(${UNIT_FOLDERS.join('|')})/.*${NOT_DEEP}`,
+    setup: 'global-setup.ts',
+    setupFiles: [`${SUPPORT}/forbid-processes.ts`],
+  },
   { name: 'node', pattern: '', setup: 'global-setup.ts' },
 ]
 
@@ -62,4 +72,10 @@ export const deepConfig = createConfig([NOT_DEEP], 1)
 
 // Deep tests are slow, so they run only when the command line names one, as an editor does.
 const namesDeepTest = process.argv.some((arg) => /\.deep\\*\.test/.test(arg))
-export default createConfig(namesDeepTest ? [] : [DEEP], 2)
+const config = createConfig(namesDeepTest ? [] : [DEEP], 2)
+export default config
+
+export const unitConfig = {
+  ...config,
+  projects: config.projects.filter(({ displayName }) => displayName === 'unit'),
+}

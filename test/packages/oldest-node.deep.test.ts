@@ -1,6 +1,4 @@
 import { execFile } from 'node:child_process'
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { readProjectFile, ROOT } from '../tidy/project-files.ts'
@@ -10,11 +8,6 @@ const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 
 const OLDEST_NODE = '22'
 
-/** The folders of `test/` that mirror `src/`. */
-const UNIT_TESTS = readdirSync(join(ROOT, 'src'), { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
-  .map(({ name }) => `test/${name}/`)
-
 /** The slow tests of the simulator, which run many seeds. */
 const CAMPAIGNS = [
   'cluster/(chaos|found-by-seeds)\\.',
@@ -23,14 +16,14 @@ const CAMPAIGNS = [
 
 /** `packages.deep.test.ts` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
-  const selection = `(?!${CAMPAIGNS.join('|')})(${UNIT_TESTS.join('|')})`
+  const selection = ['--config', 'test/support/jest/unit.config.js', `^(?!.*(${CAMPAIGNS.join('|')}))`]
   const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
   const npx = (...args: string[]) =>
     run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
   // On a Node that is too old, jest.config.js would switch to the pinned one.
   const { stdout: tooOld } = await npx('--print', "require('./scripts/pinned-node.js').isNodeTooOld()")
   expect(tooOld).toContain('false')
-  const { stdout } = await npx('node_modules/jest/bin/jest.js', selection).catch(
+  const { stdout } = await npx('node_modules/jest/bin/jest.js', ...selection).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
   )
   expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed\s*$/m)

@@ -1,5 +1,4 @@
-import { execFile } from 'node:child_process'
-import { inspect, promisify } from 'node:util'
+import { inspect } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
 import { ConfigError, loadConfig, tryLoadConfig } from '../../../src/backend/config/server-config.ts'
 import { loadCassandra, loaded, findProblems } from './support.ts'
@@ -160,18 +159,6 @@ describe('server configuration', () => {
     expect(load).toThrow(
       /^Invalid environment variables:\n  PORT: .+\n  PLAYER_KEY: .+\n  CASSANDRA_TLS: .+$/,
     )
-  })
-
-  it('[CFG-3] loadConfig does not read process.env, print output or exit', async () => {
-    const module = new URL('../../../src/backend/config/server-config.ts', import.meta.url)
-    const script = `
-      const { loadConfig } = await import(${JSON.stringify(module)})
-      try { loadConfig({ PORT: 'abc' }) } catch {}
-      console.log(loadConfig({}).host)`
-    const output = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], {
-      env: { HOST: '127.0.0.1' },
-    })
-    expect(output).toEqual({ stdout: '0.0.0.0\n', stderr: '' })
   })
 
   it('[CFG-3] reports each variable only once, preferring an error in its own value', () => {

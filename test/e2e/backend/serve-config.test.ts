@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { closed, type Finished, listenOn, runGamemesh } from '../gamemesh-process.ts'
 
 let folder: string
@@ -110,4 +112,16 @@ describe('the gamemesh command', () => {
     const version = await runGamemesh(['--version'], { folder }).finished
     expect([version.status, version.stdout]).toEqual([0, expect.stringMatching(/^\d+\.\d+\.\d+\n$/)])
   })
+})
+
+it('[CFG-3] loadConfig does not read process.env, print output or exit', async () => {
+  const module = new URL('../../../src/backend/config/server-config.ts', import.meta.url)
+  const script = `
+      const { loadConfig } = await import(${JSON.stringify(module)})
+      try { loadConfig({ PORT: 'abc' }) } catch {}
+      console.log(loadConfig({}).host)`
+  const output = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], {
+    env: { HOST: '127.0.0.1' },
+  })
+  expect(output).toEqual({ stdout: '0.0.0.0\n', stderr: '' })
 })

@@ -18,7 +18,7 @@ interface Config {
   })[]
 }
 
-const configs: { default: Config; deepConfig: Config } = await import(
+const configs: Record<'default' | 'deepConfig' | 'unitConfig', Config> = await import(
   pathToFileURL(join(ROOT, 'jest.config.js')).href
 )
 
@@ -38,13 +38,23 @@ describe('the project of a test file', () => {
     ['cassandra/own-node/a', 'own-node'],
     ['cassandra/own-cluster/a', 'own-cluster'],
     ['browser/a', 'browser'],
-    ['backend/storage/cassandra/a', 'node'],
+    ['e2e/backend/a', 'node'],
     ['support/external-cassandra', 'node'],
   ])('%s belongs to %s, and only a deep file is in the deep suite', (name, project) => {
     expect(findProjects(configs.default, `${name}.test.ts`)).toEqual([project])
     expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toEqual([project])
     expect(findProjects(configs.deepConfig, `${name}.test.ts`)).toEqual([])
   })
+
+  it.each(['backend/storage/cassandra/a', 'lab/simulator/a', 'web/a'])(
+    '%s is a unit test, unless it is deep',
+    (name) => {
+      expect(findProjects(configs.unitConfig, `${name}.test.ts`)).toEqual(['unit'])
+      expect(findProjects(configs.default, `${name}.test.ts`)).toEqual(['unit'])
+      expect(findProjects(configs.unitConfig, `${name}.deep.test.ts`)).toEqual([])
+      expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toHaveLength(1)
+    },
+  )
 })
 
 describe('a Jest run', () => {
@@ -89,6 +99,14 @@ describe('a Jest run', () => {
       broken: "import './missing.ts'",
     })
     expect(await result).toEqual({ stdout: '1 passed, 2 failed\n', status: 1 })
+  })
+
+  it('fails a unit test that starts a process', async () => {
+    const files = {
+      starts: "import { execSync } from 'node:child_process'; it('starts', () => execSync('true'))",
+    }
+    expect(await runJest('node', files).result).toEqual({ stdout: '1 passed, 0 failed\n', status: 0 })
+    expect(await runJest('unit', files).result).toEqual({ stdout: '0 passed, 1 failed\n', status: 1 })
   })
 
   it('skips the files that need an unavailable Cassandra and says why, except in CI', async () => {

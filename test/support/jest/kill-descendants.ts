@@ -1,4 +1,7 @@
-import { spawnSync } from 'node:child_process'
+import childProcess from 'node:child_process'
+
+// Keeps the real function, which `forbid-processes.ts` replaces.
+const { spawnSync } = childProcess
 
 /** Kills every process that this one started, directly or indirectly. Synchronous, so that it works in an `exit` listener. */
 export function killDescendants(): void {

@@ -4,7 +4,7 @@ import { SupervisedServer, launchServer } from '../../../src/cli/up/server-proce
 import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
 import { freePorts } from '../../support/ports.ts'
 
-const SCRIPT = fileURLToPath(new URL('../stub-server.js', import.meta.url))
+const SCRIPT = fileURLToPath(new URL('./stub-server.js', import.meta.url))
 
 interface Started {
   readonly server: SupervisedServer

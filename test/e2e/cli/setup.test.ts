@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
-const SCRIPTS = join(import.meta.dirname, '../../scripts')
+const SCRIPTS = join(import.meta.dirname, '../../../scripts')
 
 let root: string
 

@@ -7,7 +7,7 @@ import { SupervisedDemo } from '../../../src/cli/up/demo.ts'
 import type { DemoState } from '../../../src/backend/console/state.ts'
 import { freePorts } from '../../support/ports.ts'
 
-const STUB_SERVER = join(import.meta.dirname, '../stub-server.js')
+const STUB_SERVER = join(import.meta.dirname, 'stub-server.js')
 
 function demoWith(environment: Record<string, string>, notices: string[] = []): SupervisedDemo {
   return new SupervisedDemo({

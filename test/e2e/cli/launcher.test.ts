@@ -14,8 +14,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const LAUNCHER = fileURLToPath(new URL('../../bin/gamemesh.js', import.meta.url))
-const SCRIPTS = fileURLToPath(new URL('../../scripts', import.meta.url))
+const LAUNCHER = fileURLToPath(new URL('../../../bin/gamemesh.js', import.meta.url))
+const SCRIPTS = fileURLToPath(new URL('../../../scripts', import.meta.url))
 
 let root: string
 

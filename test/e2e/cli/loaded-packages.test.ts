@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 
-const SRC = join(import.meta.dirname, '../../src')
+const SRC = join(import.meta.dirname, '../../../src')
 const CLI = join(SRC, 'cli/main.ts')
 
 /** Express is CommonJS, so it appears in this cache however it was imported. */
