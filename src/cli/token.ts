@@ -1,12 +1,7 @@
 import { silentLogger } from '../base/logger-port.ts'
 import { TOKEN_NAME } from '../backend/auth/cluster-credentials.ts'
 import { signPlayerToken } from '../backend/auth/player-tokens.ts'
-import {
-  hasExpired,
-  type ListedToken,
-  MAX_REVOKED_NAMES,
-  type TokenRequest,
-} from '../backend/auth/token-list.ts'
+import { hasExpired, type ListedToken, type TokenRequest } from '../backend/auth/token-list.ts'
 import { TokenStore } from '../backend/auth/token-store.ts'
 import type { ServerConfig } from '../backend/config/server-config.ts'
 import { generateSecret } from '../backend/startup/open-access.ts'
@@ -128,22 +123,15 @@ async function issue(store: TokenStore, request: TokenRequest): Promise<string> 
 }
 
 async function revokeName(store: TokenStore, name: string): Promise<string> {
-  const { list, revoked, isNameRecorded } = await store.revoke(name)
-  const summary =
-    revoked.length === 0
-      ? `No listed token is named "${name}".`
-      : `Revoked ${revoked.length} ${revoked.length === 1 ? 'token' : 'tokens'} named "${name}".`
-  if (!isNameRecorded)
-    throw new Error(
-      `${summary} Tokens from earlier versions were not revoked, because the limit of ${MAX_REVOKED_NAMES} revoked names is reached. To revoke all tokens, run \`gamemesh secret --renew\`.`,
-    )
-  if (revoked.length > 0) return `${summary} The change reaches every server within 15 seconds.`
+  const { list, revoked } = await store.revoke(name)
+  if (revoked.length > 0)
+    return `Revoked ${revoked.length} ${revoked.length === 1 ? 'token' : 'tokens'} named "${name}". The change reaches every server within 15 seconds.`
   const similar = closestMatch(
     name,
     list.current.tokens.map((listed) => listed.name),
   )
   const suggestion = similar === undefined ? '' : ` Did you mean "${similar}"?`
-  return `${summary}${suggestion}\nIf an earlier version of Gamemesh issued a token named "${name}", it is now revoked.`
+  return `No token is named "${name}".${suggestion}`
 }
 
 function formatTokens(tokens: readonly ListedToken[], isJson: boolean): string {
@@ -159,7 +147,7 @@ function formatTokens(tokens: readonly ListedToken[], isJson: boolean): string {
       expires_at: listed.expiresAtMs === undefined ? null : formatTime(listed.expiresAtMs),
     }))
   if (isJson) return JSON.stringify({ tokens: views }, undefined, 2)
-  if (views.length === 0) return 'No tokens are listed. Tokens from earlier versions do not appear here.'
+  if (views.length === 0) return 'No tokens are listed.'
   const headers = ['NAME', 'ROLE', 'STATUS', 'CREATED', 'EXPIRES']
   const rows = views.map((view) => [
     view.name,

@@ -253,7 +253,6 @@ export const backend: Suite<Backend> = {
         counted_at: 1,
         draining: true,
         location: LOCATION,
-        starts_per_batch: 2,
       }
       const body = toJson(mutate(sample))
       if (!isAccepted(await main('POST /api/regions/register', body))) return false

@@ -167,7 +167,7 @@ const createMetadata = (id: string): Required<ServerMetadata> => ({
   countedAt: 1,
   draining: false,
   location: { latitude: 52.5, longitude: 13.4 },
-  startsPerBatch: 2,
+  acceptsBatches: true,
   isProven: true,
   hasFeeds: true,
   drainedAt: 1,
@@ -187,10 +187,13 @@ async function isListed({ request, page }: Main, id: string): Promise<boolean> {
 }
 
 /** Starts a session in a region that responds with `respond`. Resolves with whether main relayed the response. */
-async function isRelayed(main: Main, id: string, batchSize: number, respond: Main['hostile']['respond']) {
+async function isRelayed(main: Main, id: string, isBatched: boolean, respond: Main['hostile']['respond']) {
   // A new address has a closed circuit breaker.
-  const region = { region: 'eu', base_url: `http://eu/${id}`, starts_per_batch: batchSize }
-  const headers = { authorization: `Bearer ${clusterCredentials().issue('register', 'eu')}` }
+  const region = { region: 'eu', base_url: `http://eu/${id}` }
+  const token = isBatched
+    ? clusterCredentials().issue('register', 'eu')
+    : clusterCredentials().issue('operator', 'ann')
+  const headers = { authorization: `Bearer ${token}` }
   bodyOf(await main.request('POST /api/regions/register', toJson(region), headers))
   main.hostile.respond = respond
   const response = await main.request('POST /game/start', toJson({ user_id: id }))
@@ -211,7 +214,7 @@ const sessionOf = (id: string) => ({
 
 /** Broadcasts a change event. Resolves with whether a live feed received the player, whose state must be valid. */
 async function isDelivered({ peer, advance, feed }: Main, payload: unknown): Promise<boolean> {
-  await Promise.all([peer.broadcast('news', Buffer.from(toJson(payload))), advance(300)])
+  await Promise.all([peer.broadcast('changes', Buffer.from(toJson(payload))), advance(300)])
   const players = feed().flatMap((message) => message.players ?? [])
   for (const { id, score, timestamp, metadata = {} } of players)
     assert.deepEqual(
@@ -246,12 +249,16 @@ const targets: Record<string, Target<Main>> = {
   'a problem document from a region'(main, mutate, id) {
     const more = { errors: [{ path: 'a', message: 'b' }], session_id: randomUUID(), region: 'eu' }
     const body = toJson(mutate({ ...createProblemDocument('active_session_exists', id), ...more }))
-    return isRelayed(main, id, 1, () => ({ status: 409, headers: { 'content-type': PROBLEM_TYPE }, body }))
+    return isRelayed(main, id, false, () => ({
+      status: 409,
+      headers: { 'content-type': PROBLEM_TYPE },
+      body,
+    }))
   },
   'a batch of responses from a region'(main, mutate, id) {
     const head = { start: 0, status: 200, headers: { ...JSON_HEADERS, 'retry-after': '1' } }
     const lines = toLines(mutate([head, sessionOf(id)]))
-    return isRelayed(main, id, 2, ({ onChunk }) => {
+    return isRelayed(main, id, true, ({ onChunk }) => {
       onChunk?.(lines)
       return { status: 200, headers: {}, body: '' }
     })
@@ -307,7 +314,7 @@ const targets: Record<string, Target<Main>> = {
     const { regions } = regionStatusList.parse(bodyOf(await main.request('GET /api/regions/status')))
     return regions.some(({ region }) => region === 'asia')
   },
-  'mesh news': (main, mutate, id) =>
+  'change events': (main, mutate, id) =>
     isDelivered(
       main,
       mutate({
@@ -318,8 +325,14 @@ const targets: Record<string, Target<Main>> = {
         moves: [['eu', 'us', 1]],
       }),
     ),
-  'a player in mesh news': (main, mutate, id) =>
-    isDelivered(main, { sessions: [], players: [[id, toJson(mutate(storedPlayer(id)))]] }),
+  'a player in a change event': (main, mutate, id) =>
+    isDelivered(main, {
+      sessions: [],
+      removed: [],
+      tickets: [],
+      moves: [],
+      players: [[id, toJson(mutate(storedPlayer(id)))]],
+    }),
   async 'the view of a server for the console'({ hostile, advance, page }, mutate, id) {
     hostile.view = toJson(mutate({ [id]: 'alive' }))
     await advance(1500)

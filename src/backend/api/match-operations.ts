@@ -18,13 +18,13 @@ import {
   unreachableRequest,
 } from './schemas/match-requests.ts'
 import { matchResponse, stateProblem, ticketProblem, ticketResponse } from './schemas/match.ts'
-import { newPlayerParams } from './schemas/player.ts'
+import { playerParams } from './schemas/player.ts'
 
 const TICKET_ROUTE = {
   path: '/game/players/{player_id}/ticket',
   roles: ['player', 'game-server', 'operator'],
   tags: ['matches'],
-  requestParams: { path: newPlayerParams },
+  requestParams: { path: playerParams },
 } satisfies Partial<Operation>
 
 const INVALID_TICKET = problemResponse(
@@ -71,7 +71,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     summary: 'Get a player’s ticket and its match',
     description:
       'Keeps a waiting ticket in the queue for 10 s, unless the token is read-only or `keep_alive` is `false`.',
-    requestParams: { path: newPlayerParams, query: ticketQuery },
+    requestParams: { path: playerParams, query: ticketQuery },
     responses: {
       200: jsonResponse('The player’s most recent ticket.', ticketResponse),
       400: problemResponse('The player ID is invalid.'),
@@ -84,7 +84,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     method: 'delete',
     operationId: 'cancelTicket',
     summary: 'Cancel a ticket',
-    requestParams: { path: newPlayerParams, query: cancelQuery },
+    requestParams: { path: playerParams, query: cancelQuery },
     responses: {
       200: jsonResponse('The ticket, which is canceled or had already timed out.', ticketResponse),
       400: INVALID_TICKET,

@@ -6,14 +6,7 @@ import {
   problemResponse,
   UNAVAILABLE,
 } from './operation-helpers.ts'
-import {
-  bestPlayers,
-  bestPlayersQuery,
-  newPlayerParams,
-  playerParams,
-  playerRequest,
-  playerView,
-} from './schemas/player.ts'
+import { bestPlayers, bestPlayersQuery, playerParams, playerRequest, playerView } from './schemas/player.ts'
 
 export const PLAYER_OPERATIONS: readonly Operation[] = [
   {
@@ -25,7 +18,7 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     description:
       'A player gets 403 if the request sets `server_metadata`, or if `SCORE_WRITERS` is `servers`.',
     tags: ['players'],
-    requestParams: { path: newPlayerParams },
+    requestParams: { path: playerParams },
     requestBody: jsonBody(playerRequest),
     responses: {
       200: jsonResponse(

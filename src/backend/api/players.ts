@@ -8,14 +8,7 @@ import { readingCost } from '../auth/player-rate-limiter.ts'
 import { canReadServerMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
-import {
-  bestPlayersQuery,
-  newPlayerParams,
-  playerJson,
-  playerParams,
-  playerRequest,
-  rankingJson,
-} from './schemas/player.ts'
+import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from './schemas/player.ts'
 import { noQuery, validate } from './validate.ts'
 
 /**
@@ -40,7 +33,7 @@ export function playersRouter(
   router
     .route('/game/players/:player_id')
     .put(allow('player', 'game-server', 'operator'), noQuery, jsonBytes, shedLoad, async (req, res) => {
-      const id = (res.locals.userId = validate(newPlayerParams, req.params).player_id)
+      const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
       const update = parseUpdate(req.body, res.locals.caller, scoreWriters)
       const { score, server_metadata: serverMetadata } = update

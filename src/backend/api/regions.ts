@@ -1,7 +1,7 @@
 import type { RequestHandler, Router } from 'express'
 import type { Logger } from '../../base/logger-port.ts'
 import { within } from '../../base/runtime-port.ts'
-import { forbidden } from '../../platform/http/callers.ts'
+import { type Caller, forbidden } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
@@ -70,7 +70,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
     .route('/api/regions/register')
     .post(logQuietly, allow('region', 'operator'), json, (req, res) => {
       const { caller, context } = res.locals
-      const registration = parseRegistration(req.body, caller.kind === 'region' || caller.kind === 'operator')
+      const registration = parseRegistration(req.body, caller)
       if (caller.kind === 'region' && caller.region !== registration.region)
         throw forbidden(`the token is valid only for region "${caller.region}"`)
       checkAddress(registration.baseUrl)
@@ -115,7 +115,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
   return router
 }
 
-function parseRegistration(body: unknown, isProven: boolean): RegionRegistration {
+function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
   const fields = validate(registerRequest, body)
   return {
     region: fields.region,
@@ -123,15 +123,14 @@ function parseRegistration(body: unknown, isProven: boolean): RegionRegistration
     baseUrl: fields.base_url,
     intervalMs: fields.interval_seconds * 1000,
     draining: fields.draining,
-    isProven,
+    isProven: caller.kind === 'region' || caller.kind === 'operator',
+    // Only Gamemesh servers have a region's credential.
+    acceptsBatches: caller.kind === 'region',
     ...(fields.capacity !== undefined && { capacity: fields.capacity }),
     ...(fields.active_sessions !== undefined && { activeSessions: fields.active_sessions }),
     ...(fields.counted_at !== undefined && { countedAt: fields.counted_at }),
     ...(fields.location && { location: fields.location }),
     ...(fields.player_url !== undefined && { playerUrl: fields.player_url }),
-    // Enable batching only for authenticated servers. A batch request must carry the main server's credential, and that
-    // credential must not leak to an unauthenticated server.
-    ...(isProven && fields.starts_per_batch !== undefined && { startsPerBatch: fields.starts_per_batch }),
   }
 }
 

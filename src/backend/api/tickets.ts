@@ -11,7 +11,7 @@ import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { cancelQuery, ticketQuery, ticketRequest } from './schemas/match-requests.ts'
 import { ticketView } from './schemas/match-views.ts'
-import { newPlayerParams } from './schemas/player.ts'
+import { playerParams } from './schemas/player.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
@@ -58,7 +58,7 @@ export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middlewa
 }
 
 function ticketOwner(req: Request, { locals }: Response): string {
-  const userId = (locals.userId = validate(newPlayerParams, req.params).player_id)
+  const userId = (locals.userId = validate(playerParams, req.params).player_id)
   checkUser(locals.caller, userId)
   return userId
 }

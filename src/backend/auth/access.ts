@@ -98,8 +98,7 @@ export class Access implements Authenticator {
   }
 
   #rejectionReason(claim: AuthenticatedClaim): string | undefined {
-    // Skip the revocation check for `register` claims, whose name is a region name. Tokens can be revoked by name, so
-    // revoking an operator would otherwise lock out a region with the same name.
+    // Server credentials do not expire, and are not in the token list.
     if (claim.role === 'register') return undefined
     if (hasExpired(claim, this.#deps.clock.wallNowMs())) return 'it has expired'
     return this.#deps.tokens?.isRevoked(claim) ? 'it has been revoked' : undefined

@@ -4,10 +4,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
  * Servers, game servers and operators authenticate with a bearer token of the form `CLAIM.MAC`, where the MAC is
  * derived from the cluster secret. The secret itself is never sent. There are two kinds of claims:
  *
- * - `ROLE-NAME` is for Gamemesh servers. It does not expire, because clocks can be wrong. Earlier versions also issued
- *   this form to operators.
- * - `ROLE-NAME.ID.EXPIRATION` is for game servers and operators. A missing ID or expiration is written as 0. Earlier
- *   versions cannot check expiration or revocation, so they reject this form.
+ * - `ROLE-NAME` is for Gamemesh servers. It does not expire, because clocks can be wrong.
+ * - `ROLE-NAME.ID.EXPIRATION` is for game servers and operators. A missing ID or expiration is written as 0.
  */
 
 export interface CredentialSecrets {

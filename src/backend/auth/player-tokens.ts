@@ -1,5 +1,5 @@
 import { type Algorithm, createSigner, createVerifier, TokenError } from 'fast-jwt'
-import { newUserId } from '../api/schemas/session.ts'
+import { userId as userIdSchema } from '../api/schemas/session.ts'
 
 /** Verifies a token with one key and returns the token's claims. Throws if the signature or the audience is invalid. */
 export type TokenVerifier = (token: string) => unknown
@@ -71,9 +71,9 @@ export class PlayerTokens {
     if (expiresAtMs <= nowMs) return rejected('it has expired')
     if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 - CLOCK_TOLERANCE_MS <= nowMs))
       return rejected('it is not valid yet')
-    const userId = newUserId.safeParse(sub)
-    if (!userId.success) return rejected('its subject (sub) is not a valid user_id')
-    return { ok: true, userId: userId.data, expiresAtMs }
+    const subject = userIdSchema.safeParse(sub)
+    if (!subject.success) return rejected('its subject (sub) is not a valid user_id')
+    return { ok: true, userId: subject.data, expiresAtMs }
   }
 }
 

@@ -6,33 +6,26 @@ import type { AuthenticatedClaim, TokenAttributes } from './cluster-credentials.
  * listed. The list holds no MACs, so a token cannot be rebuilt from it without the cluster secret.
  */
 
-/** These limits keep the token list small, because every server reads the whole list on each poll. */
+/** This limit keeps the token list small, because every server reads the whole list on each poll. */
 export const MAX_TOKENS = 500
-export const MAX_REVOKED_NAMES = 1_000
 /** How long an expired token stays in the list, so that an operator can see why the token stopped working. */
 const KEEP_EXPIRED_MS = 86_400_000
 
-// The schemas accept unknown fields and roles, so that rewriting the list preserves data from newer versions.
-const tokenSchema = z.looseObject({
+const tokenSchema = z.object({
   id: z.number(),
   name: z.string(),
-  role: z.string(),
+  role: z.enum(['game-server', 'operator', 'reader']),
   createdAtMs: z.number(),
   expiresAtMs: z.number().optional(),
 })
 
-const generationSchema = z.looseObject({
+const generationSchema = z.object({
   /** Identifies the cluster secret that signed these tokens. */
   secretId: z.string(),
   tokens: z.array(tokenSchema),
-  /**
-   * Names of revoked legacy tokens. Older versions issued tokens without IDs, which can be revoked only by
-   * name.
-   */
-  revokedNames: z.array(z.string()),
 })
 
-export const tokenListSchema = z.looseObject({
+export const tokenListSchema = z.object({
   /** The highest ID issued. A token with a higher ID was issued after this copy of the list was read. */
   lastId: z.number(),
   current: generationSchema,
@@ -46,7 +39,7 @@ export type ListedToken = z.infer<typeof tokenSchema>
 export type TokenList = z.infer<typeof tokenListSchema>
 type Generation = TokenList['current']
 
-const NO_GENERATION: Generation = { secretId: '', tokens: [], revokedNames: [] }
+const NO_GENERATION: Generation = { secretId: '', tokens: [] }
 export const EMPTY_TOKEN_LIST: TokenList = { lastId: 0, current: NO_GENERATION, previous: NO_GENERATION }
 
 /** Starts a new generation of tokens if the cluster secret has been renewed since the list was last written. */
@@ -61,7 +54,7 @@ export function hasExpired({ expiresAtMs }: TokenAttributes, nowMs: number): boo
 
 export interface TokenRequest {
   readonly name: string
-  readonly role: 'game-server' | 'operator' | 'reader'
+  readonly role: ListedToken['role']
   readonly lifetimeMs?: number | undefined
 }
 
@@ -104,33 +97,23 @@ export function addToken(
 export interface RevokeResult {
   readonly list: TokenList
   readonly revoked: readonly ListedToken[]
-  /** False if `revokedNames` is full. In that case, legacy tokens with this name stay valid. */
-  readonly isNameRecorded: boolean
 }
 
-/** Revokes every token with this name. Tokens with an ID can always be revoked, even if `revokedNames` is full. */
+/** Revokes every token with this name. */
 export function revokeTokens(list: TokenList, name: string): RevokeResult {
   const withoutName = (generation: Generation) => ({
     ...generation,
     tokens: generation.tokens.filter((token) => token.name !== name),
   })
-  const names = new Set(list.current.revokedNames)
-  if (names.size < MAX_REVOKED_NAMES) names.add(name)
-  const current = { ...withoutName(list.current), revokedNames: [...names] }
   return {
-    list: { ...list, current, previous: withoutName(list.previous) },
+    list: { ...list, current: withoutName(list.current), previous: withoutName(list.previous) },
     revoked: list.current.tokens.filter((token) => token.name === name),
-    isNameRecorded: names.has(name),
   }
 }
 
 /** Returns a function that checks a token against the list in constant time. */
 export function revocationCheck({ current, previous }: TokenList): (claim: AuthenticatedClaim) => boolean {
   const ids = new Set([...current.tokens, ...previous.tokens].map(({ id }) => id))
-  const revokedNames = new Set([...current.revokedNames, ...previous.revokedNames])
-  return ({ id, name, expiresAtMs }) => {
-    if (id !== undefined) return !ids.has(id)
-    // A temporary token has an expiration time but no ID. It cannot be revoked.
-    return expiresAtMs === undefined && revokedNames.has(name)
-  }
+  // A temporary token has an expiration time but no ID. It cannot be revoked.
+  return ({ id, expiresAtMs }) => (id === undefined ? expiresAtMs === undefined : !ids.has(id))
 }

@@ -165,6 +165,5 @@ function toWire(registration: RegionRegistration): Record<string, unknown> {
     draining: registration.draining,
     location: registration.location,
     player_url: registration.playerUrl,
-    starts_per_batch: registration.startsPerBatch,
   }
 }

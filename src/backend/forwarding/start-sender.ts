@@ -32,7 +32,7 @@ type Headers = Readonly<Record<string, string>>
 
 /**
  * Sends start requests to regional servers. HTTP overhead is most of the cost of forwarding, so the requests from one
- * event loop iteration are sent as a batch if the server supports batching.
+ * event loop iteration are sent as a batch. Third-party servers get individual requests.
  */
 export class StartSender {
   readonly #client: RegionClient
@@ -49,14 +49,14 @@ export class StartSender {
    * same errors as `RegionClient.send`.
    */
   send(target: RegionInstance, sharedHeaders: Headers, start: OutgoingStart): Promise<IncomingResponse> {
-    const { baseUrl, startsPerBatch = 1 } = target
-    if (startsPerBatch <= 1) return sendUnbatched(this.#client, baseUrl, sharedHeaders, start)
+    const { baseUrl, acceptsBatches } = target
+    if (!acceptsBatches) return sendUnbatched(this.#client, baseUrl, sharedHeaders, start)
     let queue = this.#queues.get(baseUrl)
     if (!queue) {
       queue = new BatchQueue(baseUrl, this.#client, this.#runtime, () => this.#queues.delete(baseUrl))
       this.#queues.set(baseUrl, queue)
     }
-    return queue.add(start, sharedHeaders, Math.min(startsPerBatch, MAX_BATCH_STARTS))
+    return queue.add(start, sharedHeaders)
   }
 }
 
@@ -95,7 +95,6 @@ class BatchQueue {
   #inFlightBatches = 0
   #isFlushScheduled = false
   #sharedHeaders: Headers = {}
-  #limit = MAX_BATCH_STARTS
 
   constructor(baseUrl: string, client: RegionClient, runtime: Runtime, onIdle: () => void) {
     this.#baseUrl = baseUrl
@@ -104,9 +103,8 @@ class BatchQueue {
     this.#onIdle = onIdle
   }
 
-  add(start: OutgoingStart, sharedHeaders: Headers, limit: number): Promise<IncomingResponse> {
+  add(start: OutgoingStart, sharedHeaders: Headers): Promise<IncomingResponse> {
     this.#sharedHeaders = sharedHeaders
-    this.#limit = limit
     return new Promise((resolve, reject) => {
       if (this.#queuedStarts.length === MAX_QUEUED_STARTS) {
         const message = `the queue for ${this.#baseUrl} is full (${MAX_QUEUED_STARTS} starts)`
@@ -141,7 +139,7 @@ class BatchQueue {
       if (!pending.isSettled) {
         const text = pending.serialize()
         bytes += Buffer.byteLength(text)
-        if (starts.length === this.#limit || (starts.length > 0 && bytes > MAX_BATCH_BYTES)) break
+        if (starts.length === MAX_BATCH_STARTS || (starts.length > 0 && bytes > MAX_BATCH_BYTES)) break
         starts.push(pending)
         body += text
       }
@@ -172,7 +170,8 @@ class BatchQueue {
         maxResponseBytes: starts.length * MAX_RESPONSE_BYTES,
         onChunk: (text) => responses.add(text),
       })
-      this.#settleRemaining(starts, response)
+      for (const pending of starts)
+        if (!pending.isSettled) pending.reject(missingResultError(this.#baseUrl, response))
     } catch (error) {
       for (const pending of starts) pending.reject(error)
     } finally {
@@ -181,28 +180,14 @@ class BatchQueue {
       this.#flush()
     }
   }
+}
 
-  /** Resolves, rejects or resends each start request that got no result in the batch response. */
-  #settleRemaining(starts: readonly PendingStart[], response: IncomingResponse): void {
-    for (const pending of starts) {
-      if (pending.isSettled) continue
-      if (response.status === 200)
-        pending.reject(
-          new RegionUnreachableError(
-            `the batch response from ${this.#baseUrl} has no result for this session start`,
-          ),
-        )
-      // Do not resend after a 5xx. A proxy can return a 5xx even though the server has started the sessions.
-      else if (response.status >= 500) pending.resolve(response)
-      // The server rejected the whole batch, for example after a downgrade. No session was started, so it is
-      // safe to resend each request individually.
-      else
-        sendUnbatched(this.#client, this.#baseUrl, this.#sharedHeaders, pending.start).then(
-          (retried) => pending.resolve(retried),
-          (error: unknown) => pending.reject(error),
-        )
-    }
-  }
+/** Explains why a batch response has no result for one of its start requests. */
+function missingResultError(baseUrl: string, { status }: IncomingResponse): RegionUnreachableError {
+  // A 3xx or 4xx means that no request in the batch ran. A proxy can return a 5xx after the sessions have started.
+  const stateChanged = status >= 300 && status < 500 ? 'no' : 'unknown'
+  const message = `the batch response from ${baseUrl} has status ${status} and no result for this session start`
+  return new RegionUnreachableError(message, { stateChanged })
 }
 
 /**
@@ -210,9 +195,9 @@ class BatchQueue {
  * deadline expires or the batch finishes, whichever happens first.
  */
 class PendingStart {
-  readonly start: OutgoingStart
   onCanceled: (() => void) | undefined
   isSettled = false
+  readonly #start: OutgoingStart
   readonly #resolve: (response: IncomingResponse) => void
   readonly #reject: (reason: unknown) => void
   readonly #unsubscribe: (() => void) | undefined
@@ -222,7 +207,7 @@ class PendingStart {
     resolve: (response: IncomingResponse) => void,
     reject: (reason: unknown) => void,
   ) {
-    this.start = start
+    this.#start = start
     this.#resolve = resolve
     this.#reject = reject
     this.#unsubscribe = start.deadline.onAbort((reason) => {
@@ -232,11 +217,11 @@ class PendingStart {
   }
 
   get remainingMs(): number {
-    return this.start.deadline.remainingMs()
+    return this.#start.deadline.remainingMs()
   }
 
   serialize(): string {
-    const { headers, body, deadline } = this.start
+    const { headers, body, deadline } = this.#start
     return `${JSON.stringify({ ...headers, [DEADLINE_HEADER]: formatRemainingMs(deadline) })}\n${body}\n`
   }
 

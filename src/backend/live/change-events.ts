@@ -33,10 +33,10 @@ const changeBatch = z.object({
   /** Pairs of a player ID and the output of `serializePlayer`. */
   players: z.array(z.tuple([z.string(), z.string()])),
   /** Pairs of a player ID and the timestamp of its removal. */
-  removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])).default([]),
-  tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])).default([]),
+  removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
+  tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])),
   /** The source region, the destination region, and the number of sessions that moved. */
-  moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])).default([]),
+  moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
 })
 
 /**
@@ -112,13 +112,9 @@ export class ChangePublisher implements PlayerListener {
 
 /** Parses a batch from another server and passes its changes to `listener`. Malformed batches are ignored. */
 export function dispatchChanges(json: string, listener: ChangeListener): void {
-  const {
-    sessions = [],
-    players = [],
-    removed = [],
-    moves = [],
-    tickets = [],
-  } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
+  const batch = changeBatch.safeParse(tryParseJson(json)).data
+  if (!batch) return
+  const { sessions, players, removed, moves, tickets } = batch
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)

@@ -72,10 +72,7 @@ const clientMessage = z.discriminatedUnion(
         'must be "all" or an array of user IDs',
       ),
     }),
-    /**
-     * Checks that the connection still works, and optionally updates the player's nearest regions. `nearest` has no
-     * message type of its own, because older servers close the socket on an unknown type but ignore unknown fields.
-     */
+    /** Checks that the connection still works, and optionally updates the player's nearest regions. */
     z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
   ],
   'must be a JSON object whose type is token, score, watch or ping',
@@ -163,7 +160,6 @@ export function playersMessages(players: SerializedPlayers): PlayersMessage[] {
   return messages
 }
 
-/** Removed players are listed in a separate field, which older clients ignore. */
 function playersText(players: SerializedPlayers): string {
   const changed = [...players.values()].filter((text) => text !== undefined)
   const removed = [...players.keys()].filter((id) => players.get(id) === undefined)

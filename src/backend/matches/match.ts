@@ -1,6 +1,6 @@
 import type { TraceContext } from '../../base/tracer-port.ts'
 
-/** A match is one row, stored as JSON, so the fields of these types must not be renamed. */
+/** A match is one row, stored as JSON. */
 export interface Match {
   readonly matchId: string
   readonly version: number

@@ -11,17 +11,13 @@ const BATCH_INTERVAL_MS = 100
 /** About half the maximum size of a mesh message. */
 const MAX_BATCH_BYTES = 16_000
 
-/**
- * Allows unknown fields. A claim rewrites the whole ticket from its offer, so stripping unknown fields would delete
- * data that a newer Gamemesh release added.
- */
-const offerSchema = z.looseObject({
+const offerSchema = z.object({
   userId: z.string(),
   version: z.int(),
   number: z.int(),
   createdAtMs: z.number(),
   expiresAtMs: z.number(),
-  request: z.looseObject({
+  request: z.object({
     queue: z.string(),
     skill: z.int().min(0).max(MAX_SKILL),
     pool: z.string(),

@@ -27,7 +27,7 @@ const recentMatch = z.object({
   startedAtMs: milliseconds,
 })
 
-/** One server's response to the mesh query. It is part of the wire format, so its fields must not be renamed. */
+/** One server's response to the mesh query. */
 const queueReport = z.object({
   digest: z.string(),
   queues: z.array(

@@ -9,7 +9,7 @@ import { hasStarted, isActive, type Match } from './match.ts'
  */
 const MAX_TICKET_AGE_MS = 2 * 24 * 3_600_000
 
-/** Each player has one ticket row, stored as JSON, so the fields of these types must not be renamed. */
+/** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
   readonly userId: string
   readonly version: number

@@ -37,7 +37,7 @@ export interface Mesh {
   queryQueues(): Promise<ReadonlyMap<string, unknown>>
   /**
    * Queries one member for its console statistics, and returns the unvalidated response. Returns undefined if the
-   * member does not respond or is too old to support the query.
+   * member does not respond.
    */
   queryStats(name: string, request: object): Promise<unknown>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */

@@ -33,8 +33,8 @@ export interface RegionRegistration {
   readonly location?: Location
   /** The URL that players use to reach the server. */
   readonly playerUrl?: string
-  /** The maximum number of start requests per batch. Absent if the server does not support batching. */
-  readonly startsPerBatch?: number
+  /** True for a Gamemesh server. A third-party server implements only `POST /game/start`. */
+  readonly acceptsBatches?: boolean
   /** True if the server authenticated with a cluster credential, or if an operator registered it. */
   readonly isProven: boolean
 }

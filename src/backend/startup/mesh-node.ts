@@ -18,8 +18,8 @@ const LEAVE_MS = 300
 const JOIN_TIMEOUT_MS = 4_000
 /** The node metadata key that holds the `ServerMetadata`. */
 const METADATA_KEY = 'server'
-/** The event name for all broadcasts. It is part of the wire format. */
-const BROADCAST_NAME = 'news'
+/** The event name for all broadcasts. */
+const BROADCAST_NAME = 'changes'
 const MESSAGE_QUERY = 'message'
 const MESSAGE_TIMEOUT_MS = 1_000
 const VIEWS_QUERY = 'views'
@@ -151,7 +151,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
         .members()
         .filter(({ name, status }) => names.includes(name) && (status === 'alive' || status === 'suspect'))
         .map(({ name }) => name)
-      // Servers of the previous version also respond to this query.
+      // Any query works as a ping.
       const responses = node.query(VIEWS_QUERY, undefined, { to, timeoutMs: VIEWS_TIMEOUT_MS })
       return !(await responses[Symbol.asyncIterator]().next()).done
     },

@@ -1,4 +1,3 @@
-import { MAX_BATCH_STARTS } from '../api/schemas/start-batch.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 import type { ActiveCount } from '../sessions/active-count.ts'
@@ -17,7 +16,7 @@ export function describeServer(
     intervalMs: config.registerIntervalMs,
     draining: isStopping,
     isProven: true,
-    startsPerBatch: MAX_BATCH_STARTS,
+    acceptsBatches: true,
     ...(config.capacity !== undefined && { capacity: config.capacity }),
     ...(activeCount.current !== undefined && {
       activeSessions: activeCount.current,

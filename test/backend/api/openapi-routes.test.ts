@@ -2,10 +2,9 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Express, Router } from 'express'
-import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { registerRequest } from '../../../src/backend/api/schemas/region.ts'
-import { newUserId } from '../../../src/backend/api/schemas/session.ts'
-import { PROBLEM_KINDS, createProblemDocument } from '../../../src/platform/http/problems.ts'
+import { userId } from '../../../src/backend/api/schemas/session.ts'
+import { PROBLEM_KINDS } from '../../../src/platform/http/problems.ts'
 import { fixture, get, post } from './fixture.ts'
 
 interface Operation {
@@ -99,16 +98,11 @@ describe('the schemas of the OpenAPI document', () => {
     expect(schemas['ProblemCode']?.enum).toEqual(Object.keys(PROBLEM_KINDS))
   })
 
-  it('[HTTP-31] do not stop main from accepting a problem code from a newer regional server', () => {
-    const problem = { ...createProblemDocument('rejected', 'request'), code: 'added_later' }
-    expect(problemDocument.parse(problem).code).toBe('added_later')
-  })
-
   it('[HTTP-31] agree with the server on which user IDs are blank', async () => {
     const isValid = await compileField('StartRequest', 'user_id')
     const characters = Array.from({ length: 0x3100 }, (_, code) => String.fromCharCode(code))
     const ids = [...characters, '\ufeff', '\u00a0\u2003', '\u00a0a\u2003']
-    expect(ids.filter((id) => isValid(id) !== newUserId.safeParse(id).success)).toEqual([])
+    expect(ids.filter((id) => isValid(id) !== userId.safeParse(id).success)).toEqual([])
   })
 
   it.each([

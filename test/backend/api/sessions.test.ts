@@ -151,11 +151,6 @@ describe('GET /game/sessions', () => {
     },
   )
 
-  it('[HTTP-2] lists the sessions of a user_id that is no longer valid for new sessions', async () => {
-    expect((await get(main.app, '/game/sessions?user_id=%20')).status).toBe(200)
-    expect(main.fakes.listQueries).toMatchObject([{ userId: ' ' }])
-  })
-
   it('decodes percent signs and plus signs in the query', async () => {
     await list('user_id=%F0%9F%8E%AE+%26&ignored=1')
     expect(main.fakes.listQueries).toEqual([{ userId: '🎮 &', limit: 50 }])

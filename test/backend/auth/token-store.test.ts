@@ -2,7 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
-import { MAX_REVOKED_NAMES, MAX_TOKENS, type TokenRequest } from '../../../src/backend/auth/token-list.ts'
+import { MAX_TOKENS, type TokenRequest } from '../../../src/backend/auth/token-list.ts'
 import { TokenCache, TokenStore } from '../../../src/backend/auth/token-store.ts'
 import { generateSecret } from '../../../src/backend/startup/open-access.ts'
 import { ClusterSecret, renewSecret } from '../../../src/backend/regions/cluster-secret.ts'
@@ -82,11 +82,16 @@ describe('issuing a token', () => {
       token.replace('arena', 'lobby'),
       [claim, 0, expiration, mac].join('.'),
       [claim, id, 0, mac].join('.'),
-      // This is the form that the previous version accepts.
       [claim, mac].join('.'),
     ]
     for (const result of await (await startServer()).check(...forgeries))
       expect(result).toContain('issued for another cluster')
+  })
+
+  it('[ACC-30] is the only way to get an operator token that does not expire', async () => {
+    const { startServer, credentials } = createCluster()
+    const unlisted = (await credentials()).issue('operator', 'ann')
+    expect(await (await startServer()).check(unlisted)).toEqual([REVOKED])
   })
 
   it('[ACC-30] keeps earlier tokens with the same name valid', async () => {
@@ -172,30 +177,16 @@ describe('revoking a token name', () => {
     expect(await (await startServer()).check(...old, reissued)).toEqual([REVOKED, REVOKED, 'game-server'])
   })
 
-  it('[ACC-33] also revokes unlisted tokens from earlier versions, but not region or temporary tokens', async () => {
-    const { startServer, store, credentials, issue, advance, runtime, names } = createCluster()
+  it('[ACC-32] does not affect server credentials or temporary tokens with that name', async () => {
+    const { startServer, store, credentials, advance, runtime } = createCluster()
     const signer = await credentials()
-    const earlier = [signer.issue('operator', 'eu'), signer.issue('reader', 'eu')]
     const temporary = signer.issueTemporary('operator', 'eu', runtime.wallNowMs())
-    const server = await startServer()
-    expect(await server.check(...earlier)).toEqual(['operator', 'operator'])
     await store.revoke('eu')
-    expect(await names()).toEqual([])
-    await issue('eu', { role: 'operator' })
-    await advance(POLL_MS)
-    expect(await server.check(...earlier)).toEqual([REVOKED, REVOKED])
+    const server = await startServer()
     const unaffected = [signer.issue('register', 'eu'), signer.issue('forward', 'eu'), temporary]
     expect(await server.check(...unaffected)).toEqual(['region', 'main', 'operator'])
     await advance(300_000)
     expect(await server.check(temporary)).toEqual([EXPIRED])
-  })
-
-  it('[ACC-33] still revokes the listed tokens when the list of revoked names is full', async () => {
-    const { startServer, store, issue } = createCluster()
-    const token = await issue('arena')
-    for (let count = 0; count < MAX_REVOKED_NAMES; count++) await store.revoke(`name-${count}`)
-    expect(await store.revoke('arena')).toMatchObject({ isNameRecorded: false })
-    expect(await (await startServer()).check(token)).toEqual([REVOKED])
   })
 })
 
@@ -235,12 +226,12 @@ describe('a server', () => {
   })
 
   it('[ACC-34] does not treat a corrupt token list as empty', async () => {
-    const { startServer, store, values, credentials, issue, advance } = createCluster()
-    await store.revoke('ann')
+    const { startServer, values, issue, advance } = createCluster()
+    const token = await issue('ann')
     const server = await startServer()
     await values.replace('tokens', await values.read('tokens'), '{"lastId":')
     await advance(POLL_MS)
-    expect(await server.check((await credentials()).issue('operator', 'ann'))).toEqual([REVOKED])
+    expect(await server.check(token)).toEqual(['game-server'])
     await expect(startServer()).rejects.toThrow('the token list is corrupt')
     await expect(issue('arena')).rejects.toThrow('the token list is corrupt')
   })
@@ -261,14 +252,14 @@ describe('rotating the secret', () => {
   })
 
   it('[ACC-35] keeps revoked tokens invalid during the grace period, and still allows revocations', async () => {
-    const { startServer, store, renew, credentials, issue, advance } = createCluster()
-    const tokens = [(await credentials()).issue('operator', 'ann'), await issue('ann'), await issue('arena')]
+    const { startServer, store, renew, issue, advance } = createCluster()
+    const tokens = [await issue('ann'), await issue('arena')]
     await store.revoke('ann')
     const server = await startServer()
     await renew()
     await store.revoke('arena')
     await advance(POLL_MS)
-    expect(await server.check(...tokens)).toEqual([REVOKED, REVOKED, REVOKED])
+    expect(await server.check(...tokens)).toEqual([REVOKED, REVOKED])
   })
 })
 

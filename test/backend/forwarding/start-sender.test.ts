@@ -14,7 +14,7 @@ import type { IncomingResponse, OutgoingRequest } from '../../../src/backend/reg
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 
-const eu = regionServer('eu', { baseUrl: 'http://eu:8081', startsPerBatch: MAX_BATCH_STARTS })
+const eu = regionServer('eu', { baseUrl: 'http://eu:8081', acceptsBatches: true })
 
 const toResponse = (text: string): IncomingResponse => ({ status: 201, headers: {}, body: `"${text}"` })
 const toLines = (start: number, text: string) => `{"start":${start},"status":201,"headers":{}}\n"${text}"\n`
@@ -71,11 +71,11 @@ describe('concurrent start requests on the main server', () => {
     ])
   })
 
-  it('[FWD-31] are sent individually to a server that does not support batches', async () => {
+  it('[FWD-31] are sent individually to a third-party server', async () => {
     const { advance, sent, start } = newSender()
-    const { startsPerBatch: _, ...older } = eu
-    start('one', undefined, older)
-    start('two', undefined, older)
+    const thirdParty = { ...eu, acceptsBatches: false }
+    start('one', undefined, thirdParty)
+    start('two', undefined, thirdParty)
     await advance(0)
     expect(sent.map(({ url, body }) => [url, body])).toEqual([
       ['http://eu:8081/game/start', 'one'],
@@ -136,20 +136,17 @@ describe('concurrent start requests on the main server', () => {
     }
   })
 
-  it('[FWD-31] are sent individually if an older server rejects the batch', async () => {
-    const { advance, sent, pending, start } = newSender()
-    const [one, two] = [start('one'), start('two')]
+  it.each([
+    [403, 'no'],
+    [502, 'unknown'],
+  ])('[FWD-25] fail if the batch gets status %d, with stateChanged "%s"', async (status, stateChanged) => {
+    const { advance, pending, start } = newSender()
+    const results = [start('one'), start('two')]
     await advance(0)
-    pending[0]?.resolve({ ...OK, status: 404 })
+    pending[0]?.resolve({ ...OK, status })
     await advance(0)
-    expect(sent.slice(1).map(({ url, body }) => [url, body])).toEqual([
-      ['http://eu:8081/game/start', 'one'],
-      ['http://eu:8081/game/start', 'two'],
-    ])
-    pending[1]?.resolve(toResponse('a'))
-    pending[2]?.resolve(toResponse('b'))
-    await advance(0)
-    expect([one, two]).toEqual([{ response: '"a"' }, { response: '"b"' }])
+    for (const { response } of results)
+      expect(response).toMatchObject({ code: 'region_unreachable', stateChanged })
   })
 
   it('[FWD-31] are split into batches with a limited count and size', async () => {

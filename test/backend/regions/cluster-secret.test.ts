@@ -115,7 +115,7 @@ describe('a server that starts after a secret rotation', () => {
     expect((await startServer()).credentials.verify(old)).toBeUndefined()
   })
 
-  it('[ACC-2] ignores the record of an earlier rotation if an older version has since rotated the secret', async () => {
+  it('[ACC-2] ignores a renewal record that does not match the current secret', async () => {
     const { values, renew, startServer, main } = await twoServers()
     const old = main.credentials.issue('operator', 'alice')
     await renew('three')

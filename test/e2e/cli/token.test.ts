@@ -42,12 +42,12 @@ describe('gamemesh token', () => {
       expect(table.stdout + json.stdout).not.toContain(stdout.trim().slice(-43))
   })
 
-  it('[ACC-30, ACC-33] says when a token already exists, and when a revoked name is not listed', async () => {
+  it('[ACC-30] says when a token already exists, and when a revoked name is not listed', async () => {
     const token = tokenCommand('notices')
     const { stdout } = await token('arena')
     const [repeated, mistyped] = await Promise.all([token('arena'), token('--revoke', 'arnea')])
     expect(repeated).toMatchObject({ stdout, stderr: expect.stringContaining('the existing token') })
-    expect(mistyped.stdout).toContain('No listed token is named "arnea". Did you mean "arena"?')
+    expect(mistyped.stdout).toContain('No token is named "arnea". Did you mean "arena"?')
   })
 
   it.each([

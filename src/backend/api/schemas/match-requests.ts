@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
 import { MAX_MATCH_PLAYERS, MAX_SKILL } from '../../matches/queue.ts'
-import { latencies, newUserId, sessionIdInput, userId } from './session.ts'
+import { latencies, sessionIdInput, userId } from './session.ts'
 
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
 export const MAX_STATE_BYTES = 16 * 1024
@@ -27,7 +27,7 @@ export const ticketRequest = z
     number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
     skill: integer(0, MAX_SKILL).default(0).meta({ example: 1500 }),
     pool: name.default('').meta({ description: 'Tickets match only within the same pool.', example: '' }),
-    party: boundedArray(newUserId, MAX_MATCH_PLAYERS)
+    party: boundedArray(userId, MAX_MATCH_PLAYERS)
       .optional()
       .meta({
         description:

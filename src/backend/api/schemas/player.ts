@@ -11,7 +11,7 @@ import {
   readMetadata,
   stateJsonFields,
 } from '../../players/player.ts'
-import { newUserId, regionName, userId } from './session.ts'
+import { regionName, userId } from './session.ts'
 
 export const MAX_BEST_PLAYERS = 100
 
@@ -50,7 +50,6 @@ const serverMetadataField = metadataText.meta({
 })
 
 export const playerParams = z.object({ player_id: userId })
-export const newPlayerParams = z.object({ player_id: newUserId })
 
 export const scoreUpdate = z.strictObject({ score, metadata: metadata.optional() })
 

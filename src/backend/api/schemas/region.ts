@@ -132,10 +132,6 @@ export const registerRequest = z
     ),
     location: location.optional(),
     player_url: playerUrl.optional(),
-    starts_per_batch: count.optional().meta({
-      description:
-        'The maximum number of session starts that the main server can forward in one batch. Defaults to 1. Ignored unless the server is authenticated.',
-    }),
   })
   .meta({ id: 'RegisterRequest' })
 

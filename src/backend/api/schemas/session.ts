@@ -14,39 +14,24 @@ import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../../platfor
 /** Excludes control characters, which garble logs, and lone surrogates, which cannot be stored as UTF-8. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u
 
-// The patterns below are for the OpenAPI document. They allow lone surrogates, because no portable regex
+// The pattern below is for the OpenAPI document. It allows lone surrogates, because no portable regex
 // syntax excludes them.
 const CONTROLS = String.raw`\x00-\x1f\x7f-\x9f`
 /** The characters that `trim` removes, other than control characters. */
 const SPACES = ' \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff'
-const USER_ID_PATTERN = `^[^${CONTROLS}]*$`
-const NEW_USER_ID_PATTERN = `^[${SPACES}]*[^${SPACES}${CONTROLS}][^${CONTROLS}]*$`
+const USER_ID_PATTERN = `^[${SPACES}]*[^${SPACES}${CONTROLS}][^${CONTROLS}]*$`
 
-const baseUserId = z
+export const userId = z
   .string('must be a string')
   .refine((value) => value !== '', 'must not be empty')
   .refine((value) => !exceedsUserIdLength(value), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
   .regex(USER_ID, 'must not contain control characters or lone surrogates')
-
-export const userId = baseUserId.meta({
-  id: 'UserId',
-  minLength: 1,
-  maxLength: MAX_USER_ID_LENGTH,
-  pattern: USER_ID_PATTERN,
-  description: 'Your game’s identifier for the player.',
-  example: 'user123',
-})
-
-/**
- * A user ID in a write request, which must not be blank. Read requests use `userId` instead, because the store may
- * already contain blank IDs.
- */
-export const newUserId = baseUserId
   .refine((value) => value === '' || value.trim() !== '', 'must not be blank')
   .meta({
+    id: 'UserId',
     minLength: 1,
     maxLength: MAX_USER_ID_LENGTH,
-    pattern: NEW_USER_ID_PATTERN,
+    pattern: USER_ID_PATTERN,
     description:
       'Your game’s identifier for the player. It cannot be blank. Leading and trailing spaces are not trimmed.',
     example: 'user123',
@@ -127,7 +112,7 @@ export const latencies = z
 
 export const startRequest = z
   .object({
-    user_id: newUserId,
+    user_id: userId,
     region: regionName.optional().meta({ description: 'The player’s preferred region.' }),
     latencies_ms: latencies.optional(),
     location: location

@@ -18,7 +18,7 @@ import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 export const START_BATCH_PATH = '/game/starts'
 export const NDJSON_TYPE = 'application/x-ndjson'
-/** The maximum number of requests in a batch. A regional server announces this limit when it registers. */
+/** The maximum number of requests in a batch. */
 export const MAX_BATCH_STARTS = 128
 /** A typical request in a batch takes about 300 bytes. */
 export const MAX_BATCH_BYTES = 128 * 1024

@@ -115,9 +115,7 @@ function* checkScoresErased({ operations, players, stored }: HistoryDeps): Findi
     const [write] = states.at(-1)?.writes ?? []
     if (!write) continue
     const { sessionId, startedAtMs } = parseWriterId(write.sessionId)
-    const writer = stored
-      ?.get(sessionId)
-      ?.findLast(({ session }) => (startedAtMs ?? session.startedAtMs) === session.startedAtMs)
+    const writer = stored?.get(sessionId)?.findLast(({ session }) => session.startedAtMs === startedAtMs)
     if (!writer) continue
     const erasure = findErasures(operations, userId).find(
       ({ output, startedMs, endedMs }) =>

@@ -64,7 +64,7 @@ export class LiveHistory {
 export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>
 
 /** Parses the writer ID that is stored with a score, which has the form `<sessionId>@<startedAtMs>`. */
-export function parseWriterId(writer: string): { sessionId: string; startedAtMs: number | undefined } {
+export function parseWriterId(writer: string): { sessionId: string; startedAtMs: number } {
   const [sessionId = '', startedAt] = writer.split('@')
-  return { sessionId, startedAtMs: startedAt === undefined ? undefined : Number(startedAt) }
+  return { sessionId, startedAtMs: Number(startedAt) }
 }
