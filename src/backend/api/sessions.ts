@@ -7,9 +7,17 @@ import type { Session } from '../sessions/session.ts'
 import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { sessionListQuery } from './schemas/session-list.ts'
-import { exitRequest, moveRequest, sessionParams } from './schemas/session.ts'
+import {
+  exitRequest,
+  exitView,
+  heartbeatView,
+  movedSessionView,
+  moveRequest,
+  sessionParams,
+  sessionView,
+} from './schemas/session.ts'
 import { noQuery, validate } from './validate.ts'
-import { exitView, heartbeatView, movedSessionView, sessionPageView, sessionView } from './views.ts'
+import { sessionPageView } from './views.ts'
 
 /** Routes for existing sessions. Any server can handle any session. */
 export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: Middleware): Router {

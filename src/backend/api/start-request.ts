@@ -17,7 +17,7 @@ import type { PlacedStartRequest } from '../regions/ports.ts'
 import { isRegionName } from '../regions/region.ts'
 import { isRandomSessionId, sessionIdForKey } from '../sessions/session.ts'
 import type { AppDeps } from './ports.ts'
-import { IDEMPOTENCY_KEY, startRequest } from './schemas/session.ts'
+import { IDEMPOTENCY_KEY, startRequest, toStartRequest } from './schemas/session.ts'
 import { validate } from './validate.ts'
 
 /** A session start request: either an Express request or one entry of a batch. */
@@ -32,16 +32,15 @@ export function parseStart(
   locals: RequestLocals,
   runtime: Runtime,
 ): PlacedStartRequest {
-  const { user_id: userId, region, latencies_ms: latencies, ...rest } = validate(startRequest, body)
+  const request = toStartRequest(validate(startRequest, body))
+  const { userId } = request
   locals.userId = userId
   checkUser(locals.caller, userId)
   const key = parseIdempotencyKey(headers)
-  const location = rest.location ?? parseLocation(getHeader(headers, CLIENT_LOCATION_HEADER) ?? '')
+  const location = request.location ?? parseLocation(getHeader(headers, CLIENT_LOCATION_HEADER) ?? '')
   return {
-    userId,
+    ...request,
     ...chooseSessionId(userId, key, locals.isForwarded ? headers : {}, runtime),
-    ...(region !== undefined && { preferredRegion: region }),
-    ...(latencies && { latenciesMs: new Map(Object.entries(latencies)) }),
     ...(location && { location }),
     ...(key !== undefined && { idempotencyKey: key }),
   }

@@ -7,10 +7,10 @@ import type { RequestLocals } from '../../platform/http/locals.ts'
 import { rawBody } from '../../platform/http/middleware/body.ts'
 import type { AppDeps } from './ports.ts'
 import type { Middleware } from './middleware.ts'
+import { startView } from './schemas/session.ts'
 import { MAX_BATCH_BYTES, START_BATCH_PATH } from './schemas/start-batch.ts'
 import { batchHandler, type StartOutcome } from './start-batches.ts'
 import { detectForwarding, parseStart, type StartMessage } from './start-request.ts'
-import { startView } from './views.ts'
 
 /**
  * Routes that start sessions. The main server forwards each request to a region. Under load, it batches the requests.

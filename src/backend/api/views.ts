@@ -2,60 +2,14 @@ import type { MeshMember } from '../regions/mesh-port.ts'
 import type { Explanation } from '../regions/placement/placer.ts'
 import type { KnownRegion } from '../regions/region-names.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
-import type { KeepAliveResult, SessionPage } from '../sessions/ports.ts'
-import type { EndedSession, Move, Session } from '../sessions/session.ts'
+import type { SessionPage } from '../sessions/ports.ts'
 import type { ExplanationView } from './schemas/placement.ts'
 import type { GameRegionsView } from './schemas/player.ts'
 import type { RegionStatusView, RegionView, RegisterResponse, ServerView } from './schemas/region.ts'
 import { encodeCursor } from './schemas/session-list.ts'
-import type {
-  ExitResponse,
-  HeartbeatResponse,
-  SessionPageView,
-  SessionView,
-  SessionWithMovesView,
-  StartResponse,
-} from './schemas/session.ts'
+import { rfc3339, type SessionPageView, sessionView } from './schemas/session.ts'
 
 // Converts domain objects to response bodies.
-
-export function startView(session: Session): StartResponse {
-  return {
-    session_id: session.sessionId,
-    user_id: session.userId,
-    region: session.region,
-    started_at: rfc3339(session.startedAtMs),
-    status: session.status,
-  }
-}
-
-export function exitView(session: EndedSession): ExitResponse {
-  return {
-    session_id: session.sessionId,
-    user_id: session.userId,
-    exited_at: rfc3339(session.exitedAtMs),
-    status: session.status,
-  }
-}
-
-export function heartbeatView({ session, expiresAtMs }: KeepAliveResult): HeartbeatResponse {
-  return { ...startView(session), ...(expiresAtMs !== undefined && { expires_at: rfc3339(expiresAtMs) }) }
-}
-
-export function sessionView(session: Session): SessionView {
-  return {
-    ...startView(session),
-    ...(session.epoch > 0 && { epoch: session.epoch }),
-    ...(session.status !== 'active' && { exited_at: rfc3339(session.exitedAtMs) }),
-  }
-}
-
-export function movedSessionView(session: Session, moves: readonly Move[]): SessionWithMovesView {
-  return {
-    ...sessionView(session),
-    moves: moves.map(({ from, to, atMs }) => ({ from, to, moved_at: rfc3339(atMs) })),
-  }
-}
 
 export function sessionPageView({ sessions, next }: SessionPage): SessionPageView {
   return { sessions: sessions.map(sessionView), ...(next && { next_cursor: encodeCursor(next) }) }
@@ -150,8 +104,4 @@ export function explanationView({ policy, ranked, excluded }: Explanation): Expl
     }),
     excluded: excluded.map(({ instance: { region, instance }, why }) => ({ region, instance, why })),
   }
-}
-
-function rfc3339(ms: number): string {
-  return new Date(ms).toISOString()
 }

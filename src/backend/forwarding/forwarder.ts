@@ -66,7 +66,7 @@ export class Forwarder implements RegionGateway {
     try {
       const response = await this.#sender.send(target, this.#sharedHeaders(target), {
         headers: buildStartHeaders(request, context),
-        body: JSON.stringify({ user_id: request.userId, region: request.preferredRegion }),
+        body: JSON.stringify(request.forwardedBody),
         deadline: context.deadline,
       })
       return checkResponse(response, request)

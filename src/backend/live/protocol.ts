@@ -5,7 +5,7 @@ import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { scoreUpdate } from '../api/schemas/player.ts'
 import { fieldErrors } from '../api/schemas/problem.ts'
-import { type liveQuery, nearestRegions, userId } from '../api/schemas/session.ts'
+import { type liveQuery, nearestRegions, sessionView, userId } from '../api/schemas/session.ts'
 
 /**
  * The live feed protocol, which is documented in docs/client.md. The server always sends complete state
@@ -116,16 +116,13 @@ export function toPlayerWrite(message: ScoreMessage, session: SessionRef): Playe
 
 /** `url` is the address that players use to reach the session's region. */
 export function sessionMessage(session: Session, url: string | undefined): string {
+  // `version` already counts the session's moves, so the message omits `epoch`.
   return JSON.stringify({
     type: 'session',
     version: session.version,
-    session_id: session.sessionId,
-    user_id: session.userId,
-    region: session.region,
-    started_at: new Date(session.startedAtMs).toISOString(),
-    status: session.status,
-    ...(session.status !== 'active' && { exited_at: new Date(session.exitedAtMs).toISOString() }),
-    ...(url !== undefined && { url }),
+    ...sessionView(session),
+    epoch: undefined,
+    url,
   })
 }
 

@@ -3,13 +3,19 @@ import type { StartRequest } from '../sessions/decide.ts'
 import type { Location } from './location.ts'
 import type { RegionInstance } from './region.ts'
 
-/** A start request as the main server receives it, including the player's placement hints. */
-export interface PlacedStartRequest extends StartRequest {
+/** The parts of a start request that a placement policy can use. */
+export interface PlacementHints {
   readonly preferredRegion?: string
   /** The latency to each region, as measured by the player's device. */
   readonly latenciesMs?: ReadonlyMap<string, number>
   /** The player's location. */
   readonly location?: Location
+}
+
+/** A start request as the main server receives it. */
+export interface PlacedStartRequest extends StartRequest, PlacementHints {
+  /** The validated request body, which the main server passes to a regional server. */
+  readonly forwardedBody: object
   /** The main server forwards this key so that the regional server derives the same session ID. */
   readonly idempotencyKey?: string
 }

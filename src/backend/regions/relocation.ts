@@ -29,9 +29,9 @@ type Regions = Pick<RegionHealth, 'drained' | 'availableServers' | 'isUnavailabl
  * server's region, or undefined if the main server runs no sessions.
  */
 export function relocateOnMain(placer: Placer, regions: Regions, localRegion: string | undefined): Relocate {
-  return async ({ sessionId, userId, region }, nearest, context) => {
+  return async ({ userId, region }, nearest, context) => {
     const lastRegion = await placer.findLastRegion(userId, context)
-    const { ranked } = placer.place({ sessionId, userId, idFrom: 'here', mayRepeat: true }, lastRegion)
+    const { ranked } = placer.place({}, lastRegion)
     const candidates = ranked.filter(
       ({ instance, freeSlots }) =>
         instance.region !== region && freeSlots > 0 && placer.isReachable(instance),

@@ -49,6 +49,7 @@ describe('POST /game/start', () => {
     expect(call?.request).toEqual({
       userId: 'u',
       preferredRegion: 'us',
+      forwardedBody: { user_id: 'u', region: 'us' },
       sessionId: call?.request.sessionId,
       idFrom: 'here',
       mayRepeat: false,
@@ -102,6 +103,7 @@ describe('POST /game/start', () => {
       idFrom: 'here',
       mayRepeat: true,
       idempotencyKey: 'try-1',
+      forwardedBody: { user_id: 'u' },
     }
     expect(main.fakes.starts.map((call) => call.request)).toEqual([
       { userId: 'u', ...expected },
@@ -127,6 +129,7 @@ describe('POST /game/start', () => {
     expect(forwarded?.request).toEqual({
       userId: 'u',
       sessionId: SESSION_ID,
+      forwardedBody: { user_id: 'u' },
       idFrom: 'elsewhere',
       mayRepeat: false,
     })

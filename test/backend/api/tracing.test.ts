@@ -107,6 +107,7 @@ describe('the trace of a forwarded start request', () => {
       const request = {
         sessionId: 's',
         userId: 'u',
+        forwardedBody: {},
         idFrom: 'here',
         mayRepeat: false,
         earlierAttempts: 0,

@@ -22,7 +22,7 @@ const request: StartAttempt = {
   sessionId: SESSION_ID,
   idFrom: 'here',
   mayRepeat: false,
-  preferredRegion: 'eu',
+  forwardedBody: { user_id: 'ann', region: 'eu' },
   earlierAttempts: 0,
 }
 const session = {
@@ -72,13 +72,6 @@ async function forward(reply: IncomingResponse | Error, change: Partial<StartAtt
 }
 
 describe('forwarding a start request', () => {
-  it('[PLC-7] omits the fields that only placement needs', async () => {
-    const location = { latitude: 52.5, longitude: 13.4 }
-    const { outgoing } = await forward(json(201, session), { latenciesMs: new Map([['eu', 24]]), location })
-    expect(JSON.parse(outgoing?.body ?? '')).toEqual({ user_id: 'ann', region: 'eu' })
-    expect(outgoing?.headers).not.toHaveProperty('client-location')
-  })
-
   it('[FWD-7] sends the request ID, trace context, session ID, remaining time and forwarding header', async () => {
     const { outgoing } = await forward(json(201, session))
     expect(outgoing?.url).toBe('http://eu:8081/game/start')

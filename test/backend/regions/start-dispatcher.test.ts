@@ -94,7 +94,13 @@ function createDispatcher(
     acceptsSessions,
   })
   const request = () =>
-    ({ userId: 'ann', sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false }) as const
+    ({
+      userId: 'ann',
+      sessionId: runtime.newId(),
+      idFrom: 'here',
+      mayRepeat: false,
+      forwardedBody: {},
+    }) as const
   const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context)
   const explain = () => placer.explain(request(), requestContext(runtime))
   const requestedRegions = () => requests.map(({ region }) => region)

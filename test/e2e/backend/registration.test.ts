@@ -86,7 +86,7 @@ describe.each([
     expect(errorsOf(eu)).toEqual([])
   })
 
-  it('[BOOK-5] a third-party server that registers only its region and URL receives start requests', async () => {
+  it('[BOOK-5, PLC-7] a third-party server that registers only its region and URL receives start requests, without placement hints', async () => {
     const received: unknown[] = []
     const respond = async (request: IncomingMessage, response: ServerResponse) => {
       received.push([request.url, await json(request)])
@@ -106,7 +106,12 @@ describe.each([
     const registration = { region: 'asia', base_url: `http://127.0.0.1:${regionPort}` }
     expect((await send(mainPort, 'POST', '/api/regions/register', registration)).status).toBe(200)
     const start = { user_id: 'bob', region: 'asia' }
-    const started = await send(mainPort, 'POST', '/game/start', { ...start, unknown: 1 })
+    const started = await send(mainPort, 'POST', '/game/start', {
+      ...start,
+      latencies_ms: { asia: 20 },
+      location: { latitude: 1, longitude: 2 },
+      unknown: 1,
+    })
     expect([started.status, await started.json()]).toEqual([201, expect.objectContaining(start)])
     expect(received).toEqual([['/game/start', start]])
   })

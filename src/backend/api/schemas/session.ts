@@ -1,11 +1,16 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
+import type { PlacedStartRequest } from '../../regions/ports.ts'
 import { isRegionName } from '../../regions/region.ts'
+import type { KeepAliveResult } from '../../sessions/ports.ts'
 import {
+  type EndedSession,
   exceedsUserIdLength,
   isSessionId,
   MAX_MOVES_KEPT,
   MAX_USER_ID_LENGTH,
+  type Move,
+  type Session,
   SESSION_STATUSES,
 } from '../../sessions/session.ts'
 import { boundedArray } from '../../../platform/http/bounded.ts'
@@ -66,6 +71,10 @@ export const timestamp = z.iso.datetime().meta({
   },
 })
 
+export function rfc3339(ms: number): string {
+  return new Date(ms).toISOString()
+}
+
 export const sessionStatus = z
   .enum(SESSION_STATUSES, `must be one of ${SESSION_STATUSES.join(', ')}`)
   .meta({ id: 'SessionStatus' })
@@ -109,30 +118,6 @@ export const latencies = z
       'The player’s round-trip time to each region, in milliseconds. Some placement policies use it.',
     example: { eu: 24, us: 110 },
   })
-
-export const startRequest = z
-  .object({
-    user_id: userId,
-    region: regionName.optional().meta({ description: 'The player’s preferred region.' }),
-    latencies_ms: latencies.optional(),
-    location: location
-      .optional()
-      .meta({ description: 'The player’s location. Some placement policies use it.' }),
-  })
-  .meta({ id: 'StartRequest' })
-
-/**
- * This schema is strict, because the main server also uses it to validate responses from regional servers.
- */
-export const startResponse = z
-  .strictObject({
-    session_id: sessionId,
-    user_id: userId,
-    region: regionName,
-    started_at: timestamp,
-    status: sessionStatus,
-  })
-  .meta({ id: 'StartedSession' })
 
 export const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/
 
@@ -188,6 +173,112 @@ export const liveHeaders = z.object({
   'sec-websocket-key': z.string().regex(/^[A-Za-z0-9+/]{22}==$/),
 })
 
+// The bodies of the session routes, and their conversions to and from the domain model. This is the only place in the
+// API that lists a session's fields.
+
+export const startRequest = z
+  .object({
+    user_id: userId,
+    region: regionName.optional().meta({ description: 'The player’s preferred region.' }),
+    latencies_ms: latencies.optional(),
+    location: location
+      .optional()
+      .meta({ description: 'The player’s location. Some placement policies use it.' }),
+  })
+  .meta({ id: 'StartRequest' })
+
+/** Converts a validated body. The caller adds the session ID. */
+export function toStartRequest(
+  body: z.output<typeof startRequest>,
+): Omit<PlacedStartRequest, 'sessionId' | 'idFrom' | 'mayRepeat'> {
+  // Only placement needs the player's latencies and location, so regional servers do not receive them.
+  const { latencies_ms: latenciesMs, location: playerLocation, ...forwardedBody } = body
+  return {
+    userId: body.user_id,
+    forwardedBody,
+    ...(body.region !== undefined && { preferredRegion: body.region }),
+    ...(latenciesMs && { latenciesMs: new Map(Object.entries(latenciesMs)) }),
+    ...(playerLocation && { location: playerLocation }),
+  }
+}
+
+/**
+ * The fields that every view of a session has. This schema is strict, because the main server also uses it to validate
+ * responses from regional servers.
+ */
+export const startResponse = z
+  .strictObject({
+    session_id: sessionId,
+    user_id: userId,
+    region: regionName,
+    started_at: timestamp,
+    status: sessionStatus,
+  })
+  .meta({ id: 'StartedSession' })
+
+export function startView(session: Session): z.infer<typeof startResponse> {
+  return {
+    session_id: session.sessionId,
+    user_id: session.userId,
+    region: session.region,
+    started_at: rfc3339(session.startedAtMs),
+    status: session.status,
+  }
+}
+
+const sessionResponse = startResponse
+  .extend({
+    epoch: z.int().min(1).optional().meta({
+      description:
+        'The number of times the session has moved to another region. Absent if it has never moved.',
+    }),
+    exited_at: timestamp.optional().meta({ description: 'Present once the session has ended.' }),
+  })
+  .meta({ id: 'Session' })
+
+export function sessionView(session: Session): z.infer<typeof sessionResponse> {
+  return {
+    ...startView(session),
+    ...(session.epoch > 0 && { epoch: session.epoch }),
+    ...(session.status !== 'active' && { exited_at: rfc3339(session.exitedAtMs) }),
+  }
+}
+
+export const moveRequest = z
+  .strictObject({ region: regionName.meta({ description: 'The destination region.' }) })
+  .meta({ id: 'MoveRequest' })
+
+export const sessionWithMoves = sessionResponse
+  .extend({
+    moves: boundedArray(
+      z.strictObject({ from: regionName, to: regionName, moved_at: timestamp }),
+      MAX_MOVES_KEPT,
+    )
+      .optional()
+      .meta({ description: 'The most recent moves, newest first. Absent if the session has never moved.' }),
+  })
+  .meta({ id: 'SessionWithMoves' })
+
+export function movedSessionView(session: Session, moves: readonly Move[]): z.infer<typeof sessionWithMoves> {
+  return {
+    ...sessionView(session),
+    moves: moves.map(({ from, to, atMs }) => ({ from, to, moved_at: rfc3339(atMs) })),
+  }
+}
+
+export const heartbeatResponse = startResponse
+  .extend({
+    expires_at: timestamp.optional().meta({
+      description:
+        'When the session expires unless it gets another heartbeat. Absent if sessions do not expire.',
+    }),
+  })
+  .meta({ id: 'LivingSession' })
+
+export function heartbeatView({ session, expiresAtMs }: KeepAliveResult): z.infer<typeof heartbeatResponse> {
+  return { ...startView(session), ...(expiresAtMs !== undefined && { expires_at: rfc3339(expiresAtMs) }) }
+}
+
 export const exitRequest = z.object({ session_id: sessionIdInput }).meta({ id: 'ExitRequest' })
 
 export const exitResponse = z
@@ -201,48 +292,18 @@ export const exitResponse = z
   })
   .meta({ id: 'ExitedSession' })
 
-export const moveRequest = z
-  .strictObject({ region: regionName.meta({ description: 'The destination region.' }) })
-  .meta({ id: 'MoveRequest' })
-
-export const sessionView = z
-  .strictObject({
-    session_id: sessionId,
-    user_id: userId,
-    region: regionName,
-    started_at: timestamp,
-    status: sessionStatus,
-    epoch: z.int().min(1).optional().meta({
-      description:
-        'The number of times the session has moved to another region. Absent if it has never moved.',
-    }),
-    exited_at: timestamp.optional().meta({ description: 'Present once the session has ended.' }),
-  })
-  .meta({ id: 'Session' })
-
-export const sessionWithMoves = sessionView
-  .extend({
-    moves: boundedArray(
-      z.strictObject({ from: regionName, to: regionName, moved_at: timestamp }),
-      MAX_MOVES_KEPT,
-    )
-      .optional()
-      .meta({ description: 'The most recent moves, newest first. Absent if the session has never moved.' }),
-  })
-  .meta({ id: 'SessionWithMoves' })
-
-export const heartbeatResponse = startResponse
-  .extend({
-    expires_at: timestamp.optional().meta({
-      description:
-        'When the session expires unless it gets another heartbeat. Absent if sessions do not expire.',
-    }),
-  })
-  .meta({ id: 'LivingSession' })
+export function exitView(session: EndedSession): z.infer<typeof exitResponse> {
+  return {
+    session_id: session.sessionId,
+    user_id: session.userId,
+    exited_at: rfc3339(session.exitedAtMs),
+    status: session.status,
+  }
+}
 
 export const sessionPage = z
   .strictObject({
-    sessions: z.array(sessionView),
+    sessions: z.array(sessionResponse),
     next_cursor: z.string().optional().meta({
       description:
         'Pass this as `cursor` to get the next page. Absent on the last page. A page can be empty even if more pages follow.',
@@ -250,9 +311,4 @@ export const sessionPage = z
   })
   .meta({ id: 'SessionPage' })
 
-export type StartResponse = z.infer<typeof startResponse>
-export type ExitResponse = z.infer<typeof exitResponse>
-export type HeartbeatResponse = z.infer<typeof heartbeatResponse>
-export type SessionView = z.infer<typeof sessionView>
-export type SessionWithMovesView = z.infer<typeof sessionWithMoves>
 export type SessionPageView = z.infer<typeof sessionPage>

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/errors.ts'
 import type { Location } from '../location.ts'
-import type { PlacedStartRequest } from '../ports.ts'
+import type { PlacementHints } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
 import { totalCapacity, serverWithNewestCount, serversByRegion } from '../region-load.ts'
 
@@ -9,11 +9,8 @@ import { totalCapacity, serverWithNewestCount, serversByRegion } from '../region
  * the same ranking.
  */
 
-/** The parts of a start request that a placement policy can use. */
-export interface PlacementRequest extends Pick<
-  PlacedStartRequest,
-  'preferredRegion' | 'latenciesMs' | 'location'
-> {
+/** The inputs of a placement policy. */
+export interface PlacementRequest extends PlacementHints {
   /** The region of the user's last session. */
   readonly lastRegion?: string | undefined
   /** A counter of this main server's placements. The round-robin policy uses it. */

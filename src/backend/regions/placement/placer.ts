@@ -3,7 +3,7 @@ import type { RequestContext } from '../../../base/request-context.ts'
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import type { SessionService } from '../../sessions/session-service.ts'
 import type { Breakers } from '../breakers.ts'
-import type { PlacedStartRequest } from '../ports.ts'
+import type { PlacedStartRequest, PlacementHints } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
 import { type Placement, place, type RankedServer } from './place.ts'
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from './policies.ts'
@@ -65,7 +65,7 @@ export class Placer {
    * Ranks the servers for a start request. Call `recordStart` next, with no `await` in between. Otherwise, concurrent
    * requests would be placed based on outdated load.
    */
-  place(request: PlacedStartRequest, lastRegion: string | undefined): Placement {
+  place(request: PlacementHints, lastRegion: string | undefined): Placement {
     const placement = this.#rankServers(request, lastRegion)
     this.#turn += 1
     return placement
@@ -100,7 +100,7 @@ export class Placer {
     return this.#starts.add(instance, siblings)
   }
 
-  #rankServers(start: PlacedStartRequest, lastRegion: string | undefined): Placement {
+  #rankServers(start: PlacementHints, lastRegion: string | undefined): Placement {
     const { regions, policy } = this.#deps
     const request = { ...start, lastRegion, turn: this.#turn }
     return place(regions.list(), PLACEMENT_POLICIES[policy], request, this.#starts)
