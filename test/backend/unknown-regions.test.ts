@@ -87,6 +87,17 @@ describe('region name validation', () => {
     expect((await registry.read()).drainedRegions).toEqual([])
   })
 
+  it.each(['retired', 'status', 'register'])(
+    '[REG-9] allows removing a region named "%s"',
+    async (region) => {
+      const { app, registry } = await cluster()
+      await registry.put(toAuthenticatedRow(region))
+      const { status, body } = await request(app).delete(`/api/regions/${region}`)
+      expect([status, body]).toEqual([200, { region, active_sessions: 0 }])
+      expect((await registry.read()).removedRegions).toEqual([region])
+    },
+  )
+
   it('[DRAIN-8] responds with 503 instead of 404 when the store cannot be read', async () => {
     const { registry, move } = await cluster()
     registry.read = () => Promise.reject(new Error('the driver gave up'))

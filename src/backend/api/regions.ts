@@ -52,7 +52,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       })
       res.json({ regions: await Promise.all(statuses) })
     })
-    .all(methodNotAllowed)
+    .all(passRemovals, methodNotAllowed)
 
   if (!regions) return router
 
@@ -78,7 +78,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       warnIfUnencrypted(server, warnedUrls, context.log)
       res.json(registrationView(registration))
     })
-    .all(methodNotAllowed)
+    .all(passRemovals, methodNotAllowed)
 
   const setDrained =
     (drained: boolean): RequestHandler =>
@@ -114,6 +114,9 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
 
   return router
 }
+
+/** Lets a DELETE request reach `/api/regions/:region`, because a region can be named "status" or "register". */
+const passRemovals: RequestHandler = (req, _res, next) => next(req.method === 'DELETE' ? 'route' : undefined)
 
 function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
   const fields = validate(registerRequest, body)
