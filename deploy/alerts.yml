@@ -53,7 +53,7 @@ groups:
       # Counts slow queries too. The bucket bound is fractional, because Prometheus 2 and 3 format integer bounds differently (le="1.0").
       - alert: GamemeshStoreFailing
         expr: >-
-          1 - sum by (server_region) (rate(gamemesh_store_duration_seconds_bucket{le="2.5",outcome=~"ok|refused"}[5m]))
+          1 - sum by (server_region) (rate(gamemesh_store_duration_seconds_bucket{le="2.5",outcome=~"ok|rejected"}[5m]))
           / sum by (server_region) (rate(gamemesh_store_duration_seconds_count[5m]))
           > 0.02
         for: 5m
@@ -67,7 +67,7 @@ groups:
       - alert: GamemeshBreakerOpen
         expr: >-
           max by (to_region) (gamemesh_breakers_open) > 0
-          and sum by (to_region) (rate(gamemesh_forwarded_starts_total{result=~"unreachable|timeout|refused|invalid_answer"}[3m])) > 0
+          and sum by (to_region) (rate(gamemesh_forwarded_starts_total{result=~"unreachable|timeout|rejected|invalid_response"}[3m])) > 0
           unless on () ALERTS{alertname=~"GamemeshStoreUnavailable|GamemeshStoreFailing"}
         for: 5m
         labels:

@@ -101,7 +101,7 @@ function withoutRemovedRegions(registry: RegistryContent): RegistryContent {
   const isKept = (region: string) => !registry.removedRegions.includes(region)
   return {
     ...registry,
-    servers: registry.servers.filter(({ metadata }) => isKept(metadata.region)),
+    servers: registry.servers.filter(({ descriptor }) => isKept(descriptor.region)),
     authenticatedRegions: registry.authenticatedRegions.filter(isKept),
   }
 }
@@ -153,17 +153,17 @@ function findUnavailableRegions(
  * matched with each other.
  */
 function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
-  const byDigest = Map.groupBy(servers, ({ metadata }) => metadata.queuesDigest)
+  const byDigest = Map.groupBy(servers, ({ descriptor }) => descriptor.queuesDigest)
   if (byDigest.size > 1) {
     const groups = [...byDigest].map(([digest, leases]) => {
-      const names = leases.map(({ metadata }) => `${metadata.region} at ${metadata.baseUrl}`).join(', ')
+      const names = leases.map(({ descriptor }) => `${descriptor.region} at ${descriptor.baseUrl}`).join(', ')
       return `${digest === undefined ? 'no file' : `digest ${digest}`} on ${names}`
     })
     yield failure(
       `the servers' queue files differ, so some players cannot be matched: ${groups.join('; ')}`,
       'set MATCH_QUEUES to the same file on every server, and restart the servers that you changed',
     )
-  } else if (servers[0]?.metadata.queuesDigest) yield ok('all servers have the same queue file')
+  } else if (servers[0]?.descriptor.queuesDigest) yield ok('all servers have the same queue file')
 }
 
 async function checkMain(url: string): Promise<Finding> {
@@ -173,8 +173,8 @@ async function checkMain(url: string): Promise<Finding> {
     : ok(`the main server at ${url} is reachable`)
 }
 
-async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Finding[]> {
-  const { region, baseUrl } = metadata
+async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Finding[]> {
+  const { region, baseUrl } = descriptor
   const server = `${region} at ${baseUrl}`
   const serverInfo = await fetchServerInfo(baseUrl)
   if (typeof serverInfo === 'string')

@@ -21,7 +21,7 @@ import { newMain } from './composed-main.ts'
 async function cluster() {
   const us = toLeaseRow({
     name: 'us:8080',
-    metadata: { ...regionServer('us'), role: 'regional' },
+    descriptor: { ...regionServer('us'), role: 'regional' },
     meshAddress: 'us:7946',
     renewedAt: 0,
   })

@@ -5,7 +5,7 @@ import {
   toAuthenticatedRow,
   toDrainRow,
   toOutageRow,
-  type ServerMetadata,
+  type ServerDescriptor,
 } from '../../src/backend/regions/server-registry.ts'
 
 type Store = HasClusterValues & HasServerRegistry
@@ -22,7 +22,7 @@ const LONG_MS = 60_000
 /** The shortest TTL that every store supports. */
 const SHORT_MS = 1_000
 
-function metadata(region: string): ServerMetadata {
+function descriptor(region: string): ServerDescriptor {
   return {
     role: 'regional',
     region,
@@ -30,7 +30,7 @@ function metadata(region: string): ServerMetadata {
     baseUrl: `http://${region}:8080`,
     intervalMs: 30_000,
     draining: false,
-    isProven: true,
+    isAuthenticated: true,
     activeSessions: 7,
   }
 }
@@ -65,17 +65,17 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       expect(new Set(written)).toEqual(new Set([await a.clusterValues.read('two')]))
     })
 
-    it('[BOOK-1] all servers see the latest lease of every server', async () => {
+    it('[DISC-1] all servers see the latest lease of every server', async () => {
       const [a, b] = opened.servers
       const eu = {
         name: '10.0.0.1:8081',
-        metadata: metadata('eu'),
+        descriptor: descriptor('eu'),
         meshAddress: '10.0.0.1:4000',
         renewedAt: 1,
       }
       const us = {
         name: '10.0.0.2:8081',
-        metadata: metadata('us'),
+        descriptor: descriptor('us'),
         meshAddress: '10.0.0.2:4000',
         renewedAt: 2,
       }
@@ -85,11 +85,11 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       expect((await b.serverRegistry.read()).servers).toEqual([eu, us])
     })
 
-    it('[BOOK-1] a server disappears when it stops renewing its lease', async () => {
+    it('[DISC-1] a server disappears when it stops renewing its lease', async () => {
       const [a, b] = opened.servers
       const isListed = async () =>
         (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
-      const lease = { name: 'short:1', metadata: metadata('asia'), meshAddress: 'short:2', renewedAt: 1 }
+      const lease = { name: 'short:1', descriptor: descriptor('asia'), meshAddress: 'short:2', renewedAt: 1 }
       await a.serverRegistry.renewLease(lease, SHORT_MS)
       expect(await isListed()).toBe(true)
       while (await isListed()) await opened.pause()

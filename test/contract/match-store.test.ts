@@ -16,14 +16,14 @@ const LEASE = {
   name: 'main',
   meshAddress: 'main:7946',
   renewedAt: 0,
-  metadata: {
+  descriptor: {
     role: 'main',
     region: 'main',
     instance: 'default',
     baseUrl: 'http://main',
     intervalMs: 30_000,
     draining: false,
-    isProven: true,
+    isAuthenticated: true,
   },
 } as const
 

@@ -73,7 +73,7 @@ tests:
     input_series:
       - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x30 }
       - *open
-      - series: 'gamemesh_forwarded_starts_total{to_region="eu",result="refused"}'
+      - series: 'gamemesh_forwarded_starts_total{to_region="eu",result="rejected"}'
         values: 0+2x10 20x20
       - series: 'gamemesh_store_duration_seconds_count{server_region="eu",outcome="unavailable"}'
         values: 0+6x10 60x20

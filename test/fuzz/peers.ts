@@ -27,7 +27,7 @@ import {
   type RegistryRow,
   parseRegistryRows,
   toLeaseRow,
-  type ServerMetadata,
+  type ServerDescriptor,
 } from '../../src/backend/regions/server-registry.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { openMeshNode } from '../../src/backend/startup/mesh-node.ts'
@@ -100,7 +100,7 @@ async function startMain() {
   peer.respond('views', () => Buffer.from(hostile.view))
   peer.respond('queues', () => Buffer.from(hostile.queueReport))
   await advance(0)
-  // The peer has no metadata, and the console waits up to 10 s after startup for it.
+  // The peer has no descriptor, and the console waits up to 10 s after startup for it.
   await Promise.all([peer.join([MAIN]), advance(10_000)])
 
   async function request(line: string, body = '', headers = {}) {
@@ -155,7 +155,7 @@ async function startMain() {
 
 type Main = Awaited<ReturnType<typeof startMain>>
 
-const createMetadata = (id: string): Required<ServerMetadata> => ({
+const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   role: 'regional',
   region: 'eu',
   instance: 'one',
@@ -168,13 +168,13 @@ const createMetadata = (id: string): Required<ServerMetadata> => ({
   draining: false,
   location: { latitude: 52.5, longitude: 13.4 },
   acceptsBatches: true,
-  isProven: true,
+  isAuthenticated: true,
   hasFeeds: true,
   drainedAt: 1,
   queuesDigest: '0123456789abcdef',
 })
 
-/** Checks that everything that uses server metadata still works. Resolves with whether main lists the server. */
+/** Checks that everything that uses a server descriptor still works. Resolves with whether main lists the server. */
 async function isListed({ request, page }: Main, id: string): Promise<boolean> {
   const start = toJson({ user_id: id, location: { latitude: 0, longitude: 0 } })
   placementExplanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
@@ -272,7 +272,7 @@ const targets: Record<string, Target<Main>> = {
     const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
     const heartbeat = new Heartbeat({
       mainServerUrl: 'http://main',
-      describe: async () => ({ ...createMetadata(id), intervalMs: 100 }),
+      describe: async () => ({ ...createDescriptor(id), intervalMs: 100 }),
       client: { send: respond, close: async () => {} },
       credentials: clusterCredentials(),
       runtime,
@@ -285,14 +285,14 @@ const targets: Record<string, Target<Main>> = {
     await heartbeat.stop()
     return status === 200
   },
-  async 'server metadata in the mesh'(main, mutate, id) {
-    main.peer.describe({ server: toJson(mutate(createMetadata(id))) })
+  async 'a server descriptor in the mesh'(main, mutate, id) {
+    main.peer.describe({ server: toJson(mutate(createDescriptor(id))) })
     await main.advance(300)
     return isListed(main, id)
   },
   async 'a row of the server registry'(main, mutate, id) {
     const row = {
-      metadata: { ...createMetadata(id), region: 'asia' },
+      metadata: { ...createDescriptor(id), region: 'asia' },
       meshAddress: PEER,
       renewedAt: Number(id.slice(2)),
     }
@@ -302,7 +302,7 @@ const targets: Record<string, Target<Main>> = {
     // Main reads the registry immediately when a member reports a drain.
     main.peer.describe({
       server: toJson({
-        ...createMetadata('peer'),
+        ...createDescriptor('peer'),
         role: 'main',
         region: 'main',
         drainedAt: row.renewedAt,

@@ -8,7 +8,7 @@ export function regionServer(region: string, overrides: Partial<RegionInstance> 
     baseUrl: `http://${region}`,
     intervalMs: 30_000,
     draining: false,
-    isProven: true,
+    isAuthenticated: true,
     liveness: 'available',
     lastSeenAtMs: 0,
     countedAtMs: 0,

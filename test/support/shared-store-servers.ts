@@ -3,7 +3,7 @@ import { seededStream } from '../../src/base/rng.ts'
 import { RegionHealth } from '../../src/backend/regions/region-health.ts'
 import { KnownServers } from '../../src/backend/regions/known-servers.ts'
 import type { Mesh } from '../../src/backend/regions/mesh-port.ts'
-import type { ServerMetadata } from '../../src/backend/regions/server-registry.ts'
+import type { ServerDescriptor } from '../../src/backend/regions/server-registry.ts'
 import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/startup/mesh-node.ts'
 import { DatabaseHealth } from '../simulation/fleet/database/faults.ts'
@@ -44,7 +44,7 @@ export class Servers {
   /**
    * A name that starts with `main` creates a main server. Any other name creates a server in the region of that name.
    */
-  start(name: string, clockOffsetMs = 0, metadata: Partial<ServerMetadata> = {}, dc: DataCenter = 'dc1') {
+  start(name: string, clockOffsetMs = 0, descriptor: Partial<ServerDescriptor> = {}, dc: DataCenter = 'dc1') {
     const { scheduler, health } = this
     const simProcess = new SimProcess(name, scheduler, this.#lives++)
     const runtime = simRuntime({
@@ -57,15 +57,15 @@ export class Servers {
     const regionHealth = new RegionHealth(servers, runtime)
     const address = `${name}:7946`
     const isMain = name.startsWith('main')
-    const buildMetadata = (baseUrl = `http://${name}:8080`): ServerMetadata => ({
+    const buildDescriptor = (baseUrl = `http://${name}:8080`): ServerDescriptor => ({
       role: isMain ? 'main' : 'regional',
       region: isMain ? 'main' : name,
       instance: 'default',
       baseUrl,
       intervalMs: HEARTBEAT_MS,
       draining: false,
-      isProven: true,
-      ...metadata,
+      isAuthenticated: true,
+      ...descriptor,
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
     const discovery = new ServerDiscovery({
@@ -80,7 +80,7 @@ export class Servers {
         }),
       servers,
       regionHealth,
-      describe: buildMetadata,
+      describe: buildDescriptor,
       onBroadcast: () => {},
       onMessage: () => {},
       onQueuesQuery: () => ({}),
@@ -97,7 +97,7 @@ export class Servers {
       regionHealth,
       discovery,
       seen,
-      registration: buildMetadata,
+      registration: buildDescriptor,
     }
   }
 

@@ -41,8 +41,8 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
         ...gameRegions.list().filter(({ liveness }) => liveness === 'available'),
         ...servers
           .members()
-          .flatMap(({ status, metadata }) =>
-            status === 'alive' && metadata?.role === 'main' ? metadata : [],
+          .flatMap(({ status, descriptor }) =>
+            status === 'alive' && descriptor?.role === 'main' ? descriptor : [],
           ),
       ]
       const serversByRegion = Map.groupBy(runningServers, ({ region }) => region)
@@ -126,7 +126,7 @@ function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
     baseUrl: fields.base_url,
     intervalMs: fields.interval_seconds * 1000,
     draining: fields.draining,
-    isProven: caller.kind === 'region' || caller.kind === 'operator',
+    isAuthenticated: caller.kind === 'region' || caller.kind === 'operator',
     // Only Gamemesh servers have a region's credential.
     acceptsBatches: caller.kind === 'region',
     ...(fields.capacity !== undefined && { capacity: fields.capacity }),

@@ -22,11 +22,14 @@ export function sessionPageView({ sessions, next }: SessionPage): SessionPageVie
  * an authenticated server, even an unavailable one, the list therefore omits the URLs of unauthenticated servers.
  */
 export function gameRegionsView(servers: readonly RegionInstance[]): GameRegionsView {
-  const hasAuthenticatedServer = servers.some(({ isProven }) => isProven)
+  const hasAuthenticatedServer = servers.some(({ isAuthenticated }) => isAuthenticated)
   const urls = new Map<string, string | undefined>()
-  for (const { region, playerUrl, isProven, liveness, draining } of servers)
+  for (const { region, playerUrl, isAuthenticated, liveness, draining } of servers)
     if (liveness === 'available' && !draining)
-      urls.set(region, urls.get(region) ?? (isProven || !hasAuthenticatedServer ? playerUrl : undefined))
+      urls.set(
+        region,
+        urls.get(region) ?? (isAuthenticated || !hasAuthenticatedServer ? playerUrl : undefined),
+      )
   return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
 }
 
@@ -35,7 +38,7 @@ export function registrationView({
   instance,
   baseUrl,
   intervalMs,
-  isProven,
+  isAuthenticated,
 }: RegionRegistration): RegisterResponse {
   return {
     region,
@@ -43,7 +46,7 @@ export function registrationView({
     base_url: baseUrl,
     status: 'registered',
     interval_seconds: intervalMs / 1000,
-    authenticated: isProven,
+    authenticated: isAuthenticated,
   }
 }
 
@@ -78,20 +81,20 @@ export function regionStatusView(
   }
 }
 
-export function serverView({ name, address, status, isSelf, metadata }: MeshMember): ServerView {
+export function serverView({ name, address, status, isSelf, descriptor }: MeshMember): ServerView {
   return {
     name,
     status,
     is_self: isSelf,
     mesh_address: address,
-    ...(metadata && {
-      role: metadata.role,
-      region: metadata.region,
-      instance: metadata.instance,
-      base_url: metadata.baseUrl,
-      draining: metadata.draining,
-      ...(metadata.capacity !== undefined && { capacity: metadata.capacity }),
-      ...(metadata.activeSessions !== undefined && { active_sessions: metadata.activeSessions }),
+    ...(descriptor && {
+      role: descriptor.role,
+      region: descriptor.region,
+      instance: descriptor.instance,
+      base_url: descriptor.baseUrl,
+      draining: descriptor.draining,
+      ...(descriptor.capacity !== undefined && { capacity: descriptor.capacity }),
+      ...(descriptor.activeSessions !== undefined && { active_sessions: descriptor.activeSessions }),
     }),
   }
 }

@@ -13,7 +13,7 @@ const COUNT_INTERVAL_MS = 1_000
 const COUNT_BACKOFF_FACTOR = 4
 const COUNT_TIMEOUT_MS = 5_000
 const MAX_COUNTED_REGIONS = 32
-const METADATA_TIMEOUT_MS = 10_000
+const DESCRIPTOR_TIMEOUT_MS = 10_000
 
 export interface ClusterObserverDeps {
   readonly servers: { list(): readonly RegionInstance[] }
@@ -47,14 +47,14 @@ export class ClusterObserver {
   }
 
   /**
-   * True just after startup, until the metadata of every live peer has arrived. On slow links, this can take longer
+   * True just after startup, until the descriptor of every live peer has arrived. On slow links, this can take longer
    * than server discovery.
    */
-  get isAwaitingMetadata(): boolean {
+  get isAwaitingDescriptor(): boolean {
     const { mesh, runtime } = this.#deps
     return (
-      runtime.monotonicNowMs() - this.#createdAtMs < METADATA_TIMEOUT_MS &&
-      mesh.members().some(({ isSelf, status, metadata }) => !isSelf && status === 'alive' && !metadata)
+      runtime.monotonicNowMs() - this.#createdAtMs < DESCRIPTOR_TIMEOUT_MS &&
+      mesh.members().some(({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && !descriptor)
     )
   }
 
@@ -93,13 +93,13 @@ export class ClusterObserver {
     const { mesh, regionHealth } = this.#deps
     return mesh
       .members()
-      .filter((member) => isLive(member) || !regionHealth.removed.includes(member.metadata?.region ?? ''))
-      .map(({ name, status, isSelf, metadata }) => ({
+      .filter((member) => isLive(member) || !regionHealth.removed.includes(member.descriptor?.region ?? ''))
+      .map(({ name, status, isSelf, descriptor }) => ({
         name,
         status: status === 'alive' && this.#silent.has(name) ? 'suspect' : status,
         isSelf,
-        ...(metadata && { role: metadata.role, region: metadata.region }),
-        ...(metadata?.playerUrl !== undefined && { url: metadata.playerUrl }),
+        ...(descriptor && { role: descriptor.role, region: descriptor.region }),
+        ...(descriptor?.playerUrl !== undefined && { url: descriptor.playerUrl }),
       }))
   }
 
@@ -110,17 +110,17 @@ export class ClusterObserver {
   regions(): ConsoleRegion[] {
     const { servers, mesh, regionHealth, runtime } = this.#deps
     const instances = Map.groupBy(servers.list(), ({ region }) => region)
-    const members = Map.groupBy(mesh.members(), ({ metadata }) => metadata?.region)
+    const members = Map.groupBy(mesh.members(), ({ descriptor }) => descriptor?.region)
     const expected = new Set(regionHealth.expected)
     const mainRegions = mesh
       .members()
-      .flatMap(({ metadata }) => (metadata?.role === 'main' ? metadata.region : []))
+      .flatMap(({ descriptor }) => (descriptor?.role === 'main' ? descriptor.region : []))
     const regions = [...new Set([...instances.keys(), ...expected, ...mainRegions])]
       .sort()
       .map((region) => {
         // An unauthenticated registration must not hide the outage of a real region.
         const trusted = (instances.get(region) ?? []).filter(
-          ({ isProven }) => isProven || !expected.has(region),
+          ({ isAuthenticated }) => isAuthenticated || !expected.has(region),
         )
         return mainRegions.includes(region)
           ? this.#summarizeMain(region, members.get(region) ?? [])
@@ -155,14 +155,14 @@ export class ClusterObserver {
       instances: available.length,
       ...(counts.length > 0 && { sessions: counts.reduce((sum, count) => sum + count) }),
       ...(capacity !== undefined && { capacity }),
-      ...[...instances, ...members.map(({ metadata }) => metadata)].find((server) => server?.location)
+      ...[...instances, ...members.map(({ descriptor }) => descriptor)].find((server) => server?.location)
         ?.location,
     }
   }
 
   #summarizeMain(region: string, members: readonly MeshMember[]): ConsoleRegion {
     const responsive = members.filter((member) => this.#isResponsive(member))
-    const { activeSessions, location } = (responsive[0] ?? members[0])?.metadata ?? {}
+    const { activeSessions, location } = (responsive[0] ?? members[0])?.descriptor ?? {}
     return {
       region,
       isMain: true,
@@ -188,11 +188,11 @@ export class ClusterObserver {
     members: readonly MeshMember[],
   ): boolean {
     const namesakes = members.filter(
-      ({ status, metadata }) =>
-        metadata?.instance === instance && (status === 'left' ? draining : status !== 'dead'),
+      ({ status, descriptor }) =>
+        descriptor?.instance === instance && (status === 'left' ? draining : status !== 'dead'),
     )
     // Several servers can share an instance name, so match by URL. The match can fail if a loopback URL was rewritten.
-    const exact = namesakes.filter(({ metadata }) => metadata?.baseUrl === baseUrl)
+    const exact = namesakes.filter(({ descriptor }) => descriptor?.baseUrl === baseUrl)
     const candidates = exact.length > 0 ? exact : namesakes
     return (
       liveness === 'available' &&

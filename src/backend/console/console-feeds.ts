@@ -192,7 +192,7 @@ export class ConsoleFeeds {
   }
 
   #isStarting(): boolean {
-    return this.#deps.isDiscovering() || this.#deps.observer.isAwaitingMetadata
+    return this.#deps.isDiscovering() || this.#deps.observer.isAwaitingDescriptor
   }
 
   #tick(): void {

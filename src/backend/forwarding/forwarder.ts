@@ -80,11 +80,11 @@ export class Forwarder implements RegionGateway {
   }
 
   /** Returns the headers that all start requests to the target server have in common. */
-  #sharedHeaders({ region, isProven }: RegionInstance): Record<string, string> {
+  #sharedHeaders({ region, isAuthenticated }: RegionInstance): Record<string, string> {
     const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#localRegion }
     // Send the credential only to authenticated servers. An unauthenticated server's URL may belong to an
     // attacker.
-    if (isProven) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
+    if (isAuthenticated) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
     return headers
   }
 }
@@ -118,9 +118,9 @@ function checkResponse(response: IncomingResponse, request: PlacedStartRequest):
   if (status === 429)
     return failure(code === 'region_full' ? 'region_full' : 'full', 'responded with 429', notRun)
   if (code === 'overloaded') return failure('full', 'is overloaded', notRun)
-  if (code === 'hook_failed') return failure('refused', 'its beforeStart hook failed', notRun)
+  if (code === 'hook_failed') return failure('rejected', 'its beforeStart hook failed', notRun)
   // After a 5xx, the session may have been stored. A lower status means that no session was started.
-  return failure('refused', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
+  return failure('rejected', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
     mayHaveSucceeded: status >= 500,
   })
 }
@@ -134,13 +134,13 @@ function checkSession(
   status: 200 | 201,
   request: PlacedStartRequest,
 ): ForwardResult {
-  if (!hasContentType(response, JSON_TYPE)) return failure('invalid_answer', 'the response is not JSON')
+  if (!hasContentType(response, JSON_TYPE)) return failure('invalid_response', 'the response is not JSON')
   const session = startResponse.safeParse(tryParseJson(response.body))
-  if (!session.success) return failure('invalid_answer', 'the response is not a session')
+  if (!session.success) return failure('invalid_response', 'the response is not a session')
   if (session.data.user_id !== request.userId)
-    return failure('invalid_answer', 'the session belongs to a different user')
+    return failure('invalid_response', 'the session belongs to a different user')
   if (status === 201 && session.data.session_id !== request.sessionId) {
-    return failure('invalid_answer', 'the session was created with a different ID')
+    return failure('invalid_response', 'the session was created with a different ID')
   }
   return {
     kind: 'responded',
@@ -151,10 +151,10 @@ function checkSession(
 function checkRejection(response: IncomingResponse): ForwardResult {
   const { status } = response
   if (!hasContentType(response, PROBLEM_TYPE))
-    return failure('invalid_answer', 'the error response is not a problem document')
+    return failure('invalid_response', 'the error response is not a problem document')
   const problem = problemDocument.safeParse(tryParseJson(response.body))
   if (!problem.success || problem.data.status !== status) {
-    return failure('invalid_answer', 'the error response is not a valid problem document')
+    return failure('invalid_response', 'the error response is not a valid problem document')
   }
   return {
     kind: 'responded',

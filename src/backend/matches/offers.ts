@@ -59,9 +59,10 @@ export function selectMatcher(
   members: readonly MeshMember[],
 ): MeshMember | undefined {
   const live = members.filter(
-    ({ status, metadata }) => status === 'alive' && metadata?.queuesDigest === digest && !metadata.draining,
+    ({ status, descriptor }) =>
+      status === 'alive' && descriptor?.queuesDigest === digest && !descriptor.draining,
   )
-  const mains = live.filter(({ metadata }) => metadata?.role === 'main')
+  const mains = live.filter(({ descriptor }) => descriptor?.role === 'main')
   const ranked = (mains.length > 0 ? mains : live).map((member) => ({
     member,
     hash: sha256(`${queue} ${member.name}`),

@@ -94,7 +94,7 @@ export class Admission {
     if (capacity === undefined) return Infinity
     const regionServers = servers
       .list()
-      .filter((server) => server.region === region && server.isProven && acceptsSessions(server))
+      .filter((server) => server.region === region && server.isAuthenticated && acceptsSessions(server))
     const listedCapacity = totalCapacity(regionServers)
     if (listedCapacity === undefined) return Infinity
     // `listedCapacity` excludes this server until it has joined the mesh, so use this server's capacity as a lower

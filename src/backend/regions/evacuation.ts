@@ -8,7 +8,7 @@ import type { RegionHealth } from './region-health.ts'
 import { place, type RankedServer } from './placement/place.ts'
 import { PLACEMENT_POLICIES } from './placement/policies.ts'
 import { RecentStarts } from './placement/recent-starts.ts'
-import type { ServerMetadata } from './server-registry.ts'
+import type { ServerDescriptor } from './server-registry.ts'
 
 const ROUND_MS = 1_000
 /**
@@ -188,14 +188,16 @@ export class Evacuation {
   async #countTargets(): Promise<void> {
     const { store, regions, runtime } = this.#deps
     if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
-    const serversWithCapacityLimit = regions.availableServers().filter(({ metadata }) => metadata.capacity)
+    const serversWithCapacityLimit = regions
+      .availableServers()
+      .filter(({ descriptor }) => descriptor.capacity)
     if (serversWithCapacityLimit.length > 0) await Promise.all(this.#movesInFlight)
     const count = async (region: string) => {
       const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
       this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
     }
     await Promise.allSettled(
-      [...new Set(serversWithCapacityLimit.map(({ metadata }) => metadata.region))].map(count),
+      [...new Set(serversWithCapacityLimit.map(({ descriptor }) => descriptor.region))].map(count),
     )
     this.#countedAtMs = runtime.monotonicNowMs()
   }
@@ -255,16 +257,16 @@ export class Evacuation {
     return this.#selectTargetServer(from, 'regional') ?? this.#selectTargetServer(from, 'main')
   }
 
-  #selectTargetServer(from: string, role: ServerMetadata['role']): RankedServer | undefined {
+  #selectTargetServer(from: string, role: ServerDescriptor['role']): RankedServer | undefined {
     const servers = this.#deps.regions
       .availableServers()
-      .filter(({ metadata }) => metadata.role === role && metadata.region !== from)
-      .map(({ metadata }) => ({
-        ...metadata,
+      .filter(({ descriptor }) => descriptor.role === role && descriptor.region !== from)
+      .map(({ descriptor }) => ({
+        ...descriptor,
         liveness: 'available' as const,
         lastSeenAtMs: 0,
-        countedAtMs: metadata.countedAt ?? 0,
-        ...(metadata.capacity !== undefined && this.#counts.get(metadata.region)),
+        countedAtMs: descriptor.countedAt ?? 0,
+        ...(descriptor.capacity !== undefined && this.#counts.get(descriptor.region)),
       }))
     const { ranked } = place(servers, PLACEMENT_POLICIES.load, { turn: 0 }, this.#starts)
     return ranked.find(({ freeSlots }) => freeSlots > 0)

@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RegistrationRejectedError } from './errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from './region.ts'
-import type { ServerMetadata } from './server-registry.ts'
+import type { ServerDescriptor } from './server-registry.ts'
 
 /** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
@@ -13,7 +13,7 @@ const REMOVE_AFTER_MISSED_HEARTBEATS = 10
 const MAX_COUNT_DELAY_MS = 30_000
 
 interface Entry {
-  readonly metadata: ServerMetadata
+  readonly descriptor: ServerDescriptor
   /** The server's node name in the mesh. Absent if the server has never been a member. */
   readonly node?: string
   /**
@@ -50,10 +50,10 @@ export class KnownServers {
     this.#reservedRegions = reservedRegions
   }
 
-  /** Records a registration or a heartbeat. Both have the same format, and both replace the server's metadata. */
+  /** Records a registration or a heartbeat. Both have the same format, and both replace the server's descriptor. */
   register(registration: RegionRegistration): RegionInstance {
-    const metadata: ServerMetadata = { ...registration, role: 'regional' }
-    const { region, instance, isProven } = metadata
+    const descriptor: ServerDescriptor = { ...registration, role: 'regional' }
+    const { region, instance, isAuthenticated } = descriptor
     if (this.#reservedRegions.includes(region)) {
       throw new RegistrationRejectedError(
         'region_name_reserved',
@@ -62,10 +62,10 @@ export class KnownServers {
     }
     this.#removeExpired()
     const sameInstanceEntries = [...this.#entries].filter(([, knownEntry]) =>
-      isSameInstance(knownEntry.metadata, metadata),
+      isSameInstance(knownEntry.descriptor, descriptor),
     )
     if (
-      !isProven &&
+      !isAuthenticated &&
       sameInstanceEntries.some(([, knownEntry]) => this.#isAuthenticatedAndRunning(knownEntry))
     ) {
       throw new RegistrationRejectedError(
@@ -73,7 +73,7 @@ export class KnownServers {
         `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
       )
     }
-    const key = serverKey(metadata)
+    const key = serverKey(descriptor)
     // The server may have restarted at a new address, so remove old entries with the same instance name. Keep the
     // entries of mesh members, because several running members may share an instance name.
     const replacedEntries = sameInstanceEntries.filter(
@@ -88,40 +88,40 @@ export class KnownServers {
       )
     }
     const entry = this.#putEntry(
-      metadata,
+      descriptor,
       knownEntry?.state === 'member' ? 'member' : 'registered',
       knownEntry?.node,
     )
     return this.#toInstance(entry)
   }
 
-  /** Records the metadata advertised by a live mesh member. */
-  updateMember(node: string, metadata: ServerMetadata): void {
-    const key = serverKey(metadata)
+  /** Records the descriptor advertised by a live mesh member. */
+  updateMember(node: string, descriptor: ServerDescriptor): void {
+    const key = serverKey(descriptor)
     for (const [otherKey, other] of this.#entries) {
       if (otherKey === key) continue
-      const hasMoved = isSameInstance(other.metadata, metadata) && !this.#isAvailable(other)
+      const hasMoved = isSameInstance(other.descriptor, descriptor) && !this.#isAvailable(other)
       if (other.node === node || (hasMoved && !this.#entries.has(key))) this.#removeEntry(otherKey)
     }
-    if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(metadata, 'member', node)
+    if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(descriptor, 'member', node)
   }
 
   /** Called when the mesh declares a node dead. The node's server gets no new sessions until it registers again. */
   markLost(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#putEntry(entry.metadata, 'lost', node)
+    if (entry?.state === 'member') this.#putEntry(entry.descriptor, 'lost', node)
   }
 
   /** Records that a node left the mesh, which means that its server is shutting down. */
   markLeft(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#putEntry({ ...entry.metadata, draining: true }, 'registered', node)
+    if (entry?.state === 'member') this.#putEntry({ ...entry.descriptor, draining: true }, 'registered', node)
   }
 
   /** Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. */
   markMeshStopped(): void {
-    for (const { metadata, state, node } of this.#entries.values())
-      if (state === 'member') this.#putEntry(metadata, 'registered', node)
+    for (const { descriptor, state, node } of this.#entries.values())
+      if (state === 'member') this.#putEntry(descriptor, 'registered', node)
   }
 
   /**
@@ -134,7 +134,7 @@ export class KnownServers {
     const instances: RegionInstance[] = []
     for (const key of this.#sortedKeys) {
       const entry = this.#entries.get(key)
-      if (entry?.metadata.role === 'regional' && !this.#reservedRegions.includes(entry.metadata.region))
+      if (entry?.descriptor.role === 'regional' && !this.#reservedRegions.includes(entry.descriptor.region))
         instances.push(this.#toInstance(entry))
     }
     return instances
@@ -143,9 +143,9 @@ export class KnownServers {
   /** Returns whether the region has an available server. Main servers are included, because they also host sessions. */
   hasAvailable(region: string, mustBeMember: boolean): boolean {
     return this.#entries.values().some((entry) => {
-      const { metadata } = entry
-      if (metadata.region !== region || (mustBeMember && entry.state !== 'member')) return false
-      return !metadata.draining && this.#isAvailable(entry)
+      const { descriptor } = entry
+      if (descriptor.region !== region || (mustBeMember && entry.state !== 'member')) return false
+      return !descriptor.draining && this.#isAvailable(entry)
     })
   }
 
@@ -156,19 +156,21 @@ export class KnownServers {
   isKnownUnavailable(node: string, lostAfterMs: number): boolean {
     const entry = this.#findByNode(node)
     if (!entry) return false
-    if (entry.metadata.draining) return true
+    if (entry.descriptor.draining) return true
     return entry.state === 'lost' ? entry.seenAtMs > lostAfterMs : !this.#isAvailable(entry)
   }
 
-  #putEntry(reportedMetadata: ServerMetadata, state: Entry['state'], node: string | undefined): Entry {
-    const key = serverKey(reportedMetadata)
+  #putEntry(reportedDescriptor: ServerDescriptor, state: Entry['state'], node: string | undefined): Entry {
+    const key = serverKey(reportedDescriptor)
     const knownEntry = this.#entries.get(key)
-    const metadata = knownEntry ? withNewestCount(reportedMetadata, knownEntry.metadata) : reportedMetadata
+    const descriptor = knownEntry
+      ? withNewestCount(reportedDescriptor, knownEntry.descriptor)
+      : reportedDescriptor
     const nowMs = this.#runtime.monotonicNowMs()
     const isRepeated =
-      metadata.countedAt !== undefined && metadata.countedAt === knownEntry?.metadata.countedAt
+      descriptor.countedAt !== undefined && descriptor.countedAt === knownEntry?.descriptor.countedAt
     const entry: Entry = {
-      metadata,
+      descriptor,
       state,
       ...(node !== undefined && { node }),
       seenAtMs: nowMs,
@@ -191,7 +193,7 @@ export class KnownServers {
 
   /** An unauthenticated registration cannot replace an authenticated server that is still running. */
   #isAuthenticatedAndRunning(entry: Entry): boolean {
-    return entry.metadata.isProven && !entry.metadata.draining && this.#isAvailable(entry)
+    return entry.descriptor.isAuthenticated && !entry.descriptor.draining && this.#isAvailable(entry)
   }
 
   /**
@@ -200,24 +202,26 @@ export class KnownServers {
    */
   #makeRoom(): boolean {
     if (this.#entries.size < MAX_KNOWN_SERVERS) return true
-    const unauthenticatedEntries = [...this.#entries].filter(([, { metadata }]) => !metadata.isProven)
+    const unauthenticatedEntries = [...this.#entries].filter(
+      ([, { descriptor }]) => !descriptor.isAuthenticated,
+    )
     const [oldest] = unauthenticatedEntries.sort(([, a], [, b]) => a.seenAtMs - b.seenAtMs)
     if (!oldest) return false
     this.#removeEntry(oldest[0])
     return true
   }
 
-  #isAvailable({ state, seenAtMs, metadata }: Entry): boolean {
+  #isAvailable({ state, seenAtMs, descriptor }: Entry): boolean {
     if (state !== 'registered') return state === 'member'
     return (
-      this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs
+      this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * descriptor.intervalMs
     )
   }
 
   #toInstance(entry: Entry): RegionInstance {
-    const { region, draining } = entry.metadata
+    const { region, draining } = entry.descriptor
     return {
-      ...entry.metadata,
+      ...entry.descriptor,
       draining: draining || this.drainedRegions.includes(region),
       liveness: this.#isAvailable(entry) ? 'available' : 'unavailable',
       lastSeenAtMs: entry.state === 'member' ? this.#runtime.wallNowMs() : entry.seenAtWallMs,
@@ -227,8 +231,8 @@ export class KnownServers {
 
   #removeExpired(): void {
     const nowMs = this.#runtime.monotonicNowMs()
-    for (const [key, { state, seenAtMs, metadata }] of this.#entries) {
-      if (state !== 'member' && nowMs - seenAtMs >= REMOVE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs)
+    for (const [key, { state, seenAtMs, descriptor }] of this.#entries) {
+      if (state !== 'member' && nowMs - seenAtMs >= REMOVE_AFTER_MISSED_HEARTBEATS * descriptor.intervalMs)
         this.#removeEntry(key)
     }
   }
@@ -239,14 +243,17 @@ export class KnownServers {
  * that appears older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, because the sender's clock was probably set
  * back.
  */
-function withNewestCount(reportedMetadata: ServerMetadata, knownMetadata: ServerMetadata): ServerMetadata {
-  const delayMs = (knownMetadata.countedAt ?? 0) - (reportedMetadata.countedAt ?? Infinity)
-  if (delayMs <= 0 || delayMs > MAX_COUNT_DELAY_MS || knownMetadata.activeSessions === undefined)
-    return reportedMetadata
-  const { activeSessions, countedAt = 0 } = knownMetadata
-  return { ...reportedMetadata, activeSessions, countedAt }
+function withNewestCount(
+  reportedDescriptor: ServerDescriptor,
+  knownDescriptor: ServerDescriptor,
+): ServerDescriptor {
+  const delayMs = (knownDescriptor.countedAt ?? 0) - (reportedDescriptor.countedAt ?? Infinity)
+  if (delayMs <= 0 || delayMs > MAX_COUNT_DELAY_MS || knownDescriptor.activeSessions === undefined)
+    return reportedDescriptor
+  const { activeSessions, countedAt = 0 } = knownDescriptor
+  return { ...reportedDescriptor, activeSessions, countedAt }
 }
 
-function isSameInstance(a: ServerMetadata, b: ServerMetadata): boolean {
+function isSameInstance(a: ServerDescriptor, b: ServerDescriptor): boolean {
   return a.region === b.region && a.instance === b.instance
 }

@@ -1,4 +1,4 @@
-import type { ServerMetadata } from './server-registry.ts'
+import type { ServerDescriptor } from './server-registry.ts'
 
 /** This server's view of one server in the mesh. */
 export interface MeshMember {
@@ -8,8 +8,8 @@ export interface MeshMember {
   /** A 'suspect' member has stopped responding but has not been declared dead yet. */
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
-  /** The member's metadata, or undefined if it has not arrived yet. */
-  readonly metadata?: ServerMetadata
+  /** The member's descriptor, or undefined if it has not arrived yet. */
+  readonly descriptor?: ServerDescriptor
 }
 
 /** One member's view of the mesh membership. */
@@ -29,8 +29,8 @@ export interface Mesh {
   /** The default URL that other machines use to reach this HTTP server. */
   readonly origin: string
   members(): readonly MeshMember[]
-  /** Publishes this server's metadata to all members. */
-  describe(metadata: ServerMetadata): void
+  /** Publishes this server's descriptor to all members. */
+  describe(descriptor: ServerDescriptor): void
   /** Queries every member, including this server, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
   /** Queries every live member for its queue report. Returns the unvalidated responses by member name. */

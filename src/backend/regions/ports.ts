@@ -55,8 +55,8 @@ export type ForwardResult =
 export type ForwardFailure =
   | 'unreachable'
   | 'timeout'
-  | 'invalid_answer'
-  | 'refused'
+  | 'invalid_response'
+  | 'rejected'
   | 'full'
   | 'region_full'
   | 'stopped'
@@ -68,7 +68,7 @@ export interface RegionGateway {
 
 /** In these events, `region` is the metric label returned by `regionLabel`. */
 export interface RegionEvents {
-  startForwarded(region: string, outcome: 'answered' | ForwardFailure): void
+  startForwarded(region: string, outcome: 'responded' | ForwardFailure): void
   breakerChanged(region: string, state: 'closed' | 'open' | 'half-open'): void
 }
 

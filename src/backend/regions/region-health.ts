@@ -94,7 +94,7 @@ export class RegionHealth {
     if (!snapshot) return false
     if (this.drained.includes(region)) return true
     const { content } = snapshot
-    const leases = content.servers.filter(({ metadata }) => metadata.region === region)
+    const leases = content.servers.filter(({ descriptor }) => descriptor.region === region)
     // If this server gets no mesh responses, detect failures from stale leases instead. A mesh node without peers can
     // take tens of seconds to detect a crash.
     if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
@@ -142,12 +142,12 @@ export class RegionHealth {
     if (!snapshot) return []
     const { content, localLease } = snapshot
     const regions = new Set([
-      ...content.servers.map(({ metadata }) => metadata.region),
+      ...content.servers.map(({ descriptor }) => descriptor.region),
       ...this.#watchedRegions,
     ])
     const rows: RegistryRow[] = []
     for (const region of regions) {
-      if (region !== localLease.metadata.region && !this.isAssignedHere(region)) continue
+      if (region !== localLease.descriptor.region && !this.isAssignedHere(region)) continue
       if (hasLease(content, region) && !content.authenticatedRegions.includes(region))
         rows.push(toAuthenticatedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
@@ -157,7 +157,7 @@ export class RegionHealth {
     }
     // If a removed region comes back online, resume monitoring it and cancel its old drain. The main server also
     // writes these rows, on behalf of third-party servers.
-    const { role, region: localRegion, draining: isStopping } = localLease.metadata
+    const { role, region: localRegion, draining: isStopping } = localLease.descriptor
     for (const region of content.removedRegions) {
       const isAvailable = this.#servers.hasAvailable(region, hasHadLease(content, region))
       if (region === localRegion ? !isStopping : role === 'main' && isAvailable)
@@ -190,18 +190,20 @@ export class RegionHealth {
     if (!content) return this.#servers.hasAvailable(region, false)
     return (
       this.#servers.hasAvailable(region, hasHadLease(content, region)) ||
-      this.#runningServers().some(({ metadata }) => metadata.region === region)
+      this.#runningServers().some(({ descriptor }) => descriptor.region === region)
     )
   }
 
   /** Returns whether any running server in the region has connected players. */
   hasFeeds(region: string): boolean {
-    return this.#runningServers().some(({ metadata }) => metadata.region === region && metadata.hasFeeds)
+    return this.#runningServers().some(
+      ({ descriptor }) => descriptor.region === region && descriptor.hasFeeds,
+    )
   }
 
   /** Returns the servers that accept sessions and can reach the store. */
   availableServers(): ServerLease[] {
-    return this.#runningServers().filter(({ metadata }) => !this.drained.includes(metadata.region))
+    return this.#runningServers().filter(({ descriptor }) => !this.drained.includes(descriptor.region))
   }
 
   /**
@@ -232,7 +234,7 @@ export class RegionHealth {
 
   #runningServers(): ServerLease[] {
     const leases = this.#freshSnapshot()?.content.servers ?? []
-    return leases.filter((server) => !server.metadata.draining && !this.#isServerUnavailable(server))
+    return leases.filter((server) => !server.descriptor.draining && !this.#isServerUnavailable(server))
   }
 
   /**
@@ -307,5 +309,5 @@ function hasHadLease(content: RegistryContent, region: string): boolean {
 }
 
 export function hasLease({ servers }: RegistryContent, region: string): boolean {
-  return servers.some(({ metadata }) => metadata.region === region)
+  return servers.some(({ descriptor }) => descriptor.region === region)
 }

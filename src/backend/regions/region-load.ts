@@ -24,8 +24,8 @@ export function serversByRegion(instances: readonly RegionInstance[]): RegionIns
  * Returns the key of a server's group. Region names contain no spaces, so the suffix cannot cause a
  * collision.
  */
-export function groupKey({ region, isProven }: RegionInstance): string {
-  return isProven ? region : `${region} unauthenticated`
+export function groupKey({ region, isAuthenticated }: RegionInstance): string {
+  return isAuthenticated ? region : `${region} unauthenticated`
 }
 
 /**

@@ -56,7 +56,7 @@ export class RegionNames {
         store.activeRegions(deadline),
       ])
     const registered = [
-      ...servers.map(({ metadata }) => metadata.region),
+      ...servers.map(({ descriptor }) => descriptor.region),
       ...drainedRegions,
       ...authenticatedRegions,
     ]

@@ -33,7 +33,7 @@ export class RegionProbe {
     if (recent && runtime.monotonicNowMs() < recent.expiresAtMs) return recent.isSilent
     const members = mesh
       .members()
-      .filter(({ metadata, status }) => metadata?.region === region && status !== 'left')
+      .filter(({ descriptor, status }) => descriptor?.region === region && status !== 'left')
     if (members.length === 0) return false
     const isSilent = mesh.ping(members.map(({ name }) => name)).then(
       (hasResponded) => !hasResponded,

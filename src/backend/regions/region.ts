@@ -36,15 +36,15 @@ export interface RegionRegistration {
   /** True for a Gamemesh server. A third-party server implements only `POST /game/start`. */
   readonly acceptsBatches?: boolean
   /** True if the server authenticated with a cluster credential, or if an operator registered it. */
-  readonly isProven: boolean
+  readonly isAuthenticated: boolean
 }
 
 /**
  * Returns the region's metric label. Unauthenticated servers all share the label `other`, so that an attacker
  * cannot exhaust memory by registering many region names.
  */
-export function regionLabel({ region, isProven }: RegionRegistration): string {
-  return isProven ? region : 'other'
+export function regionLabel({ region, isAuthenticated }: RegionRegistration): string {
+  return isAuthenticated ? region : 'other'
 }
 
 /**

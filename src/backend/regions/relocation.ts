@@ -41,7 +41,7 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
       nearest.map((name) => findServer(allowed, name, regions)).find(Boolean) ?? candidates[0]
     // Prefer the main server to an unauthenticated server. An unauthenticated server may be fake, and a move cannot
     // detect that because it never contacts the target server.
-    if (!targetServer?.instance.isProven && localRegion !== undefined && localRegion !== region)
+    if (!targetServer?.instance.isAuthenticated && localRegion !== undefined && localRegion !== region)
       return localRegion
     if (!targetServer || !allowed.includes(targetServer)) return undefined
     placer.recordStart(targetServer)
@@ -73,7 +73,7 @@ export function relocateOnRegional(
     if (admission.tryReserve()) return localRegion
     return regions
       .availableServers()
-      .find(({ metadata }) => metadata.role === 'main' && metadata.capacity !== 0)?.metadata.region
+      .find(({ descriptor }) => descriptor.role === 'main' && descriptor.capacity !== 0)?.descriptor.region
   }
 }
 
@@ -87,6 +87,6 @@ function findServer(
   region: string,
   regions: Regions,
 ): RankedServer | undefined {
-  const server = ranked.find(({ instance }) => instance.region === region && instance.isProven)
+  const server = ranked.find(({ instance }) => instance.region === region && instance.isAuthenticated)
   return server && !regions.isUnavailable(region) ? server : undefined
 }

@@ -5,13 +5,13 @@ import { parseAddress } from '../../mesh/transport/addresses.ts'
 import type { RegionHealth } from './region-health.ts'
 import type { KnownServers } from './known-servers.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
-import { hasSignificantChange } from './metadata-changes.ts'
+import { hasSignificantChange } from './descriptor-changes.ts'
 import { withReachableUrl } from './reachable-url.ts'
 import {
   type RegistryContent,
   toDrainRow,
   type ServerRegistry,
-  type ServerMetadata,
+  type ServerDescriptor,
   type ServerLease,
 } from './server-registry.ts'
 
@@ -25,7 +25,7 @@ const LEASE_TTL_MS = 20_000
 /** The TTL of the final lease renewal on shutdown. No shorter TTL works in every store. */
 const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
-/** How often to advertise this server's metadata changes. */
+/** How often to advertise changes to this server's descriptor. */
 const ADVERTISE_INTERVAL_MS = 500
 /** The maximum time that a new server spends on peer discovery before it starts serving requests. */
 const DISCOVERY_TIMEOUT_MS = 2_000
@@ -46,8 +46,8 @@ export interface ServerDiscoveryDeps extends Pick<
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
-  /** Returns this server's current metadata. `origin` is the fallback for the server's URL. */
-  readonly describe: (origin: string) => ServerMetadata
+  /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
+  readonly describe: (origin: string) => ServerDescriptor
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -63,8 +63,8 @@ export class ServerDiscovery {
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
-  /** The metadata that this server last advertised. */
-  #advertisedMetadata: ServerMetadata | undefined
+  /** The descriptor that this server last advertised. */
+  #advertisedDescriptor: ServerDescriptor | undefined
   #discoveryDeadlineMs = 0
   /** Concurrent registry reads are numbered, so that an older result never overwrites a newer result. */
   #lastStartedRead = 0
@@ -85,14 +85,14 @@ export class ServerDiscovery {
   }
 
   /**
-   * True from startup until this server receives its peers' metadata, finds no peers in the registry, or reaches the
+   * True from startup until this server receives its peers' descriptors, finds no peers in the registry, or reaches the
    * discovery timeout.
    */
   get isDiscovering(): boolean {
     if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryDeadlineMs) return false
     if (!this.#leases) return true
     const peers = this.members().filter(({ isSelf }) => !isSelf)
-    if (peers.length > 0) return peers.some(({ status, metadata }) => status === 'alive' && !metadata)
+    if (peers.length > 0) return peers.some(({ status, descriptor }) => status === 'alive' && !descriptor)
     return this.#leases.some(({ name }) => name !== this.#mesh?.name)
   }
 
@@ -124,7 +124,7 @@ export class ServerDiscovery {
     this.#loops = [
       repeat(() => this.#syncRegistry(), REGISTRY_INTERVAL_MS),
       repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
-      repeat(async () => this.#advertiseMetadata(), ADVERTISE_INTERVAL_MS),
+      repeat(async () => this.#advertiseDescriptor(), ADVERTISE_INTERVAL_MS),
     ]
   }
 
@@ -156,7 +156,7 @@ export class ServerDiscovery {
     const { registry, runtime } = this.#deps
     await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
-    this.#advertiseMetadata()
+    this.#advertiseDescriptor()
     await this.readRegistry()
   }
 
@@ -228,17 +228,17 @@ export class ServerDiscovery {
       },
     })
     log.info('mesh node started', { name: mesh.name, address: mesh.address })
-    this.#advertiseMetadata(mesh)
+    this.#advertiseDescriptor(mesh)
     return mesh
   }
 
-  #onMemberChange({ name, address, status, isSelf, metadata }: MeshMember): void {
+  #onMemberChange({ name, address, status, isSelf, descriptor }: MeshMember): void {
     if (isSelf) return
-    if (metadata?.hasFeeds && (status === 'alive' || status === 'suspect'))
+    if (descriptor?.hasFeeds && (status === 'alive' || status === 'suspect'))
       this.#peersWithSubscribers.add(name)
     else this.#peersWithSubscribers.delete(name)
     const { servers, log } = this.#deps
-    const fields = { server: name, region: metadata?.region }
+    const fields = { server: name, region: descriptor?.region }
     if (status === 'dead' || status === 'left') this.#peerDrainedAt.delete(name)
     if (status === 'dead') {
       log.warn('a server in the mesh stopped responding', fields)
@@ -248,9 +248,9 @@ export class ServerDiscovery {
       log.info('a server left the mesh', fields)
       return servers.markLeft(name)
     }
-    if (!metadata) return
-    servers.updateMember(name, withReachableUrl(metadata, parseAddress(address).host, this.#mesh?.address))
-    const { drainedAt } = metadata
+    if (!descriptor) return
+    servers.updateMember(name, withReachableUrl(descriptor, parseAddress(address).host, this.#mesh?.address))
+    const { drainedAt } = descriptor
     if (drainedAt === undefined || drainedAt === this.#peerDrainedAt.get(name)) return
     this.#peerDrainedAt.set(name, drainedAt)
     this.readRegistry().catch(() => {
@@ -258,28 +258,28 @@ export class ServerDiscovery {
     })
   }
 
-  #currentMetadata(mesh: Mesh): ServerMetadata {
-    const metadata = this.#deps.describe(mesh.origin)
-    return this.#drainedAt === undefined ? metadata : { ...metadata, drainedAt: this.#drainedAt }
+  #currentDescriptor(mesh: Mesh): ServerDescriptor {
+    const descriptor = this.#deps.describe(mesh.origin)
+    return this.#drainedAt === undefined ? descriptor : { ...descriptor, drainedAt: this.#drainedAt }
   }
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
     return {
       name,
-      metadata: this.#currentMetadata(mesh),
+      descriptor: this.#currentDescriptor(mesh),
       meshAddress,
       renewedAt: this.#deps.runtime.wallNowMs(),
     }
   }
 
-  #advertiseMetadata(mesh = this.#mesh): void {
+  #advertiseDescriptor(mesh = this.#mesh): void {
     if (!mesh) return
-    const metadata = this.#currentMetadata(mesh)
-    if (this.#advertisedMetadata && !hasSignificantChange(this.#advertisedMetadata, metadata)) return
-    this.#advertisedMetadata = metadata
-    mesh.describe(metadata)
-    this.#deps.servers.updateMember(mesh.name, metadata)
+    const descriptor = this.#currentDescriptor(mesh)
+    if (this.#advertisedDescriptor && !hasSignificantChange(this.#advertisedDescriptor, descriptor)) return
+    this.#advertisedDescriptor = descriptor
+    mesh.describe(descriptor)
+    this.#deps.servers.updateMember(mesh.name, descriptor)
   }
 
   /**

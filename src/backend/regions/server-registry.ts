@@ -2,8 +2,8 @@ import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
 import { isValidLocation, type Location } from './location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts'
 
-/** The metadata that a server publishes in the registry and the mesh. */
-export interface ServerMetadata extends RegionRegistration {
+/** What a server publishes about itself in the registry and the mesh. */
+export interface ServerDescriptor extends RegionRegistration {
   readonly role: 'main' | 'regional'
   /**
    * True if this server needs change events from its peers, because its clients subscribe to session updates.
@@ -22,7 +22,7 @@ export interface ServerMetadata extends RegionRegistration {
 export interface ServerLease {
   /** The server's node name in the mesh. */
   readonly name: string
-  readonly metadata: ServerMetadata
+  readonly descriptor: ServerDescriptor
   /** The address of the server's mesh node. */
   readonly meshAddress: string
   /** The time of the last renewal. Readers only check whether the value has changed, so clock skew does not matter. */
@@ -117,10 +117,10 @@ function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
   return isStoredLease(lease) ? [{ ...lease, name }] : []
 }
 
-/** Parses another server's metadata from JSON, or returns undefined if it is malformed. */
-export function parseServerMetadata(json: unknown): ServerMetadata | undefined {
-  const metadata = typeof json === 'string' ? tryParseJson(json) : undefined
-  return isServerMetadata(metadata) ? metadata : undefined
+/** Parses another server's descriptor from JSON, or returns undefined if it is malformed. */
+export function parseServerDescriptor(json: unknown): ServerDescriptor | undefined {
+  const descriptor = typeof json === 'string' ? tryParseJson(json) : undefined
+  return isServerDescriptor(descriptor) ? descriptor : undefined
 }
 
 /** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
@@ -141,7 +141,7 @@ const hasCoordinates = createTypeGuard<Location>({ latitude: Number.isFinite, lo
 const isLocation = (value: unknown) =>
   hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
 
-const isServerMetadata = createTypeGuard<ServerMetadata>({
+const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   role: (role) => role === 'main' || role === 'regional',
   region: (region) => isString(region) && isRegionName(region),
   instance: isString,
@@ -154,14 +154,14 @@ const isServerMetadata = createTypeGuard<ServerMetadata>({
   draining: isBoolean,
   location: optional(isLocation),
   acceptsBatches: optional(isBoolean),
-  isProven: isBoolean,
+  isAuthenticated: isBoolean,
   hasFeeds: optional(isBoolean),
   drainedAt: optional(Number.isFinite),
   queuesDigest: optional(isString),
 })
 
 const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
-  metadata: isServerMetadata,
+  descriptor: isServerDescriptor,
   meshAddress: isString,
   renewedAt: Number.isFinite,
 })

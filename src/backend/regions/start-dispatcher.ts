@@ -78,7 +78,7 @@ export class StartDispatcher {
     let mayHaveSucceeded = false
     for (const target of ranked) {
       if (attempts === MAX_FORWARD_ATTEMPTS || context.deadline.expired) break
-      const { region, isProven } = target.instance
+      const { region, isAuthenticated } = target.instance
       if (fullRegions.includes(region) || !breakers.tryAcquire(target.instance)) continue
       const attempt = { ...request, earlierAttempts: attempts }
       const undo = placer.recordStart(target)
@@ -87,7 +87,7 @@ export class StartDispatcher {
       if (result.kind === 'responded') return { kind: 'relayed', response: result.response }
       // A "region full" response does not count as an attempt, so that full regions cannot use up
       // `MAX_FORWARD_ATTEMPTS`.
-      if (result.reason === 'region_full' && isProven) fullRegions.push(region)
+      if (result.reason === 'region_full' && isAuthenticated) fullRegions.push(region)
       else attempts += 1
       mayHaveSucceeded ||= result.mayHaveSucceeded
     }
@@ -128,7 +128,7 @@ export class StartDispatcher {
     const { region, instance } = target
     if (result.kind === 'responded') {
       breakers.succeeded(target)
-      events.startForwarded(regionLabel(target), 'answered')
+      events.startForwarded(regionLabel(target), 'responded')
       context.log.debug('session start forwarded', {
         to_region: region,
         to_instance: instance,

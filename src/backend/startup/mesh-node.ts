@@ -8,7 +8,7 @@ import type { NodeOptions } from '../../mesh/sdk/node-options.ts'
 import { formatAddress, parseAddress } from '../../mesh/transport/addresses.ts'
 import { MAX_NAME_LENGTH } from '../../mesh/wire/limits.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView } from '../regions/mesh-port.ts'
-import { parseServerMetadata } from '../regions/server-registry.ts'
+import { parseServerDescriptor } from '../regions/server-registry.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 
 const CLUSTER = 'gamemesh-servers'
@@ -16,8 +16,8 @@ const CLUSTER = 'gamemesh-servers'
 const LEAVE_MS = 300
 /** Must be shorter than the interval between join attempts. */
 const JOIN_TIMEOUT_MS = 4_000
-/** The node metadata key that holds the `ServerMetadata`. */
-const METADATA_KEY = 'server'
+/** The node metadata key that holds the `ServerDescriptor`. */
+const DESCRIPTOR_KEY = 'server'
 /** The event name for all broadcasts. */
 const BROADCAST_NAME = 'changes'
 const MESSAGE_QUERY = 'message'
@@ -113,8 +113,8 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     address: node.address,
     origin: `http://${httpAddress}`,
     members: () => node.members().map(toMeshMember),
-    describe: (metadata) => {
-      if (isOpen) node.describe({ [METADATA_KEY]: JSON.stringify(metadata) })
+    describe: (descriptor) => {
+      if (isOpen) node.describe({ [DESCRIPTOR_KEY]: JSON.stringify(descriptor) })
     },
     async queryViews() {
       if (!isOpen) return []
@@ -183,9 +183,9 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
   return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
 }
 
-function toMeshMember({ name, address, status, isSelf, metadata: nodeMetadata }: MemberInfo): MeshMember {
-  const metadata = parseServerMetadata(nodeMetadata[METADATA_KEY])
-  return { name, address, status, isSelf, ...(metadata && { metadata }) }
+function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
+  const descriptor = parseServerDescriptor(metadata[DESCRIPTOR_KEY])
+  return { name, address, status, isSelf, ...(descriptor && { descriptor }) }
 }
 
 function logEvent(event: Exclude<NodeEvent, { readonly member: MemberInfo }>, log: Logger): void {

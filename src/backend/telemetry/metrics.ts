@@ -11,7 +11,7 @@ import { createMatchMetrics } from './match-metrics.ts'
 
 const BUCKETS_SECONDS = [...LATENCY_BUCKETS_SECONDS, 10]
 
-type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'refused'
+type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'rejected'
 
 /**
  * The server's Prometheus metrics. Labels must have low cardinality. Use route templates, region names or constants as
@@ -215,5 +215,5 @@ export function instrumentSessionStore(
 function classify(error: unknown): StoreOutcome {
   if (error instanceof OutcomeUnknownError) return 'unknown'
   if (error instanceof StoreUnavailableError || error instanceof DeadlineExceededError) return 'unavailable'
-  return error instanceof OperatingError ? 'refused' : 'unavailable'
+  return error instanceof OperatingError ? 'rejected' : 'unavailable'
 }

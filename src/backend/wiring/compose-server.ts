@@ -153,7 +153,7 @@ export function composeServer(deps: ComposeDeps, role: Role): ComposedServer & S
     describe: (origin) => ({
       ...describe(role.baseUrl() ?? origin),
       role: config.role,
-      ...matchmaking.metadata,
+      ...matchmaking.descriptor,
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),

@@ -15,7 +15,7 @@ export function describeServer(
     baseUrl,
     intervalMs: config.registerIntervalMs,
     draining: isStopping,
-    isProven: true,
+    isAuthenticated: true,
     acceptsBatches: true,
     ...(config.capacity !== undefined && { capacity: config.capacity }),
     ...(activeCount.current !== undefined && {

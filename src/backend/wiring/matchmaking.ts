@@ -116,7 +116,7 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
   return {
     appDeps: { queues, queueOverview, tickets, matches: new MatchService({ rows, store, starter, runtime }) },
     followedTickets: isEnabled ? followedTickets : undefined,
-    metadata: isEnabled ? { queuesDigest: digest } : {},
+    descriptor: isEnabled ? { queuesDigest: digest } : {},
     receiveOffers,
     queueReport,
     start(): void {
@@ -144,6 +144,6 @@ function isSave(match: Match, previous: Match | undefined): boolean {
 function availableRegions({ servers, region }: MatchmakingDeps): string[] {
   const available = servers
     .list()
-    .filter((server) => server.liveness === 'available' && server.isProven && !server.draining)
+    .filter((server) => server.liveness === 'available' && server.isAuthenticated && !server.draining)
   return available.length > 0 ? [...new Set(available.map((server) => server.region))] : [region]
 }

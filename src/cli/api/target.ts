@@ -85,10 +85,10 @@ async function discoverTarget(): Promise<Target> {
 
 /** Returns the URL of a running server. Prefers main servers, because only main servers can drain a region. */
 async function chooseServer(leases: readonly ServerLease[]): Promise<string> {
-  const rank = ({ metadata }: ServerLease) => (metadata.role === 'main' ? 0 : 1)
+  const rank = ({ descriptor }: ServerLease) => (descriptor.role === 'main' ? 0 : 1)
   const candidates = leases.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_PROBED_SERVERS)
-  for (const lease of candidates) if (await isServing(lease)) return lease.metadata.baseUrl
-  const urls = candidates.map(({ metadata }) => metadata.baseUrl).join(', ')
+  for (const lease of candidates) if (await isServing(lease)) return lease.descriptor.baseUrl
+  const urls = candidates.map(({ descriptor }) => descriptor.baseUrl).join(', ')
   throw new CommandError(
     `no server of this cluster responded (tried ${printable(urls)}); start one, or pass --url with an address that this machine can reach`,
   )
@@ -98,9 +98,9 @@ async function chooseServer(leases: readonly ServerLease[]): Promise<string> {
  * Checks that the server at the lease's URL is still the lease holder. The check sends no token. A lease outlives a
  * crashed server, so a URL such as `localhost:8080` may now belong to a different cluster.
  */
-async function isServing({ metadata, meshAddress }: ServerLease): Promise<boolean> {
+async function isServing({ descriptor, meshAddress }: ServerLease): Promise<boolean> {
   try {
-    const servers = await listServers({ url: metadata.baseUrl }, PROBE_TIMEOUT_MS)
+    const servers = await listServers({ url: descriptor.baseUrl }, PROBE_TIMEOUT_MS)
     return servers.every((server) => !server.is_self || server.mesh_address === meshAddress)
   } catch (error) {
     // A server that requires authentication does not reveal its identity, so assume that it is the lease holder. If it

@@ -197,7 +197,7 @@ export class FakeDeps {
   }
 }
 
-const REGISTRATION = { instance: 'default', intervalMs: 30_000, draining: false, isProven: true }
+const REGISTRATION = { instance: 'default', intervalMs: 30_000, draining: false, isAuthenticated: true }
 
 function toInstance(registration: RegionRegistration): RegionInstance {
   return { ...registration, liveness: 'available', lastSeenAtMs: STARTED_AT_MS, countedAtMs: 0 }

@@ -29,7 +29,7 @@ describe('POST /api/regions/register', () => {
         baseUrl: 'http://localhost:8083',
         intervalMs: 30_000,
         draining: false,
-        isProven: false,
+        isAuthenticated: false,
       },
     ])
   })
@@ -55,7 +55,7 @@ describe('POST /api/regions/register', () => {
         capacity: 100,
         activeSessions: 7,
         draining: true,
-        isProven: false,
+        isAuthenticated: false,
         location,
       },
     ])
@@ -282,10 +282,10 @@ describe('GET /api/regions/status', () => {
         isDrained: region === 'asia' || region === 'us',
         mayHaveSessions: false,
       }))
-      const metadata = { ...regionServer('main'), role: 'main' as const }
+      const descriptor = { ...regionServer('main'), role: 'main' as const }
       fakes.members = [
-        { name: 'a', address: '10.0.0.1:7946', status: 'alive', isSelf: false, metadata },
-        { name: 'b', address: '10.0.0.2:7946', status: 'dead', isSelf: false, metadata },
+        { name: 'a', address: '10.0.0.1:7946', status: 'alive', isSelf: false, descriptor },
+        { name: 'b', address: '10.0.0.2:7946', status: 'dead', isSelf: false, descriptor },
       ]
       expect((await get(app, '/api/regions/status')).body.regions).toEqual([
         { region: 'asia', status: 'unavailable', drained: true, servers: 0, active_sessions: 0 },

@@ -12,7 +12,7 @@ describe('GET /api/servers', () => {
         address: '10.0.0.1:7946',
         status: 'alive',
         isSelf: true,
-        metadata: { ...eu, role: 'regional' },
+        descriptor: { ...eu, role: 'regional' },
       },
       { name: 'b', address: '10.0.0.2:7946', status: 'suspect', isSelf: false },
     ]

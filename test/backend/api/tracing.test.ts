@@ -120,7 +120,7 @@ describe('the trace of a forwarded start request', () => {
       expect(sent[0]?.['traceparent']).toBe(isTraced ? '00-t1.0' : TRACEPARENT)
       expect(sent[0]?.['gamemesh-traced']).toBe(isTraced ? 'true' : undefined)
       expect(span.calls.map(([name, call]) => [name, call.ended])).toEqual(
-        isTraced ? [['forward start', [[{ 'gamemesh.outcome': 'refused' }, true]]]] : [],
+        isTraced ? [['forward start', [[{ 'gamemesh.outcome': 'rejected' }, true]]]] : [],
       )
     },
   )

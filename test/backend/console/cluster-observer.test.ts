@@ -131,7 +131,7 @@ describe('the headline', () => {
     // Neither a store outage nor an unauthenticated server with the same name hides the outage.
     const read = restarted.registry.read.bind(restarted.registry)
     restarted.registry.read = () => Promise.reject(new Error('the store is down'))
-    restarted.servers.register({ ...eu.registration('http://stranger'), isProven: false })
+    restarted.servers.register({ ...eu.registration('http://stranger'), isAuthenticated: false })
     await world.play(30_000)
     expect(page.headlines().filter((headline) => !headline.startsWith('eu is unavailable.'))).toEqual([])
     restarted.registry.read = read
@@ -146,7 +146,7 @@ describe('the headline', () => {
     main.servers.register({
       ...eu.registration('http://stranger'),
       region: 'typo',
-      isProven: false,
+      isAuthenticated: false,
       intervalMs: 1_000,
     })
     await world.play(30_000)
@@ -194,10 +194,10 @@ describe('removing a region', () => {
 
   it('[CON-42] is not undone by a server that is still shutting down', async () => {
     const world = new Servers()
-    const metadata = { draining: false }
-    const [main, eu] = [world.start('main'), world.start('eu', 0, metadata)]
+    const descriptor = { draining: false }
+    const [main, eu] = [world.start('main'), world.start('eu', 0, descriptor)]
     await world.play(10_000)
-    metadata.draining = true
+    descriptor.draining = true
     await world.play(3_000)
     expect(await remove(world, main, 'eu')).toBe('removed')
     eu.simProcess.kill()

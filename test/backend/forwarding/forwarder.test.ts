@@ -89,7 +89,7 @@ describe('forwarding a start request', () => {
   })
 
   it('[ACC-11] does not send credentials to an unauthenticated server', async () => {
-    const { result, outgoing } = await forward(json(201, session), {}, { ...eu, isProven: false })
+    const { result, outgoing } = await forward(json(201, session), {}, { ...eu, isAuthenticated: false })
     expect(result.kind).toBe('responded')
     expect(outgoing?.headers).not.toHaveProperty('authorization')
   })
@@ -140,12 +140,12 @@ describe('forwarding a start request', () => {
     ['a problem document with a mismatched status', json(409, problem)],
   ])('[FWD-8] rejects %s and counts it as a failure', async (_name, response) => {
     const { result } = await forward(response)
-    expect(result).toMatchObject({ kind: 'failed', reason: 'invalid_answer', countsAsFailure: true })
+    expect(result).toMatchObject({ kind: 'failed', reason: 'invalid_response', countsAsFailure: true })
   })
 
   it.each([302, 404, 421, 500, 502, 503])('[FWD-8] treats status %d as a failure', async (status) => {
     const { result } = await forward(json(status, problem))
-    expect(result).toMatchObject({ kind: 'failed', reason: 'refused', countsAsFailure: true })
+    expect(result).toMatchObject({ kind: 'failed', reason: 'rejected', countsAsFailure: true })
     expect(result).toHaveProperty('detail', `responded with ${status}: ${JSON.stringify(problem)}`)
   })
 
@@ -158,7 +158,7 @@ describe('forwarding a start request', () => {
   })
 
   it('[FWD-8] distinguishes an unreachable region from a timeout', async () => {
-    expect((await forward(new RegionUnreachableError('refused'))).result).toMatchObject({
+    expect((await forward(new RegionUnreachableError('connection refused'))).result).toMatchObject({
       reason: 'unreachable',
     })
     expect((await forward(new DeadlineExceededError('slow'))).result).toMatchObject({ reason: 'timeout' })

@@ -18,7 +18,7 @@ function newHeartbeat(intervalMs: number) {
       baseUrl: 'http://eu:8081',
       intervalMs,
       draining: false,
-      isProven: true,
+      isAuthenticated: true,
     }),
     client: {
       async send(request) {

@@ -22,7 +22,13 @@ export const ALLOCATOR = 'http://allocator/{region}'
 export const player = (userId: string) => ({ kind: 'player', userId }) as const
 export const host = ({ server_token: token }: AllocationRequest) => ({ kind: 'host', token }) as const
 
-const REGISTRATION = { instance: 'default', baseUrl: '', intervalMs: 1_000, draining: false, isProven: true }
+const REGISTRATION = {
+  instance: 'default',
+  baseUrl: '',
+  intervalMs: 1_000,
+  draining: false,
+  isAuthenticated: true,
+}
 const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
   ...REGISTRATION,
   region,
@@ -51,7 +57,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     address: name,
     isSelf: name === self,
     status: name === 'main' && !faults.isMainAlive ? 'dead' : 'alive',
-    metadata: { ...REGISTRATION, region: name, role: name, ...main.metadata },
+    descriptor: { ...REGISTRATION, region: name, role: name, ...main.descriptor },
   })
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
     memoryMatchmaking(runtime, {

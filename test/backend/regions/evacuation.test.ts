@@ -99,7 +99,7 @@ async function createFleet(
       region,
       instance: 'stranger',
       intervalMs: 3_600_000,
-      isProven: false,
+      isAuthenticated: false,
     })
   return {
     restartAll,

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { RegistrationRejectedError } from '../../../src/backend/regions/errors.ts'
 import { KnownServers, MAX_KNOWN_SERVERS } from '../../../src/backend/regions/known-servers.ts'
 import type { RegionRegistration } from '../../../src/backend/regions/region.ts'
-import type { ServerMetadata } from '../../../src/backend/regions/server-registry.ts'
+import type { ServerDescriptor } from '../../../src/backend/regions/server-registry.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const INTERVAL_MS = 30_000
@@ -14,13 +14,13 @@ function registration(region: string, overrides: Partial<RegionRegistration> = {
     baseUrl: `http://${region}:8081`,
     intervalMs: INTERVAL_MS,
     draining: false,
-    isProven: true,
+    isAuthenticated: true,
     ...overrides,
   }
 }
 
-/** Builds the metadata that a regional server publishes in the mesh. */
-function metadata(region: string, overrides: Partial<RegionRegistration> = {}): ServerMetadata {
+/** Builds the descriptor that a regional server publishes in the mesh. */
+function descriptor(region: string, overrides: Partial<RegionRegistration> = {}): ServerDescriptor {
   return { ...registration(region, overrides), role: 'regional' }
 }
 
@@ -93,7 +93,7 @@ describe('the list of known servers', () => {
 
   it('[ACC-11] does not let an unauthenticated server replace a running authenticated server', async () => {
     const { servers, advance } = newServers()
-    const unauthenticated = registration('eu', { baseUrl: 'http://stranger', isProven: false })
+    const unauthenticated = registration('eu', { baseUrl: 'http://stranger', isAuthenticated: false })
     servers.register(registration('eu'))
     expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
     await advance(3 * INTERVAL_MS)
@@ -105,7 +105,7 @@ describe('the list of known servers', () => {
 
   it('[ACC-11] evicts an unauthenticated server to make room when it is full', () => {
     const { servers } = newServers()
-    const unauthenticated = (index: number) => registration(`r${index}`, { isProven: false })
+    const unauthenticated = (index: number) => registration(`r${index}`, { isAuthenticated: false })
     for (let index = 0; index < MAX_KNOWN_SERVERS; index++) servers.register(unauthenticated(index))
     servers.register(registration('eu'))
     const regions = servers.list().map(({ region }) => region)
@@ -116,7 +116,7 @@ describe('the list of known servers', () => {
 
   it('[REG-3] treats a mesh member as available until the mesh declares it dead, regardless of heartbeats', async () => {
     const { servers, advance } = newServers()
-    servers.updateMember('eu:1', metadata('eu'))
+    servers.updateMember('eu:1', descriptor('eu'))
     await advance(20 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('available')
     servers.markLost('eu:1')
@@ -125,26 +125,26 @@ describe('the list of known servers', () => {
 
   it('[REG-3] marks a failed server available again after a new heartbeat or when it rejoins the mesh', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', metadata('eu'))
+    servers.updateMember('eu:1', descriptor('eu'))
     servers.markLost('eu:1')
     servers.register(registration('eu'))
     expect(servers.list()).toMatchObject([{ region: 'eu', liveness: 'available' }])
-    servers.updateMember('eu:1', metadata('eu'))
+    servers.updateMember('eu:1', descriptor('eu'))
     servers.markLost('eu:1')
-    servers.updateMember('eu:1', metadata('eu', { activeSessions: 3 }))
+    servers.updateMember('eu:1', descriptor('eu', { activeSessions: 3 }))
     expect(servers.list()).toMatchObject([{ liveness: 'available', activeSessions: 3 }])
   })
 
   it('[REG-3] marks a server that leaves the mesh as draining', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', metadata('eu'))
+    servers.updateMember('eu:1', descriptor('eu'))
     servers.markLeft('eu:1')
     expect(servers.list()).toMatchObject([{ liveness: 'available', draining: true }])
   })
 
   it('[REG-3] relies only on heartbeats once the local server has left the mesh', async () => {
     const { servers, advance } = newServers()
-    servers.updateMember('eu:1', metadata('eu'))
+    servers.updateMember('eu:1', descriptor('eu'))
     servers.markMeshStopped()
     await advance(3 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('unavailable')
@@ -152,8 +152,8 @@ describe('the list of known servers', () => {
 
   it('[REG-1] keeps separate entries for mesh members with the same instance name', () => {
     const { servers } = newServers()
-    servers.updateMember('a:1', metadata('eu', { baseUrl: 'http://a:1' }))
-    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('a:1', descriptor('eu', { baseUrl: 'http://a:1' }))
+    servers.updateMember('b:1', descriptor('eu', { baseUrl: 'http://b:1' }))
     servers.register(registration('eu', { baseUrl: 'http://a:1', activeSessions: 5 }))
     expect(servers.list()).toMatchObject([
       { baseUrl: 'http://a:1', activeSessions: 5 },
@@ -163,18 +163,18 @@ describe('the list of known servers', () => {
 
   it('[REG-1] replaces the old entry when a server restarts at a different address', () => {
     const { servers } = newServers()
-    servers.updateMember('a:1', metadata('eu', { baseUrl: 'http://a:1' }))
+    servers.updateMember('a:1', descriptor('eu', { baseUrl: 'http://a:1' }))
     servers.markLost('a:1')
-    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('b:1', descriptor('eu', { baseUrl: 'http://b:1' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b:1'])
-    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b.example' }))
+    servers.updateMember('b:1', descriptor('eu', { baseUrl: 'http://b.example' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b.example'])
   })
 
   it('[ACC-11] never lets an unauthenticated registration change a mesh member', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', metadata('eu'))
-    const unauthenticated = registration('eu', { isProven: false, capacity: 0 })
+    servers.updateMember('eu:1', descriptor('eu'))
+    const unauthenticated = registration('eu', { isAuthenticated: false, capacity: 0 })
     expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
     expect(servers.list()[0]).not.toHaveProperty('capacity')
   })
@@ -182,7 +182,7 @@ describe('the list of known servers', () => {
   it("ignores a session count that is older than the current one, unless the server's clock jumped backward", () => {
     const { servers } = newServers()
     const report = (activeSessions: number, countedAt: number) => {
-      servers.updateMember('a', metadata('eu', { activeSessions, countedAt }))
+      servers.updateMember('a', descriptor('eu', { activeSessions, countedAt }))
       return servers.list()[0]?.activeSessions
     }
     expect(report(40, 1_000_000)).toBe(40)
@@ -194,7 +194,7 @@ describe('the list of known servers', () => {
 
   it('does not list main servers as regions', () => {
     const { servers } = newServers()
-    servers.updateMember('main:1', { ...metadata('main'), role: 'main' })
+    servers.updateMember('main:1', { ...descriptor('main'), role: 'main' })
     expect(servers.list()).toEqual([])
   })
 })

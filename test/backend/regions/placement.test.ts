@@ -53,7 +53,7 @@ describe('every policy', () => {
     const servers = [
       server('measured', { capacity: 10, activeSessions: 3 }),
       server('located', { location }),
-      server('unauthenticated', { isProven: false }),
+      server('unauthenticated', { isAuthenticated: false }),
       server('draining', { draining: true }),
       server('silent', { liveness: 'unavailable' }),
       server('closed', { capacity: 0 }),
@@ -77,8 +77,8 @@ describe('every policy', () => {
   it.each(policies)(
     '[ACC-11] ranks unauthenticated servers last, unless their region is preferred (%s)',
     (policy) => {
-      const unauthenticated = server('asia', { isProven: false, activeSessions: 0 })
-      const impostor = server('eu', { instance: 'a', baseUrl: 'http://impostor', isProven: false })
+      const unauthenticated = server('asia', { isAuthenticated: false, activeSessions: 0 })
+      const impostor = server('eu', { instance: 'a', baseUrl: 'http://impostor', isAuthenticated: false })
       const all = [unauthenticated, impostor, ...euAndUs]
       for (const turn of [0, 1, 2])
         expect(regions(policy, all, { turn }).slice(0, 2).toSorted()).toEqual(['eu', 'us'])
@@ -91,7 +91,7 @@ describe('every policy', () => {
   it('[ACC-11] ignores data from unauthenticated servers when it scores other servers', () => {
     const misreporting = server('eu', {
       instance: 'a',
-      isProven: false,
+      isAuthenticated: false,
       activeSessions: 1_000_000,
       countedAtMs: 9,
     })

@@ -8,7 +8,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu, Servers } from '../../support/shared-store-servers.ts'
 
 describe('region failure detection', () => {
-  it('[BOOK-7] marks a killed region unavailable within 5 s, but not a drained, healthy or local region', async () => {
+  it('[DISC-5] marks a killed region unavailable within 5 s, but not a drained, healthy or local region', async () => {
     const { world, main, eu, us } = await fleet()
     us.simProcess.kill()
     await world.play(5_000)
@@ -20,7 +20,7 @@ describe('region failure detection', () => {
   })
 
   it.each([0, 500, 1_000, 1_500])(
-    '[BOOK-10] marks the only region unavailable within 10 s when it is killed or frozen %d ms into a renewal interval',
+    '[DISC-6] marks the only region unavailable within 10 s when it is killed or frozen %d ms into a renewal interval',
     async (offsetMs) => {
       for (const fault of ['kill', 'pause'] as const) {
         const { world, main, eu } = await mainAndEu()
@@ -36,7 +36,7 @@ describe('region failure detection', () => {
     },
   )
 
-  it('[BOOK-10] detects the failure within 10 s on a main server that restarts right after the crash', async () => {
+  it('[DISC-6] detects the failure within 10 s on a main server that restarts right after the crash', async () => {
     const { world, main, eu } = await mainAndEu()
     eu.simProcess.kill()
     main.simProcess.kill()
@@ -45,7 +45,7 @@ describe('region failure detection', () => {
     expect(restarted.regionHealth.isUnavailable('eu')).toBe(true)
   })
 
-  it('[BOOK-10] detects the failure within 10 s, even while main still lists the region as available', async () => {
+  it('[DISC-6] detects the failure within 10 s, even while main still lists the region as available', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
     await world.play(20_000)
@@ -55,7 +55,7 @@ describe('region failure detection', () => {
     expect([main.regionHealth.isUnavailable('eu'), main.seen()]).toEqual([true, ['eu available']])
   })
 
-  it('[BOOK-10] keeps a heartbeat-only region unavailable after its lease expires, until it restarts', async () => {
+  it('[DISC-6] keeps a heartbeat-only region unavailable after its lease expires, until it restarts', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
     await world.play(40_000)
@@ -71,7 +71,7 @@ describe('region failure detection', () => {
     expect(main.regionHealth.isUnavailable('eu')).toBe(false)
   })
 
-  it('[BOOK-10] never lets two partitioned servers mark each other unavailable, even across a store outage', async () => {
+  it('[DISC-6] never lets two partitioned servers mark each other unavailable, even across a store outage', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
     for (let second = 0; second < 60; second++) {
@@ -87,7 +87,7 @@ describe('region failure detection', () => {
   })
 
   it.each([10_000, 30_000])(
-    '[BOOK-7] does not mark healthy regions unavailable after a partition of %d ms when the store recovers before the mesh',
+    '[DISC-5] does not mark healthy regions unavailable after a partition of %d ms when the store recovers before the mesh',
     async (cutMs) => {
       const world = new Servers()
       const main = world.start('main', 0, {}, 'dc2')
@@ -115,7 +115,7 @@ describe('region failure detection', () => {
       const { world, main, other, us } = await fleet()
       us.simProcess.kill()
       await world.play(5_000)
-      main.servers.register({ ...us.registration(), instance, isProven: false })
+      main.servers.register({ ...us.registration(), instance, isAuthenticated: false })
       for (let step = 0; step < 10; step++) {
         await world.play(4_000)
         expect([step, main.regionHealth.isUnavailable('us'), other.regionHealth.isUnavailable('us')]).toEqual(
@@ -125,7 +125,7 @@ describe('region failure detection', () => {
     },
   )
 
-  it('[BOOK-7] does not mark regions unavailable on a server that has just started', async () => {
+  it('[DISC-5] does not mark regions unavailable on a server that has just started', async () => {
     const { world } = await fleet()
     const late = world.start('asia')
     for (let step = 0; step < 400; step++) {
@@ -134,7 +134,7 @@ describe('region failure detection', () => {
     }
   })
 
-  it('[BOOK-7] does not let a partitioned server mark a region unavailable while that region renews its lease', async () => {
+  it('[DISC-5] does not let a partitioned server mark a region unavailable while that region renews its lease', async () => {
     const { world, eu } = await fleet()
     world.cut('eu', ['main', 'main2', 'us'])
     for (let step = 0; step < 60; step++) {
@@ -143,7 +143,7 @@ describe('region failure detection', () => {
     }
   })
 
-  it('[BOOK-7] does not mark regions unavailable on a server that cannot reach the store', async () => {
+  it('[DISC-5] does not mark regions unavailable on a server that cannot reach the store', async () => {
     const { world, eu, us } = await fleet()
     world.health.out.add('dc1')
     await world.play(20_000)
@@ -204,7 +204,7 @@ describe('region failure detection', () => {
         baseUrl,
         intervalMs: HEARTBEAT_MS,
         draining: false,
-        isProven: true,
+        isAuthenticated: true,
       }),
       onBroadcast: () => {},
       onMessage: () => {},

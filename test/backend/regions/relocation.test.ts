@@ -29,7 +29,7 @@ function createCluster() {
       baseUrl: `http://${region}`,
       intervalMs: 30_000,
       draining: false,
-      isProven: true,
+      isAuthenticated: true,
       ...fields,
     })
   for (const region of ['asia', 'sa', 'us']) add(region)
@@ -68,7 +68,7 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
 
   it('[SITE-34] skips regions that are unknown, unauthenticated, draining or unavailable', async () => {
     const { choose, add } = createRelocation(['eu'], ['sa'])
-    add('fake', { isProven: false })
+    add('fake', { isAuthenticated: false })
     expect(await choose('mars', 'fake', 'eu', 'sa')).toBe('asia')
   })
 })
@@ -95,7 +95,7 @@ describe('a region probe', () => {
         ({
           name,
           status: name === 'sa-1' ? 'left' : 'alive',
-          metadata: { region: name.slice(0, 2) },
+          descriptor: { region: name.slice(0, 2) },
         }) as MeshMember,
     )
     const pinged: string[] = []

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { fleet, HEARTBEAT_MS } from '../../support/shared-store-servers.ts'
 
 describe('servers that share a store', () => {
-  it('[BOOK-1] discover each other without configuration, and every main server knows the regions', async () => {
+  it('[DISC-1] discover each other without configuration, and every main server knows the regions', async () => {
     const { main, other, eu } = await fleet()
     expect(main.seen()).toEqual(['eu available', 'us available'])
     expect(other.seen()).toEqual(main.seen())
@@ -10,7 +10,7 @@ describe('servers that share a store', () => {
     expect(names.sort()).toEqual(['eu:8080 alive', 'main2:8080 alive', 'main:8080 alive', 'us:8080 alive'])
   })
 
-  it('[BOOK-1] a main server that starts later discovers the regions within two seconds', async () => {
+  it('[DISC-1] a main server that starts later discovers the regions within two seconds', async () => {
     const { world } = await fleet()
     const third = world.start('main3')
     expect(third.discovery.isDiscovering).toBe(true)
@@ -20,7 +20,7 @@ describe('servers that share a store', () => {
     expect(world.scheduler.nowMs - startedAtMs).toBeLessThan(1_000)
   })
 
-  it('[BOOK-1] a main server does not wait for a registered server that the mesh has declared dead', async () => {
+  it('[DISC-1] a main server does not wait for a registered server that the mesh has declared dead', async () => {
     const { world, us } = await fleet()
     us.simProcess.kill()
     await world.play(8_000)
@@ -29,7 +29,7 @@ describe('servers that share a store', () => {
     expect(third.discovery.isDiscovering).toBe(false)
   })
 
-  it('[BOOK-1] a main server waits two seconds if no registered server responds', async () => {
+  it('[DISC-1] a main server waits two seconds if no registered server responds', async () => {
     const { world, ...killed } = await fleet()
     for (const { simProcess } of Object.values(killed)) simProcess.kill()
     const third = world.start('main3')
@@ -39,7 +39,7 @@ describe('servers that share a store', () => {
     expect(third.discovery.isDiscovering).toBe(false)
   })
 
-  it('[BOOK-4] a killed region is unavailable on every main server within 5 s, even with 30 s heartbeats', async () => {
+  it('[DISC-2] a killed region is unavailable on every main server within 5 s, even with 30 s heartbeats', async () => {
     const { world, main, other, us } = await fleet()
     us.simProcess.kill()
     await world.play(5_000)
@@ -53,24 +53,24 @@ describe('servers that share a store', () => {
   it.each([
     ['asia', 'http://asia:8083'],
     ['[fd00::1]', 'http://[fd00::1]:8083'],
-  ])('[BOOK-1] replace the loopback host in the URL of a server on %s', async (host, url) => {
+  ])('[DISC-1] replace the loopback host in the URL of a server on %s', async (host, url) => {
     const { world, other } = await fleet()
     world.start(host, 0, { region: 'asia', baseUrl: 'http://localhost:8083' })
     await world.play(2_000)
     expect(other.servers.list()[0]).toMatchObject({ region: 'asia', baseUrl: url })
   })
 
-  it('[BOOK-5] a third-party server is known only to the main server that it registers with', async () => {
+  it('[DISC-3] a third-party server is known only to the main server that it registers with', async () => {
     const { world, main, other } = await fleet()
     const asia = { region: 'asia', instance: 'default', baseUrl: 'http://asia:1', intervalMs: HEARTBEAT_MS }
-    main.servers.register({ ...asia, draining: false, isProven: false })
+    main.servers.register({ ...asia, draining: false, isAuthenticated: false })
     await world.play(HEARTBEAT_MS)
     expect(main.seen()).toEqual(['asia available', 'eu available', 'us available'])
     expect(main.regionHealth.isUnavailable('asia')).toBe(false)
     expect(other.seen()).toEqual(['eu available', 'us available'])
   })
 
-  it('[BOOK-7] two servers stay available through indirect probes while the link between them is down', async () => {
+  it('[DISC-5] two servers stay available through indirect probes while the link between them is down', async () => {
     const { world, main, other, eu } = await fleet()
     world.cut('eu', ['main'])
     for (let second = 0; second < 60; second++) {
@@ -80,7 +80,7 @@ describe('servers that share a store', () => {
     expect(eu.discovery.members().map(({ status }) => status)).not.toContain('dead')
   })
 
-  it('[BOOK-7] a partitioned server is unavailable to the others until the partition heals', async () => {
+  it('[DISC-5] a partitioned server is unavailable to the others until the partition heals', async () => {
     const { world, main, other } = await fleet()
     world.cut('main', ['eu', 'us', 'main2'])
     await world.play(5_000)
@@ -96,7 +96,7 @@ describe('servers that share a store', () => {
     expect(statuses()).toContain('main:8080 alive')
   })
 
-  it('[BOOK-6] fall back to heartbeats when the mesh is down', async () => {
+  it('[DISC-4] fall back to heartbeats when the mesh is down', async () => {
     const { world, main, eu } = await fleet()
     world.cut('main', ['eu', 'us', 'main2'])
     await world.play(HEARTBEAT_MS)
@@ -104,7 +104,7 @@ describe('servers that share a store', () => {
     expect(main.seen()).toEqual(['eu available', 'us unavailable'])
   })
 
-  it('[BOOK-6] keep using the mesh when the store is down', async () => {
+  it('[DISC-4] keep using the mesh when the store is down', async () => {
     const { world, main, eu } = await fleet()
     world.health.out.add('dc1')
     await world.play(60_000)

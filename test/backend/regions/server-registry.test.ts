@@ -1,22 +1,22 @@
 import { expect, it } from '@jest/globals'
 import {
   parseRegistryRows,
-  type ServerMetadata,
-  parseServerMetadata,
+  type ServerDescriptor,
+  parseServerDescriptor,
   toLeaseRow,
 } from '../../../src/backend/regions/server-registry.ts'
 
-const metadata: ServerMetadata = {
+const descriptor: ServerDescriptor = {
   role: 'regional',
   region: 'eu',
   instance: 'default',
   baseUrl: 'http://eu:8081',
   intervalMs: 30_000,
   draining: false,
-  isProven: true,
+  isAuthenticated: true,
 }
 
-const lease = { name: 'eu', metadata, meshAddress: 'eu:7946', renewedAt: 5 }
+const lease = { name: 'eu', descriptor, meshAddress: 'eu:7946', renewedAt: 5 }
 
 const readBack = (change: object) => parseRegistryRows([toLeaseRow({ ...lease, ...change })]).servers
 
@@ -32,9 +32,9 @@ it.each([
   { location: { latitude: 1e308, longitude: 13 } },
   { location: { latitude: 52, longitude: 13, region: 'us' } },
   { playerUrl: 7 },
-])('ignores a server whose metadata has %j', (invalid) => {
-  expect(parseServerMetadata(JSON.stringify({ ...metadata, ...invalid }))).toBeUndefined()
-  expect(readBack({ metadata: { ...metadata, ...invalid } })).toEqual([])
+])('ignores a server whose descriptor has %j', (invalid) => {
+  expect(parseServerDescriptor(JSON.stringify({ ...descriptor, ...invalid }))).toBeUndefined()
+  expect(readBack({ descriptor: { ...descriptor, ...invalid } })).toEqual([])
 })
 
 it.each([{ meshAddress: 7 }, { renewedAt: 'now' }])('ignores a registry row with %j', (invalid) => {

@@ -62,7 +62,7 @@ function createDispatcher(
       baseUrl: `http://${region}`,
       intervalMs: 3_600_000,
       draining: false,
-      isProven: true,
+      isAuthenticated: true,
     })
   }
   const breakers = new Breakers(runtime, events)

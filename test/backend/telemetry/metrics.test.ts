@@ -22,7 +22,7 @@ describe('metrics', () => {
     metrics.sessionExited('ended', endedSession('exited'))
     metrics.sessionReplaced(endedSession('exited'))
     metrics.sessionExpired(activeSession)
-    metrics.startForwarded('eu', 'answered')
+    metrics.startForwarded('eu', 'responded')
     metrics.startForwarded('us', 'timeout')
     metrics.breakerChanged('us', 'open')
     metrics.storeOperationFinished('start', 'ok', 0.01)
@@ -100,7 +100,7 @@ describe('an instrumented store', () => {
   it.each([
     [new StoreUnavailableError('gone'), 'unavailable'],
     [new OutcomeUnknownError('lost'), 'unknown'],
-    [new SessionIdTakenError('taken'), 'refused'],
+    [new SessionIdTakenError('taken'), 'rejected'],
   ])('rethrows %s unchanged and records it as %s', async (error, outcome) => {
     const { store, reported, deadline } = measured({ find: () => Promise.reject(error) })
     await expect(store.find('any', 0, deadline)).rejects.toBe(error)

@@ -100,7 +100,7 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
 }
 
 function regionServer(region: string): ServerLease {
-  const metadata = {
+  const descriptor = {
     role: 'regional',
     region,
     instance: 'default',
@@ -109,7 +109,7 @@ function regionServer(region: string): ServerLease {
   } as const
   return {
     name: region,
-    metadata: { ...metadata, draining: false, isProven: true },
+    descriptor: { ...descriptor, draining: false, isAuthenticated: true },
     meshAddress: `${region}:7946`,
     renewedAt: 0,
   }

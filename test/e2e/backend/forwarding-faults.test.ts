@@ -103,10 +103,10 @@ describe('a start request fails over to the next region', () => {
     ['sends endless headers', 'unreachable', endless('HTTP/1.1 200 X\r\n', `x: ${'y'.repeat(1000)}\r\n`)],
     ['sends an endless body', 'unreachable', endless('HTTP/1.1 200 X\r\n\r\n', ' '.repeat(65_536))],
     ['announces a huge body', 'unreachable', respondWith(201, JSON.stringify('x'.repeat(1_000_000)))],
-    ['sends malformed JSON', 'invalid_answer', respondWith(201, '{"session_id":')],
+    ['sends malformed JSON', 'invalid_response', respondWith(201, '{"session_id":')],
     [
       'sends compressed JSON',
-      'invalid_answer',
+      'invalid_response',
       (start, socket) => {
         const body = gzipSync(JSON.stringify(sessionOf(start)))
         socket.write(
@@ -119,47 +119,55 @@ describe('a start request fails over to the next region', () => {
         socket.end(body)
       },
     ],
-    ['sends an empty body', 'invalid_answer', respondWith(200, '')],
-    ['sends an array', 'invalid_answer', respondWith(200, () => [])],
+    ['sends an empty body', 'invalid_response', respondWith(200, '')],
+    ['sends an array', 'invalid_response', respondWith(200, () => [])],
     [
       'sends HTML with 200',
-      'invalid_answer',
+      'invalid_response',
       respondWith(200, '<p>Welcome</p>', { 'content-type': 'text/html' }),
     ],
     [
       'labels its JSON as text',
-      'invalid_answer',
+      'invalid_response',
       respondWith(201, sessionOf, { 'content-type': 'text/plain' }),
     ],
-    ['omits the Content-Type', 'invalid_answer', respondWith(201, sessionOf, {})],
+    ['omits the Content-Type', 'invalid_response', respondWith(201, sessionOf, {})],
     [
       "sends another user's session",
-      'invalid_answer',
+      'invalid_response',
       respondWith(200, (start) => sessionOf(start, { user_id: 'other' })),
     ],
     [
       'creates the session with another ID',
-      'invalid_answer',
+      'invalid_response',
       respondWith(201, (start) => sessionOf(start, { session_id: randomUUID() })),
     ],
     [
       'sends an invalid session ID',
-      'invalid_answer',
+      'invalid_response',
       respondWith(201, (start) => sessionOf(start, { session_id: '../../etc' })),
     ],
-    ['adds a field', 'invalid_answer', respondWith(201, (start) => sessionOf(start, { token: 'secret' }))],
-    ['omits a field', 'invalid_answer', respondWith(201, (start) => sessionOf(start, { status: undefined }))],
+    ['adds a field', 'invalid_response', respondWith(201, (start) => sessionOf(start, { token: 'secret' }))],
+    [
+      'omits a field',
+      'invalid_response',
+      respondWith(201, (start) => sessionOf(start, { status: undefined })),
+    ],
     [
       'rejects the start in plain text',
-      'invalid_answer',
+      'invalid_response',
       respondWith(409, 'conflict', { 'content-type': 'text/plain' }),
     ],
-    ['sends an inconsistent rejection', 'invalid_answer', respondWith(409, () => problem(400), PROBLEM_TYPE)],
+    [
+      'sends an inconsistent rejection',
+      'invalid_response',
+      respondWith(409, () => problem(400), PROBLEM_TYPE),
+    ],
     ['is full', 'full', respondWith(429, () => problem(429), PROBLEM_TYPE)],
     ...[202, 204, 206, 302, 304, 401, 403, 404, 413, 500, 502, 503, 599].map(
       (status): [string, string, Behavior] => [
         `answers ${status}`,
-        'refused',
+        'rejected',
         respondWith(status, status === 204 || status === 304 ? '' : sessionOf, {
           ...JSON_TYPE,
           location: 'http://127.0.0.1:1/',

@@ -76,7 +76,7 @@ afterAll(async () => {
 })
 
 describe('several main servers', () => {
-  it('[BOOK-1] a second main server on the same store discovers the regions', async () => {
+  it('[DISC-1] a second main server on the same store discovers the regions', async () => {
     await serve('main2')
     await Promise.all([untilSeen('main2', 'eu available'), untilSeen('main2', 'us available')])
     expect((await post('main2', '/game/start', { user_id: 'ann', region: 'us' })).body.region).toBe('us')
@@ -90,14 +90,14 @@ describe('several main servers', () => {
     expect(again.body).toEqual(first.body)
   })
 
-  it('[BOOK-4] both main servers detect a killed region long before its next heartbeat, and detect its restart immediately', async () => {
+  it('[DISC-2] both main servers detect a killed region long before its next heartbeat, and detect its restart immediately', async () => {
     await end('us', 'SIGKILL')
     await Promise.all([untilSeen('main', 'us unavailable'), untilSeen('main2', 'us unavailable')])
     await serve('us')
     await Promise.all([untilSeen('main', 'us available'), untilSeen('main2', 'us available')])
   })
 
-  it('[BOOK-7] an unresponsive region is unavailable until it responds again', async () => {
+  it('[DISC-5] an unresponsive region is unavailable until it responds again', async () => {
     servers.get('us')?.signal('SIGSTOP')
     await Promise.all([untilSeen('main', 'us unavailable'), untilSeen('main2', 'us unavailable')])
     expect((await post('main2', '/game/start', { user_id: 'dora', region: 'us' })).body.region).toBe('eu')

@@ -86,7 +86,7 @@ describe.each([
     expect(errorsOf(eu)).toEqual([])
   })
 
-  it('[BOOK-5, PLC-7] a third-party server that registers only its region and URL receives start requests, without placement hints', async () => {
+  it('[DISC-3, PLC-7] a third-party server that registers only its region and URL receives start requests, without placement hints', async () => {
     const received: unknown[] = []
     const respond = async (request: IncomingMessage, response: ServerResponse) => {
       received.push([request.url, await json(request)])

@@ -64,8 +64,8 @@ it('[CLI-27] escapes control characters in tables, JSON and errors', async () =>
 })
 
 it("[CLI-30] does not send a token to another cluster at a server's address", async () => {
-  const metadata = { ...regionServer('main', { baseUrl: url }), role: 'main' as const }
-  const lease = { name: 'own', metadata, meshAddress: '10.0.0.1:7946', renewedAt: 0 }
+  const descriptor = { ...regionServer('main', { baseUrl: url }), role: 'main' as const }
+  const lease = { name: 'own', descriptor, meshAddress: '10.0.0.1:7946', renewedAt: 0 }
   await withFolderValues(folder, silentLogger, (_values, registry) => registry.renewLease(lease, 600_000))
   const servers = [{ status: 'alive', is_self: true, mesh_address: '127.0.0.1:40000' }]
   respond = (response) => response.end(JSON.stringify({ servers }))

@@ -77,7 +77,7 @@ async function waitForFeedsInLease(region: Name): Promise<void> {
   try {
     await eventually('the lease reports live feeds', async () => {
       const { servers: leases } = await store.serverRegistry.read()
-      return leases.find(({ metadata }) => metadata.region === region && metadata.hasFeeds)
+      return leases.find(({ descriptor }) => descriptor.region === region && descriptor.hasFeeds)
     })
   } finally {
     await store.close()

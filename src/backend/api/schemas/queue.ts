@@ -45,9 +45,9 @@ export const queueList = z
 export type QueueList = z.infer<typeof queueList>
 
 export function queueListView({ queues, matches, unresponsive }: QueueOverview): QueueList {
-  const serverView = ({ name, metadata }: MeshMember) => ({
+  const serverView = ({ name, descriptor }: MeshMember) => ({
     name,
-    ...(metadata && { region: metadata.region }),
+    ...(descriptor && { region: descriptor.region }),
   })
   return {
     queues: queues.map(({ name, hasAllocator, matcher, size, totals }) => ({

@@ -20,7 +20,7 @@ export interface PlacementRequest extends PlacementHints {
 /** A region that can accept the session. */
 export interface Candidate {
   readonly region: string
-  readonly isProven: boolean
+  readonly isAuthenticated: boolean
   /** The region's servers, in the order in which they are tried. */
   readonly servers: readonly RegionInstance[]
   readonly location: Location | undefined
@@ -92,8 +92,8 @@ export function place(
   }
   // Score authenticated and unauthenticated servers separately, so that false data from an unauthenticated server
   // cannot affect the other group's scores.
-  const authenticatedCandidates = candidates.filter(({ isProven }) => isProven)
-  const unauthenticatedCandidates = candidates.filter(({ isProven }) => !isProven)
+  const authenticatedCandidates = candidates.filter(({ isAuthenticated }) => isAuthenticated)
+  const unauthenticatedCandidates = candidates.filter(({ isAuthenticated }) => !isAuthenticated)
   const scoredCandidates = [
     ...scoreCandidates(authenticatedCandidates, policy, request),
     ...scoreCandidates(unauthenticatedCandidates, policy, request),
@@ -148,7 +148,7 @@ function toCandidate(servers: readonly RegionInstance[], starts: StartTracker): 
   const { activeSessions = 0, countedAtMs } = serverWithNewestCount(servers) ?? first
   return {
     region: first.region,
-    isProven: first.isProven,
+    isAuthenticated: first.isAuthenticated,
     servers: sortByTurn(servers, starts),
     location: servers.find(({ location }) => location)?.location,
     activeSessions: activeSessions + starts.since(first, countedAtMs),
@@ -168,8 +168,8 @@ function sortByTurn(servers: readonly RegionInstance[], starts: StartTracker): r
  * Returns the candidate's priority tier. Lower tiers come first. The player's preferred region has the lowest tier.
  * Authenticated servers come next. Unauthenticated servers come last, because anyone could have registered them.
  */
-function priorityTier({ region, isProven }: Candidate, { preferredRegion }: PlacementRequest): number {
-  return (region === preferredRegion ? 0 : 2) + (isProven ? 0 : 1)
+function priorityTier({ region, isAuthenticated }: Candidate, { preferredRegion }: PlacementRequest): number {
+  return (region === preferredRegion ? 0 : 2) + (isAuthenticated ? 0 : 1)
 }
 
 function bestFirst(a: ScoredCandidate, b: ScoredCandidate): number {
@@ -179,14 +179,14 @@ function bestFirst(a: ScoredCandidate, b: ScoredCandidate): number {
 }
 
 function explain(
-  { region, isProven }: Candidate,
+  { region, isAuthenticated }: Candidate,
   { preferredRegion }: PlacementRequest,
   why: string | undefined,
 ): string {
   const reasons = [
     region === preferredRegion && 'preferred region',
     why,
-    !isProven && 'unauthenticated, so ranked after authenticated servers',
+    !isAuthenticated && 'unauthenticated, so ranked after authenticated servers',
   ].filter(Boolean)
   return reasons.join(', ') || 'alphabetical order'
 }

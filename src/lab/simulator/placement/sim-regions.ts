@@ -48,7 +48,7 @@ export class SimRegions {
           baseUrl: `http://${region}`,
           intervalMs: HEARTBEAT_MS,
           draining: false,
-          isProven: true,
+          isAuthenticated: true,
           liveness: 'available',
           lastSeenAtMs: nowMs,
           countedAtMs: nowMs,

@@ -27,7 +27,7 @@ export const FIRST_LEASE_MS = 500
 /** Returns the regions in which no server ever had a lease, or in which any server's lease has ever expired. */
 export function lapsedRegions(table: RegistryTable, regions: readonly string[], nowMs: number): Set<string> {
   const listRegions = (rows: RegistryRow[]) =>
-    parseRegistryRows(rows).servers.map(({ metadata }) => metadata.region)
+    parseRegistryRows(rows).servers.map(({ descriptor }) => descriptor.region)
   const rows = [...table.values()]
   const registered = listRegions(rows)
   const lapsed = listRegions(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))

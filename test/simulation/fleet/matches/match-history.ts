@@ -100,7 +100,7 @@ export class MatchHistory {
   readonly #world: FleetWorld
   readonly #ticketVersions = new Map<string, Ticket>()
   readonly #matchedAtMs = new Map<string, number>()
-  readonly #facts = new Map<string, string | undefined>()
+  readonly #firstSeen = new Map<string, string | undefined>()
   readonly #reporters = new Set<string>()
   readonly #allocations = new Map<string, AllocationRequest>()
   readonly #updates: (UpdateCall & { readonly isApplied: boolean })[] = []
@@ -256,9 +256,9 @@ export class MatchHistory {
   /** Checks that the value of `subject` never changes. Reports a violation of `rule` if it does. */
   #checkConstant(rule: string, subject: string, value: unknown): void {
     const [key, json] = [`${rule} ${subject}`, JSON.stringify(value)]
-    const known = this.#facts.get(key) ?? json
+    const known = this.#firstSeen.get(key) ?? json
     if (known !== json) this.fail(rule, `${subject}: ${known}, then ${json}`)
-    this.#facts.set(key, json)
+    this.#firstSeen.set(key, json)
   }
 }
 

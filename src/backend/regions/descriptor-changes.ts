@@ -1,4 +1,4 @@
-import type { ServerMetadata } from './server-registry.ts'
+import type { ServerDescriptor } from './server-registry.ts'
 
 /** The session count is advertised immediately only if it changes by more than this fraction. */
 const MIN_COUNT_CHANGE = 0.01
@@ -8,8 +8,8 @@ const MIN_COUNT_CHANGE = 0.01
  */
 const MAX_COUNT_AGE_MS = 30_000
 
-/** Returns true if the server should advertise its metadata to the mesh again. */
-export function hasSignificantChange(advertised: ServerMetadata, current: ServerMetadata): boolean {
+/** Returns true if the server should advertise its descriptor to the mesh again. */
+export function hasSignificantChange(advertised: ServerDescriptor, current: ServerDescriptor): boolean {
   const {
     activeSessions: previousCount = 0,
     countedAt: previousCountedAt = 0,
