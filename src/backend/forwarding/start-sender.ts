@@ -170,8 +170,7 @@ class BatchQueue {
         maxResponseBytes: starts.length * MAX_RESPONSE_BYTES,
         onChunk: (text) => responses.add(text),
       })
-      for (const pending of starts)
-        if (!pending.isSettled) pending.reject(missingResultError(this.#baseUrl, response))
+      this.#settleRemaining(starts, response)
     } catch (error) {
       for (const pending of starts) pending.reject(error)
     } finally {
@@ -180,14 +179,20 @@ class BatchQueue {
       this.#flush()
     }
   }
-}
 
-/** Explains why a batch response has no result for one of its start requests. */
-function missingResultError(baseUrl: string, { status }: IncomingResponse): RegionUnreachableError {
-  // A 3xx or 4xx means that no request in the batch ran. A proxy can return a 5xx after the sessions have started.
-  const stateChanged = status >= 300 && status < 500 ? 'no' : 'unknown'
-  const message = `the batch response from ${baseUrl} has status ${status} and no result for this session start`
-  return new RegionUnreachableError(message, { stateChanged })
+  /** Settles each start request that got no result in the batch response. */
+  #settleRemaining(starts: readonly PendingStart[], response: IncomingResponse): void {
+    const { status } = response
+    for (const pending of starts) {
+      if (pending.isSettled) continue
+      // A 5xx, such as `overloaded`, applies to each request. A 4xx is about the batch, so it must not reach a client.
+      if (status >= 500) pending.resolve(response)
+      else {
+        const message = `the batch response from ${this.#baseUrl} has status ${status} and no result for this session start`
+        pending.reject(new RegionUnreachableError(message, { stateChanged: status < 300 ? 'unknown' : 'no' }))
+      }
+    }
+  }
 }
 
 /**

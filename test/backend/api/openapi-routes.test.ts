@@ -99,7 +99,8 @@ describe('the schemas of the OpenAPI document', () => {
   })
 
   it('[HTTP-31] agree with the server on which user IDs are blank', async () => {
-    const isValid = await compileField('StartRequest', 'user_id')
+    const { schemas } = (await fetchDocument(app)).components
+    const isValid = new Ajv2020({ strict: false }).compile(schemas['UserId'] ?? false)
     const characters = Array.from({ length: 0x3100 }, (_, code) => String.fromCharCode(code))
     const ids = [...characters, '\ufeff', '\u00a0\u2003', '\u00a0a\u2003']
     expect(ids.filter((id) => isValid(id) !== userId.safeParse(id).success)).toEqual([])

@@ -109,7 +109,7 @@ describe('GET /openapi.json', () => {
 
   it('[HTTP-31] agrees with the server on which user IDs are valid', async () => {
     const { body } = await get(main.app, '/openapi.json')
-    const described = at(body, 'components', 'schemas', 'StartRequest', 'properties', 'user_id', 'pattern')
+    const described = at(body, 'components', 'schemas', 'UserId', 'pattern')
     for (const id of ['u', ' u ', 'я', '\u{1f600}', '', ' ', '  ', 'a\nb', '\x7f', 'a\x85']) {
       const { status } = await post(main.app, '/game/start', { user_id: id })
       expect([id, new RegExp(String(described)).test(id)]).toEqual([id, status === 201])

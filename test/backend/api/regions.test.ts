@@ -30,6 +30,7 @@ describe('POST /api/regions/register', () => {
         intervalMs: 30_000,
         draining: false,
         isAuthenticated: false,
+        acceptsBatches: false,
       },
     ])
   })
@@ -56,6 +57,7 @@ describe('POST /api/regions/register', () => {
         activeSessions: 7,
         draining: true,
         isAuthenticated: false,
+        acceptsBatches: false,
         location,
       },
     ])

@@ -137,16 +137,16 @@ describe('concurrent start requests on the main server', () => {
   })
 
   it.each([
-    [403, 'no'],
-    [502, 'unknown'],
-  ])('[FWD-25] fail if the batch gets status %d, with stateChanged "%s"', async (status, stateChanged) => {
-    const { advance, pending, start } = newSender()
+    [403, expect.objectContaining({ code: 'region_unreachable', stateChanged: 'no' })],
+    [503, 'the error'],
+  ])('[FWD-31] all fail if the batch gets status %d, and are not resent', async (status, response) => {
+    const { advance, sent, pending, start } = newSender()
     const results = [start('one'), start('two')]
     await advance(0)
-    pending[0]?.resolve({ ...OK, status })
+    pending[0]?.resolve({ status, headers: {}, body: 'the error' })
     await advance(0)
-    for (const { response } of results)
-      expect(response).toMatchObject({ code: 'region_unreachable', stateChanged })
+    expect(results).toEqual([{ response }, { response }])
+    expect(sent).toHaveLength(1)
   })
 
   it('[FWD-31] are split into batches with a limited count and size', async () => {
