@@ -9,10 +9,9 @@ import type { ComposedServer, ComposeDeps } from '../../src/backend/wiring/compo
 import { composeMain } from '../../src/backend/wiring/roles.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
-import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
+import { memorySessionStore } from '../support/memory-session-store.ts'
 import { createMetrics, instrumentSessionStore } from '../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
-import { noStoreEvents } from '../support/no-events.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
 
 const CONFIG: MainConfig = {
@@ -61,7 +60,7 @@ export function newMain(
       : new PlayerTokens(sharedSecretKeys([playerSecret], undefined), () => runtime.wallNowMs())
   const state = { isStopping: false }
   const lines: LogLine[] = []
-  const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
+  const store = memorySessionStore(runtime)
   const metrics = createMetrics('main')
   const server = composeMain({
     matchmaking: memoryMatchPorts(),

@@ -1,14 +1,13 @@
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
-import { noStoreEvents } from '../support/no-events.ts'
+import { memorySessionStore, MemoryTables } from '../support/memory-session-store.ts'
 import { sessionStoreContract } from './session-store-contract.ts'
 
-sessionStoreContract('memory', async (rules) => {
-  const data = new MemorySessionData()
+sessionStoreContract('in-memory tables', async (rules) => {
+  const tables = new MemoryTables()
   const runtime = systemRuntime()
   return {
     runtime,
-    openStore: async () => new MemorySessionStore(data, rules, runtime, noStoreEvents),
+    openStore: async () => memorySessionStore(runtime, { tables, rules }),
     dispose: async () => {},
   }
 })

@@ -1,4 +1,5 @@
 import { seededStream } from '../../src/base/rng.ts'
+import { Coordinator } from '../simulation/fleet/database/coordinator.ts'
 import { CrashPlan, DatabaseHealth } from '../simulation/fleet/database/faults.ts'
 import { SimDatabase } from '../simulation/fleet/database/sim-database.ts'
 import { SimTables } from '../simulation/fleet/database/sim-tables.ts'
@@ -13,17 +14,16 @@ const MAX_CALL_MS = 100
 for (const consistency of ['QUORUM', 'LOCAL_QUORUM'] as const)
   tablePortContract(`the simulated tables with ${consistency}`, async () => {
     const scheduler = new Scheduler()
-    const tables = new SimTables({
-      database: new SimDatabase(),
+    const coordinator = new Coordinator({
       health: new DatabaseHealth(),
       scheduler,
       simProcess: new SimProcess('server', scheduler),
       dc: 'dc1',
-      consistency,
       random: seededStream(1, 'tables'),
       crashes: new CrashPlan(new Tally()),
       injectedFaults: new Tally(),
     })
+    const tables = new SimTables(new SimDatabase(), consistency, coordinator)
     const advanceTime = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
     return {
       call: async (work) => {

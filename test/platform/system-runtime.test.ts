@@ -6,8 +6,8 @@ import { expiresAtMs } from '../../src/backend/sessions/decide.ts'
 import { SessionService } from '../../src/backend/sessions/session-service.ts'
 import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
 import { createIdGenerator, systemRuntime } from '../../src/platform/system-runtime.ts'
-import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
-import { allRegionsAvailable, noSessionEvents, noStoreEvents } from '../support/no-events.ts'
+import { memorySessionStore } from '../support/memory-session-store.ts'
+import { allRegionsAvailable, noSessionEvents } from '../support/no-events.ts'
 import { requestContext } from '../support/request-context.ts'
 
 /** These tests shift the wall clock by hours while monotonic time runs normally. */
@@ -33,8 +33,7 @@ const RULES: SessionRules = { policy: 'allow', ttlMs: SHORT_WAIT_MS }
 function newServer() {
   const jumps: number[] = []
   const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
-  const data = new MemorySessionData()
-  const store = new MemorySessionStore(data, RULES, runtime, noStoreEvents)
+  const store = memorySessionStore(runtime, { rules: RULES })
   const games = new SessionService(store, runtime, 'eu', noSessionEvents, allRegionsAvailable)
   const context = () => {
     const made = requestContext(runtime)

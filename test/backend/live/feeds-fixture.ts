@@ -9,8 +9,7 @@ import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+import { memorySessionStore } from '../../support/memory-session-store.ts'
 
 export const USER = 'alice'
 
@@ -56,7 +55,7 @@ export class Client implements ClientSocket {
 /** Creates one server's feeds, with an in-memory store and virtual time. */
 export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: SessionRules = DEFAULT_RULES) {
   const { runtime, advance } = manualRuntime()
-  const store = new MemorySessionStore(new MemorySessionData(), rules, runtime, noStoreEvents)
+  const store = memorySessionStore(runtime, { rules })
   const unavailable = new Set<string>()
   const players = new PlayerService(memoryPlayers(), runtime, () => [feeds.players])
   const feeds: LiveFeeds = new LiveFeeds({

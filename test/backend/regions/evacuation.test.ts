@@ -3,9 +3,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { Evacuation } from '../../../src/backend/regions/evacuation.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
 import { fleet } from '../../support/shared-store-servers.ts'
 
 const FAILOVER_MS = 60_000
@@ -20,12 +18,11 @@ async function createFleet(
   { movesPerSecond = PER_SECOND, roundTripMs = 0 } = {},
 ) {
   const { world, main, other, eu, us } = await fleet()
-  const data = new MemorySessionData()
+  const tables = new MemoryTables()
   const moved: string[] = []
   /** Regions whose lists cannot be read. */
   const unreadable = new Set<string>()
-  const createStore = ({ runtime }: Server) =>
-    new MemorySessionStore(data, DEFAULT_RULES, runtime, noStoreEvents)
+  const createStore = ({ runtime }: Server) => memorySessionStore(runtime, { tables })
   const moving = (server: Server) => {
     const store = createStore(server)
     const roundTrips = async (count: number) => {
@@ -241,7 +238,7 @@ describe('draining a region', () => {
 
 describe('a region whose servers have died', () => {
   it('[DRAIN-2] keeps its sessions for the failover delay, and then fails over', async () => {
-    const { world, us, counts } = await createFleet({ us: 30, unknown: 1 })
+    const { world, us, counts } = await createFleet({ us: 30 })
     us.simProcess.kill()
     await world.play(FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 30 })

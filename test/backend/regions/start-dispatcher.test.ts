@@ -11,10 +11,9 @@ import type { ForwardResult, PlacedStartRequest } from '../../../src/backend/reg
 import { StartDispatcher } from '../../../src/backend/regions/start-dispatcher.ts'
 import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
 import { SessionService } from '../../../src/backend/sessions/session-service.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { memorySessionStore } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { allRegionsAvailable, noSessionEvents, noStoreEvents } from '../../support/no-events.ts'
+import { allRegionsAvailable, noSessionEvents } from '../../support/no-events.ts'
 import { requestContext } from '../../support/request-context.ts'
 
 type Responder = (request: PlacedStartRequest, context: RequestContext) => Promise<ForwardResult>
@@ -53,7 +52,7 @@ function createDispatcher(
     startForwarded: () => {},
     breakerChanged: () => {},
   }
-  const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
+  const store = memorySessionStore(runtime)
   const registry = new KnownServers(runtime)
   for (const region of Object.keys(regions)) {
     registry.register({

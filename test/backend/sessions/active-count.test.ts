@@ -1,10 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { ActiveCount } from '../../../src/backend/sessions/active-count.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+import { memorySessionStore } from '../../support/memory-session-store.ts'
 
 describe('the active session count', () => {
   it.each([
@@ -12,7 +10,7 @@ describe('the active session count', () => {
     ['a failure', () => Promise.reject(new StoreUnavailableError('too slow'))],
   ])('keeps the newer count when an older query returns %s late', async (_, late) => {
     const { runtime, advance } = manualRuntime()
-    const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
+    const store = memorySessionStore(runtime)
     const count = new ActiveCount(store, runtime, 'eu')
     store.countActive = () => runtime.sleep(2_000).then(late)
     const first = count.refresh()

@@ -3,7 +3,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { ExpirySweep, SWEEP_GRACE_MS } from '../../../src/backend/sessions/expiry-sweep.ts'
 import type { SessionRules } from '../../../src/backend/sessions/session.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const TTL_MS = 60_000
@@ -14,10 +14,12 @@ const LONG_AFTER_MS = 10 * TTL_MS
 function createSweep() {
   const time = manualRuntime()
   const { runtime, advance } = time
-  const data = new MemorySessionData()
+  const tables = new MemoryTables()
   const recorded: string[] = []
-  const store = new MemorySessionStore(data, RULES, runtime, {
-    sessionExpired: () => recorded.push('expired'),
+  const store = memorySessionStore(runtime, {
+    tables,
+    rules: RULES,
+    events: { sessionExpired: () => recorded.push('expired') },
   })
   const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
   const start = async (region: string) => {
@@ -30,7 +32,7 @@ function createSweep() {
     return sessionId
   }
   /** Reads the raw stored session, because a normal read would expire it. */
-  const stored = (sessionId: string) => data.find(sessionId)?.session
+  const stored = (sessionId: string) => tables.row(`user-${sessionId}`, sessionId)?.session
   return { ...time, advance, store, sweep, start, stored, recorded }
 }
 

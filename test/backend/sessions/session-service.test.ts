@@ -2,19 +2,18 @@ import { describe, expect, it } from '@jest/globals'
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import { SessionService } from '../../../src/backend/sessions/session-service.ts'
 import { DEFAULT_RULES, sessionIdForKey, type SessionRules } from '../../../src/backend/sessions/session.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
 import { requestContext } from '../../support/request-context.ts'
 
 function createService(
   region = 'eu',
   rules: SessionRules = DEFAULT_RULES,
-  { data, runtime, advance } = { data: new MemorySessionData(), ...manualRuntime() },
+  { tables, runtime, advance } = { tables: new MemoryTables(), ...manualRuntime() },
 ) {
   const unavailable = new Set<string>()
   const recorded: string[] = []
-  const store = new MemorySessionStore(data, rules, runtime, noStoreEvents)
+  const store = memorySessionStore(runtime, { tables, rules })
   const events = {
     sessionStarted: (outcome: string) => recorded.push(`started: ${outcome}`),
     sessionExited: (outcome: string) => recorded.push(`exited: ${outcome}`),
@@ -31,7 +30,7 @@ function createService(
 
 /** Creates two servers in different regions that share the same data. */
 function newRegions(rules?: SessionRules) {
-  const shared = { data: new MemorySessionData(), ...manualRuntime() }
+  const shared = { tables: new MemoryTables(), ...manualRuntime() }
   return [createService('eu', rules, shared), createService('us', rules, shared)] as const
 }
 

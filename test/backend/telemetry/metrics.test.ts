@@ -6,9 +6,8 @@ import {
   StoreUnavailableError,
 } from '../../../src/backend/sessions/errors.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { memorySessionStore } from '../../support/memory-session-store.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { activeSession, endedSession, get, post } from '../api/fixture.ts'
@@ -85,7 +84,7 @@ function measured(change: Partial<SessionStore>) {
   const metrics = createMetrics('eu')
   metrics.storeOperationFinished = (operation: string, outcome: string) =>
     void reported.push([operation, outcome])
-  const memory = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, metrics)
+  const memory = memorySessionStore(runtime, { events: metrics })
   const store = instrumentSessionStore(Object.assign(memory, change), runtime, metrics)
   return { store, reported, deadline: runtime.deadline(1_000) }
 }

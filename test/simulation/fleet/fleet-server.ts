@@ -26,6 +26,7 @@ import type { SimDatabase } from './database/sim-database.ts'
 import { SimMatchStore } from './database/sim-matches.ts'
 import { SimPlayerStore } from './database/sim-players.ts'
 import type { DataCenter } from './database/sites.ts'
+import { Coordinator } from './database/coordinator.ts'
 import { SimTables } from './database/sim-tables.ts'
 import type { FleetWorld } from './fleet-world.ts'
 
@@ -206,7 +207,7 @@ export class FleetServer {
       injectedFaults,
       trace: this.#world.trace,
     }
-    const tables = new SimTables({ ...connection, database })
+    const tables = new SimTables(database, plan.consistency, new Coordinator(connection))
     const matches = new SimMatchStore({ ...connection, tables: this.#world.matches })
     const allocator = this.#studio.allocator(simProcess)
     const repository = new SessionRepository({

@@ -15,8 +15,8 @@ describe('session expiry', () => {
     expect((await find('s1', END_MS + 9_000)).value).toMatchObject(over)
     expect((await exit('s1', END_MS + 9_000)).value).toMatchObject({ outcome: 'repeated', session: over })
     expect(events.expired).toBe(1)
-    expect(tables.slots.get('ann')).toEqual({ activeSessionId: undefined, lastSessionId: 's1' })
-    expect(tables.publicRows.get('s1')?.value).toMatchObject(over)
+    expect(tables.slot('ann')).toEqual({ activeSessionId: undefined, lastSessionId: 's1' })
+    expect(tables.publicRow('s1')).toMatchObject(over)
   })
 
   it('[CAS-31] does not read keep-alives before the TTL has passed, or if expiry is disabled', async () => {
@@ -55,16 +55,15 @@ describe('session expiry', () => {
       ended: { sessionId: 's1', status: 'expired', exitedAtMs: END_MS },
     })
     expect(events.expired).toBe(1)
-    expect(tables.slots.get('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
+    expect(tables.slot('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
   })
 
   it("[SES-25] ends an expired session when the user's sessions are listed", async () => {
     const { tables, start, listByUser } = expiring()
     await start('s1')
-    tables.listed = [{ sessionId: 's1', startedAtMs: START_MS, userId: 'ann' }]
     const { value } = await listByUser(END_MS)
     expect(value?.sessions).toMatchObject([{ sessionId: 's1', status: 'expired', exitedAtMs: END_MS }])
-    expect(tables.rows.get('s1')?.session.status).toBe('expired')
+    expect(tables.row('ann', 's1')?.session.status).toBe('expired')
   })
 
   it('[SES-29] keeps a session active while its expiry time is within the clock uncertainty', async () => {
@@ -104,18 +103,9 @@ describe('a keep-alive', () => {
     let kept: Promise<unknown> | undefined
     // A keep-alive is acknowledged after the expiry has read the keep-alives, but before it writes.
     tables.afterKeepAlives = () => {
-      tables.afterKeepAlives = undefined
       kept = other.keepAlive('s1', END_MS - 1, runtime.deadline(DEADLINE_MS))
     }
-    let waited = false
-    const decide = tables.decide.bind(tables)
-    tables.decide = async (decision) => {
-      if (!waited) {
-        waited = true
-        await kept
-      }
-      return decide(decision)
-    }
+    tables.beforeDecision = () => kept
     expect((await find('s1', END_MS)).value).toMatchObject({ status: 'active', version: 1 })
     expect(await kept).toMatchObject({ session: { status: 'active' }, expiresAtMs: END_MS - 1 + TTL_MS })
   })
@@ -127,17 +117,15 @@ describe('a keep-alive', () => {
     let kept: Promise<unknown> | undefined
     // After the expiry has read the keep-alives, one is written by a server that dies before marking it. A second
     // keep-alive is then acknowledged.
-    tables.afterKeepAlives = () => {
-      tables.afterKeepAlives = undefined
-      tables.keepAlives.set('s1', END_MS - 2)
+    tables.afterKeepAlives = async () => {
+      const seenAtMs = END_MS - 2
+      await tables.write(
+        [{ table: 'session_keep_alives', sessionId: 's1', seenAtMs, ttlSeconds: 600 }],
+        seenAtMs * 1_000,
+      )
       kept = other.keepAlive('s1', END_MS - 1, runtime.deadline(DEADLINE_MS))
     }
-    const decide = tables.decide.bind(tables)
-    tables.decide = async (decision) => {
-      tables.decide = decide
-      await kept
-      return decide(decision)
-    }
+    tables.beforeDecision = () => kept
     expect((await find('s1', END_MS)).value).toMatchObject({ status: 'active' })
     expect(await kept).toMatchObject({ session: { status: 'active' }, expiresAtMs: END_MS - 1 + TTL_MS })
   })
@@ -149,11 +137,11 @@ describe('a keep-alive', () => {
     const markKept = tables.markKept.bind(tables)
     tables.markKept = async (row, by) => {
       tables.markKept = markKept
-      tables.keepAlives.delete('s1')
       await other.find('s1', END_MS, runtime.deadline(DEADLINE_MS))
       return markKept(row, by)
     }
-    expect((await keepAlive('s1', END_MS - 1)).value).toEqual({
+    const { value } = await tables.losing('session_keep_alives', () => keepAlive('s1', END_MS - 1))
+    expect(value).toEqual({
       session: expect.objectContaining({ status: 'expired', exitedAtMs: END_MS }),
     })
     expect((await find('s1', END_MS)).value).toMatchObject({ status: 'expired' })

@@ -1,19 +1,22 @@
 import { describe, expect, it } from '@jest/globals'
 import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
 import type { SessionRules } from '../../../../src/backend/sessions/session.ts'
-import { FakeTables } from './fake-tables.ts'
+import { SimDatabase } from '../../../simulation/fleet/database/sim-database.ts'
+import { FaultyTables } from './faulty-tables.ts'
 import { createRepository, rulesOf, START_MS } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
 
 function localQuorumServer(rules: Partial<SessionRules> = {}) {
-  const tables = new FakeTables()
-  tables.usesLocalQuorum = true
+  const tables = new FaultyTables(new SimDatabase(), 'LOCAL_QUORUM')
   return createRepository({ rules: rulesOf({ ttlMs: TTL_MS, ...rules }) }, tables)
 }
 
 /** Returns the statements of `operation` that wait for another site. */
-async function crossSiteStatements(tables: FakeTables, operation: () => Promise<unknown>): Promise<string[]> {
+async function crossSiteStatements(
+  tables: FaultyTables,
+  operation: () => Promise<unknown>,
+): Promise<string[]> {
   tables.statements.length = 0
   await operation()
   return tables.statements.filter((name) => /serial|quorum|decide|mark|owner|_keep_alives/.test(name))
@@ -38,22 +41,26 @@ describe('the write path with LOCAL_QUORUM', () => {
   it.each([TTL_MS, 0])('[SITE-2] reports an exit that has not reached this site (TTL %i)', async (ttlMs) => {
     const { tables, start, find, keepAlive, exit } = localQuorumServer({ ttlMs })
     await start('s1')
-    const [activeRow, activePublicRow] = [tables.rows.get('s1'), tables.publicRows.get('s1')]
-    await exit('s1', START_MS + 1)
-    if (!activePublicRow) throw new Error('the start must write a sessions row')
-    tables.staleRow = activeRow
-    tables.publicRows.set('s1', activePublicRow)
-    expect((await keepAlive('s1', START_MS + 2)).value).toEqual({
-      session: expect.objectContaining({ status: 'exited' }),
+    const activeRow = tables.row('ann', 's1')
+    await tables.losing('sessions', async () => {
+      await exit('s1', START_MS + 1)
+      tables.staleRow = activeRow
+      expect((await keepAlive('s1', START_MS + 2)).value).toEqual({
+        session: expect.objectContaining({ status: 'exited' }),
+      })
+      expect((await find('s1', START_MS + 2)).value).toMatchObject({ status: 'exited' })
     })
-    tables.publicRows.set('s1', activePublicRow)
-    expect((await find('s1', START_MS + 2)).value).toMatchObject({ status: 'exited' })
   })
 
   it('[SITE-2] checks the other sites for keep-alives before it expires a session', async () => {
     const { tables, start, find } = localQuorumServer()
     await start('s1')
-    tables.afterKeepAlives = () => tables.keepAlives.set('s1', START_MS + TTL_MS / 2)
+    const seenAtMs = START_MS + TTL_MS / 2
+    tables.afterKeepAlives = () =>
+      tables.write(
+        [{ table: 'session_keep_alives', sessionId: 's1', seenAtMs, ttlSeconds: 600 }],
+        seenAtMs * 1_000,
+      )
     expect((await find('s1', START_MS + TTL_MS)).value).toMatchObject({ status: 'active' })
   })
 
@@ -61,18 +68,17 @@ describe('the write path with LOCAL_QUORUM', () => {
     '[SITE-3] finds and rebuilds a session whose derived rows were lost in a site failure (%s policy)',
     async (policy) => {
       const { tables, start, find } = localQuorumServer({ policy })
-      const { value: started } = await start('s1')
-      tables.publicRows.clear()
+      const { value: started } = await tables.losing('sessions', () => start('s1'))
       expect((await find('s1', START_MS)).value).toEqual(started?.session)
-      expect(tables.publicRows.get('s1')?.value).toEqual(started?.session)
+      expect(tables.publicRow('s1')).toEqual({ ...started?.session, writtenAtUs: expect.any(Number) })
     },
   )
 
   it('[SITE-3] does not treat an owner row as a session', async () => {
     const { tables, find } = localQuorumServer()
-    tables.owners.set('s1', 'ann')
+    await tables.write([{ table: 'session_owners', sessionId: 's1', userId: 'ann' }], 1)
     expect(await find('s1', START_MS)).toEqual({ value: undefined, error: undefined })
-    expect(tables.rows.size).toBe(0)
+    expect(tables.row('ann', 's1')).toBeUndefined()
   })
 
   it('[SITE-3] acknowledges a session only after its owner row is written, even if another call created it', async () => {
@@ -81,6 +87,6 @@ describe('the write path with LOCAL_QUORUM', () => {
     expect((await start('s1')).error).toBeInstanceOf(OutcomeUnknownError)
     tables.failWrites = 0
     expect((await start('s2')).value).toMatchObject({ outcome: 'resumed', session: { sessionId: 's1' } })
-    expect([...tables.owners]).toEqual([['s1', 'ann']])
+    expect(await Promise.all([tables.readOwner('s1'), tables.readOwner('s2')])).toEqual(['ann', undefined])
   })
 })

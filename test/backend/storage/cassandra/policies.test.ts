@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError, OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
-import { INSERT_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/table-port.ts'
+import { EMPTY_SLOT, INSERT_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/table-port.ts'
 import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 describe('the reject policy', () => {
@@ -27,15 +27,15 @@ describe('the replace policy', () => {
       ended: { sessionId: 's1', status: 'exited', exitedAtMs: START_MS + 5, version: 2 },
     })
     expect(tables.statements.filter((statement) => statement === 'decide')).toHaveLength(1)
-    expect(tables.slots.get('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
+    expect(tables.slot('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
   })
 
   it('[CAS-12] writes the rows of both sessions before it responds', async () => {
     const { tables, start } = replacing()
     await start('s1')
     await start('s2')
-    expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'exited', version: 2 })
-    expect(tables.publicRows.get('s2')?.value).toMatchObject({ status: 'active', version: 1 })
+    expect(tables.publicRow('s1')).toMatchObject({ status: 'exited', version: 2 })
+    expect(tables.publicRow('s2')).toMatchObject({ status: 'active', version: 1 })
   })
 
   it('[CAS-20] reports the replaced session even after an unknown outcome', async () => {
@@ -44,22 +44,19 @@ describe('the replace policy', () => {
     tables.faults.push('lost', 'applied-but-unknown')
     const { value } = await start('s2')
     expect(value).toMatchObject({ outcome: 'created', ended: { sessionId: 's1', status: 'exited' } })
-    expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'exited' })
+    expect(tables.publicRow('s1')).toMatchObject({ status: 'exited' })
   })
 
   it('[CAS-20] does not end any session when a replacement is delayed', async () => {
-    const { tables, start, exit } = replacing()
+    const { tables, start, exit, elsewhere } = replacing()
     await start('s1')
     tables.faults.push('late')
-    tables.beforeDecision = () => {
-      tables.beforeDecision = undefined
-      tables.slots.set('ann', { activeSessionId: undefined, lastSessionId: 's1' })
-    }
+    tables.beforeDecision = () => elsewhere.exit('s1')
     await start('s2')
     await exit('s2', START_MS + 9)
     await start('s3')
-    expect(tables.deliver()).toMatchObject([{ kind: 'rejected' }])
-    expect(tables.slots.get('ann')).toMatchObject({ activeSessionId: 's3' })
+    expect(await tables.deliver()).toMatchObject([{ kind: 'rejected' }])
+    expect(tables.slot('ann')).toMatchObject({ activeSessionId: 's3' })
   })
 })
 
@@ -84,7 +81,7 @@ describe('the allow policy', () => {
     ])
     const inserted = tables.written.findLast(({ row }) => row.table === 'user_sessions')
     expect(inserted?.timestampUs).toBe(INSERT_TIMESTAMP_US)
-    expect(tables.slots.size).toBe(0)
+    expect(tables.slot('ann')).toEqual(EMPTY_SLOT)
   })
 
   it('uses a conditional write for a start request that may be a retry', async () => {
@@ -122,6 +119,6 @@ describe('the allow policy', () => {
     for (const id of ['s1', 's2']) {
       expect((await exit(id, START_MS + 1)).value).toMatchObject({ outcome: 'ended' })
     }
-    expect(tables.slots.size).toBe(0)
+    expect(tables.slot('ann')).toEqual(EMPTY_SLOT)
   })
 })

@@ -8,11 +8,10 @@ const TWO_PASSES_MS = 5_000
 describe('the repair sweep', () => {
   it('[CAS-12] restores missing rows in the background after a server crash', async () => {
     const { tables, start, repository, advance } = createRepository({ sweep: SWEEP })
-    await start('s1')
-    tables.publicRows.clear()
+    await tables.losing('sessions', () => start('s1'))
     repository.run()
     await advance(TWO_PASSES_MS)
-    expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'active', version: 1 })
+    expect(tables.publicRow('s1')).toMatchObject({ status: 'active', version: 1 })
     await repository.close()
   })
 
@@ -24,8 +23,11 @@ describe('the repair sweep', () => {
     await start('s1')
     repository.run()
     await advance(TWO_PASSES_MS)
-    expect(tables.rows.get('s1')?.session).toMatchObject({ status: 'expired', exitedAtMs: START_MS + 60_000 })
-    expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'expired' })
+    expect(tables.row('ann', 's1')?.session).toMatchObject({
+      status: 'expired',
+      exitedAtMs: START_MS + 60_000,
+    })
+    expect(tables.publicRow('s1')).toMatchObject({ status: 'expired' })
     expect(events.expired).toBe(1)
     await repository.close()
   })
@@ -34,18 +36,17 @@ describe('the repair sweep', () => {
     const { tables, start, repository, advance } = createRepository({
       sweep: { ...SWEEP, passIntervalMs: 100_000 },
     })
-    await start('s1')
-    tables.publicRows.clear()
+    await tables.losing('sessions', () => start('s1'))
     const readAuthorityPage = tables.readAuthorityPage.bind(tables)
     let failures = 3
-    tables.readAuthorityPage = async () => {
+    tables.readAuthorityPage = async (...args) => {
       if (failures-- > 0) throw new Error('cut off')
-      return readAuthorityPage()
+      return readAuthorityPage(...args)
     }
     repository.run()
     // The sweep starts within one idle interval, and retries a failed page after a pause.
     await advance(100_000 + TWO_PASSES_MS)
-    expect(tables.publicRows.has('s1')).toBe(true)
+    expect(tables.publicRow('s1')).toBeDefined()
     await repository.close()
     tables.statements.length = 0
     await advance(TWO_PASSES_MS)
@@ -69,29 +70,26 @@ describe('after two servers run the same start request', () => {
 
   it("[CAS-12] the conditional write wins, and the next read repairs the session's row", async () => {
     const { tables, find } = await afterDuplicateStart()
-    expect(tables.publicRows.get('s1')?.value).toMatchObject({ region: 'us' })
+    expect(tables.publicRow('s1')).toMatchObject({ region: 'us' })
     expect((await find('s1', START_MS + 99)).value).toMatchObject(authoritative)
-    expect(tables.publicRows.get('s1')?.value).toMatchObject(authoritative)
+    expect(tables.publicRow('s1')).toMatchObject(authoritative)
     const deleted = tables.written.filter(({ row }) => 'deleted' in row).map(({ row }) => row.table)
     expect(deleted.sort()).toEqual(['active_sessions', 'sessions_by_region_and_user', 'sessions_by_user'])
   })
 
   it("[CAS-12] a query skips and removes the incorrect entry in the user's list", async () => {
     const { tables, listByUser } = await afterDuplicateStart()
-    const positions = [late.nowMs, START_MS].map((startedAtMs) => ({
-      sessionId: 's1',
-      startedAtMs,
-      userId: 'ann',
-    }))
-    tables.listed = positions
     expect((await listByUser(START_MS + 99)).value?.sessions).toMatchObject([authoritative])
     const deleted = { sessionId: 's1', startedAtMs: late.nowMs }
-    expect(tables.written.at(-1)?.row).toEqual({ table: 'sessions_by_user', userId: 'ann', deleted })
+    expect(tables.written.map(({ row }) => row)).toContainEqual({
+      table: 'sessions_by_user',
+      userId: 'ann',
+      deleted,
+    })
   })
 
   it('[CAS-12] a query skips and removes the incorrect entry in the active list', async () => {
     const { tables, runToCompletion, repository } = await afterDuplicateStart()
-    tables.listed = [{ sessionId: 's1', startedAtMs: late.nowMs, userId: 'ann' }]
     const { value } = await runToCompletion((deadline) =>
       repository.listActive({ region: 'us', nowMs: START_MS + 99, limit: 10 }, deadline),
     )

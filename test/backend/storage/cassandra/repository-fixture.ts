@@ -1,31 +1,25 @@
-import { silentLogger } from '../../../../src/base/logger-port.ts'
 import type { Deadline } from '../../../../src/base/runtime-port.ts'
 import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../../../src/backend/sessions/session.ts'
-import {
-  type RepositoryDeps,
-  SessionRepository,
-} from '../../../../src/backend/storage/cassandra/session-repository.ts'
+import type { RepositoryDeps } from '../../../../src/backend/storage/cassandra/session-repository.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { FakeTables } from './fake-tables.ts'
+import { memorySessionStore, MemoryTables } from '../../../support/memory-session-store.ts'
+import { FaultyTables } from './faulty-tables.ts'
 
 export const DEADLINE_MS = 5_000
 /** The default start time. */
 export const START_MS = 1_000
 
-/** Creates one server with separate fake tables, in virtual time. */
+/** Creates one server with separate in-memory tables, in virtual time. */
 export function createRepository(
   overrides: Partial<Omit<RepositoryDeps, 'tables'>> = {},
-  tables = new FakeTables(),
+  tables = new FaultyTables(),
 ) {
   const { runtime, advance } = manualRuntime()
   const events = { expired: 0 }
-  const repository = new SessionRepository({
+  const repository = memorySessionStore(runtime, {
     tables,
-    rules: DEFAULT_RULES,
-    runtime,
     events: { sessionExpired: () => (events.expired += 1) },
-    log: silentLogger,
     ...overrides,
   })
   /** Advances virtual time until the call settles or reaches its deadline. */
@@ -47,7 +41,14 @@ export function createRepository(
     mayRepeat: false,
     ...changed,
   })
+  const other = memorySessionStore(runtime, { tables: new MemoryTables(tables.database) })
   return {
+    /** Another server on the same data. Its statements are not recorded and have no faults. */
+    elsewhere: {
+      start: (sessionId: string, changed?: Partial<StartCommand>) =>
+        other.start(command(sessionId, changed), runtime.deadline(DEADLINE_MS)),
+      exit: (sessionId: string) => other.exit(sessionId, START_MS + 1, runtime.deadline(DEADLINE_MS)),
+    },
     tables,
     repository,
     runtime,

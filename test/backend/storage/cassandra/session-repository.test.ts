@@ -1,54 +1,20 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
 import { assert, OverloadedError } from '../../../../src/base/errors.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
-import { SessionRepository } from '../../../../src/backend/storage/cassandra/session-repository.ts'
 import { MAX_QUEUED_CALLS_PER_USER } from '../../../../src/backend/storage/cassandra/user-queue.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { FakeTables } from './fake-tables.ts'
+import { createRepository, DEADLINE_MS } from './repository-fixture.ts'
 
-const DEADLINE_MS = 5_000
 const LONG_MS = 120_000
 
 describe('session repository', () => {
-  let tables: FakeTables
-  let repository: SessionRepository
-  let { runtime, advance } = manualRuntime()
+  let { tables, repository, runtime, advance, command, runToCompletion, start, exit, find, elsewhere } =
+    createRepository()
 
   beforeEach(() => {
-    ;({ runtime, advance } = manualRuntime())
-    tables = new FakeTables()
-    repository = new SessionRepository({
-      tables,
-      rules: DEFAULT_RULES,
-      runtime,
-      events: { sessionExpired: () => {} },
-      log: silentLogger,
-    })
+    ;({ tables, repository, runtime, advance, command, runToCompletion, start, exit, find, elsewhere } =
+      createRepository())
   })
 
-  const command = (sessionId: string, overrides: { idFrom?: 'here' | 'elsewhere' } = {}) => ({
-    sessionId,
-    userId: 'ann',
-    region: 'eu',
-    nowMs: 1_000,
-    idFrom: 'here' as const,
-    mayRepeat: false,
-    ...overrides,
-  })
-  /** Advances virtual time until the call settles or reaches its deadline. */
-  const runToCompletion = async <T>(call: Promise<T>) => {
-    const settled = call.then(
-      (value) => ({ value, error: undefined }),
-      (error: unknown) => ({ value: undefined, error }),
-    )
-    await advance(DEADLINE_MS + 1)
-    return settled
-  }
-  const start = (id: string) => runToCompletion(repository.start(command(id), runtime.deadline(DEADLINE_MS)))
-  const exit = (id: string, nowMs = 2_000) =>
-    runToCompletion(repository.exit(id, nowMs, runtime.deadline(DEADLINE_MS)))
   const decisions = () => tables.statements.filter((statement) => statement === 'decide').length
 
   describe('a start request whose outcome is unknown', () => {
@@ -57,7 +23,7 @@ describe('session repository', () => {
       const { value } = await start('s1')
       expect(value).toMatchObject({ outcome: 'created', session: { sessionId: 's1', version: 1 } })
       expect(decisions()).toBe(1)
-      expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'active' })
+      expect(tables.publicRow('s1')).toMatchObject({ status: 'active' })
     })
 
     it('[CAS-20] succeeds if the driver sent it twice and the second copy conflicted with the first', async () => {
@@ -73,14 +39,9 @@ describe('session repository', () => {
 
     it('[CAS-20] resumes the other session if another request has claimed the slot', async () => {
       tables.faults.push('lost')
-      tables.beforeDecision = () => {
-        tables.beforeDecision = undefined
-        const other = { ...command('s2'), startedAtMs: 1, status: 'active' as const, epoch: 0, version: 1 }
-        tables.rows.set('s2', { session: other })
-        tables.slots.set('ann', { activeSessionId: 's2', lastSessionId: 's2' })
-      }
+      tables.beforeDecision = () => elsewhere.start('s2')
       expect((await start('s1')).value).toMatchObject({ outcome: 'resumed', session: { sessionId: 's2' } })
-      expect(tables.rows.has('s1')).toBe(false)
+      expect(tables.row('ann', 's1')).toBeUndefined()
     })
 
     it('[CAS-21] is reported as unknown after the deadline, and found by a retry', async () => {
@@ -93,15 +54,10 @@ describe('session repository', () => {
 
     it('[CAS-20] has no effect if it arrives after another session has started and ended', async () => {
       tables.faults.push('late')
-      tables.beforeDecision = () => {
-        tables.beforeDecision = undefined
-        const other = { ...command('s2'), startedAtMs: 1, status: 'active' as const, epoch: 0, version: 1 }
-        tables.rows.set('s2', { session: other })
-        tables.slots.set('ann', { activeSessionId: 's2', lastSessionId: 's2' })
-      }
+      tables.beforeDecision = () => elsewhere.start('s2')
       expect((await start('s1')).value).toMatchObject({ outcome: 'resumed' })
-      tables.slots.set('ann', { activeSessionId: undefined, lastSessionId: 's2' })
-      expect(tables.deliver()).toMatchObject([{ kind: 'rejected' }])
+      await elsewhere.exit('s2')
+      expect(await tables.deliver()).toMatchObject([{ kind: 'rejected' }])
     })
   })
 
@@ -116,7 +72,7 @@ describe('session repository', () => {
     tables.staleSlot = { activeSessionId: undefined, lastSessionId: undefined }
     expect((await start('s2')).value).toMatchObject({ outcome: 'resumed', session: { sessionId: 's1' } })
     tables.staleSlot = { activeSessionId: 's1', lastSessionId: 's1' }
-    await exit('s1')
+    await exit('s1', 2_000)
     expect((await start('s2')).value).toMatchObject({ outcome: 'created', session: { sessionId: 's2' } })
     tables.staleSlot = { activeSessionId: undefined, lastSessionId: undefined }
     expect((await start('s1')).value).toMatchObject({ outcome: 'repeated', session: { status: 'exited' } })
@@ -124,17 +80,20 @@ describe('session repository', () => {
 
   it('[CAS-24] never returns a session row that another server has replaced', async () => {
     await start('s1')
-    const known = tables.rows.get('s1')
+    const known = tables.row('ann', 's1')
     assert(known, 'the start is written')
     tables.staleRow = { ...known, session: { ...known.session, region: 'us', startedAtMs: 900 } }
-    const found = await runToCompletion(repository.find('s1', 1_000, runtime.deadline(DEADLINE_MS)))
+    const found = await find('s1', 1_000)
     expect(found.value).toEqual(known.session)
   })
 
   it('[CAS-24] treats a slot that points to an ended session as free', async () => {
     await start('s1')
-    await exit('s1')
-    tables.slots.set('ann', { activeSessionId: 's1', lastSessionId: 's1' })
+    const active = tables.row('ann', 's1')
+    assert(active, 'the start is written')
+    const session = { ...active.session, status: 'exited', exitedAtMs: 2_000, version: 2 } as const
+    await tables.decide({ to: { session }, ifVersion: 1, slot: { kind: 'keep' } })
+    expect(tables.slot('ann').activeSessionId).toBe('s1')
     expect((await start('s2')).value).toMatchObject({ outcome: 'created' })
   })
 
@@ -142,7 +101,7 @@ describe('session repository', () => {
     it('[CAS-20] succeeds if its write is found', async () => {
       await start('s1')
       tables.faults.push('applied-but-unknown')
-      const { value } = await exit('s1')
+      const { value } = await exit('s1', 2_000)
       expect(value).toMatchObject({ outcome: 'ended', session: { exitedAtMs: 2_000, version: 2 } })
       expect((await exit('s1', 9_000)).value).toMatchObject({
         outcome: 'repeated',
@@ -153,8 +112,8 @@ describe('session repository', () => {
     it('[CAS-20] is retried if the session is still active', async () => {
       await start('s1')
       tables.faults.push('lost')
-      expect((await exit('s1')).value).toMatchObject({ outcome: 'ended' })
-      expect(tables.slots.get('ann')).toEqual({ activeSessionId: undefined, lastSessionId: 's1' })
+      expect((await exit('s1', 2_000)).value).toMatchObject({ outcome: 'ended' })
+      expect(tables.slot('ann')).toEqual({ activeSessionId: undefined, lastSessionId: 's1' })
     })
   })
 
@@ -181,7 +140,7 @@ describe('session repository', () => {
       const result = repository.start(command('s1'), deadline)
       await expect(result).rejects.toBeInstanceOf(OutcomeUnknownError)
       await advance(LONG_MS)
-      expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'active', version: 1 })
+      expect(tables.publicRow('s1')).toMatchObject({ status: 'active', version: 1 })
     })
 
     it('[CAS-12] finish writing before the store closes', async () => {
@@ -191,35 +150,34 @@ describe('session repository', () => {
       await advance(LONG_MS)
       await closing
       expect(await starting).toMatchObject({ outcome: 'created' })
-      expect(tables.publicRows.has('s1')).toBe(true)
+      expect(tables.publicRow('s1')).toBeDefined()
     })
 
     it('[CAS-12] are rewritten when a resume finds them missing', async () => {
-      await start('s1')
-      tables.publicRows.clear()
+      await tables.losing('sessions', () => start('s1'))
       expect((await start('s2')).value).toMatchObject({ outcome: 'resumed' })
-      expect(tables.publicRows.get('s1')?.value).toMatchObject({ version: 1 })
+      expect(tables.publicRow('s1')).toMatchObject({ version: 1 })
     })
 
     it('[CAS-12] are never overwritten by an older version', async () => {
       await start('s1')
-      const first = tables.publicRows.get('s1')
-      await exit('s1')
+      const first = tables.written.find(({ row }) => row.table === 'sessions')
+      await exit('s1', 2_000)
       if (!first) throw new Error('the start wrote the row')
-      await tables.write([{ table: 'sessions', session: first.value }], first.timestampUs)
-      expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'exited' })
+      await tables.write([first.row], first.timestampUs)
+      expect(tables.publicRow('s1')).toMatchObject({ status: 'exited' })
     })
   })
 
   it('[CAS-24] retries a lookup at QUORUM if it finds nothing', async () => {
-    await runToCompletion(repository.find('s9', 1_000, runtime.deadline(DEADLINE_MS)))
+    await find('s9', 1_000)
     expect(tables.statements).toEqual(['public plain', 'public quorum', 'owner'])
   })
 
   it('[SES-31] confirms with a fresh read that a move is a no-op', async () => {
     await start('s1')
     const move = (to: string) =>
-      runToCompletion(repository.move('s1', { to, nowMs: 2_000 }, runtime.deadline(DEADLINE_MS)))
+      runToCompletion((deadline) => repository.move('s1', { to, nowMs: 2_000 }, deadline))
     tables.statements.length = 0
     expect((await move('us')).value).toMatchObject({ hasMoved: true })
     expect(tables.statements.filter((statement) => statement.endsWith('serial'))).toEqual([])

@@ -3,22 +3,26 @@ import { START_MS, createRepository } from './repository-fixture.ts'
 
 /** More than enough for a server to learn that most users are new. */
 const MANY_USERS = 100
-/** The fields of a session that another server has stored. */
-const SESSION_FIELDS = { userId: 'ann', region: 'eu', startedAtMs: 1, epoch: 0 }
+
+/** Starts and ends a session on another server, which changes the user's slot. */
+async function playElsewhere({ elsewhere, runtime }: ReturnType<typeof createRepository>, userId: string) {
+  const sessionId = runtime.newId()
+  await elsewhere.start(sessionId, { userId })
+  await elsewhere.exit(sessionId)
+}
 
 describe('slot prediction', () => {
   /** Creates a server whose recent users were either all new or all returning. */
   const serverAfter = async (users: 'new' | 'returning') => {
     const server = createRepository()
     const { tables, start } = server
-    const slot = { activeSessionId: undefined, lastSessionId: 'earlier' }
     for (let user = 0; user < MANY_USERS; user++) {
       const userId = `${users}-${user}`
-      if (users === 'returning') tables.slots.set(userId, slot)
+      if (users === 'returning') await playElsewhere(server, userId)
       await start(`s-${userId}`, { userId })
     }
     tables.statements.length = 0
-    return { ...server, slot }
+    return server
   }
   const reads = (statements: readonly string[]) => statements.filter((each) => /^(slot|sessions) /.test(each))
   const decisions = (statements: readonly string[]) => statements.filter((each) => each === 'decide')
@@ -36,11 +40,11 @@ describe('slot prediction', () => {
    */
   const returningPlayers = async (between: 'nothing' | 'a session elsewhere') => {
     const server = await serverAfter('new')
-    const { tables, start, exit, slot } = server
+    const { tables, start, exit } = server
     for (let user = 0; user < MANY_USERS; user++) {
       const userId = `new-${user}`
       await exit(`s-${userId}`, START_MS + 1)
-      if (between === 'a session elsewhere') tables.slots.set(userId, slot)
+      if (between === 'a session elsewhere') await playElsewhere(server, userId)
       await start(`again-${userId}`, { userId })
     }
     await start('s1')
@@ -78,9 +82,10 @@ describe('slot prediction', () => {
   })
 
   it('retries immediately with the actual slot if the prediction was wrong', async () => {
-    const { tables, start, slot } = await returningPlayers('nothing')
+    const server = await returningPlayers('nothing')
+    const { tables, start } = server
     for (const userId of ['ann', 'bob']) {
-      tables.slots.set(userId, slot)
+      await playElsewhere(server, userId)
       tables.statements.length = 0
       expect((await start(`s-${userId}`, { userId })).value).toMatchObject({ outcome: 'created' })
       expect(reads(tables.statements)).toEqual([])
@@ -89,30 +94,17 @@ describe('slot prediction', () => {
   })
 
   it('resumes a session that another server has started', async () => {
-    const { tables, start, command } = await serverAfter('new')
-    const session = {
-      ...SESSION_FIELDS,
-      sessionId: 's0',
-      version: 1,
-      status: 'active' as const,
-    }
-    tables.rows.set('s0', { session })
-    tables.slots.set('ann', { activeSessionId: 's0', lastSessionId: 's0' })
-    expect((await start('s1', command('s1'))).value).toMatchObject({ outcome: 'resumed', session })
-    expect(tables.rows.has('s1')).toBe(false)
+    const { tables, start, elsewhere } = await serverAfter('new')
+    const { session } = await elsewhere.start('s0')
+    expect((await start('s1')).value).toMatchObject({ outcome: 'resumed', session })
+    expect(tables.row('ann', 's1')).toBeUndefined()
   })
 
   it('recognizes a retried start request whose session another server has created and ended', async () => {
-    const { tables, start } = await serverAfter('new')
-    const session = {
-      ...SESSION_FIELDS,
-      sessionId: 's1',
-      version: 2,
-      status: 'exited' as const,
-      exitedAtMs: 2,
-    }
-    tables.rows.set('s1', { session })
-    tables.slots.set('ann', { activeSessionId: undefined, lastSessionId: 's1' })
+    const { start, elsewhere } = await serverAfter('new')
+    await elsewhere.start('s1')
+    await elsewhere.exit('s1')
+    const session = { sessionId: 's1', status: 'exited' }
     expect((await start('s1')).value).toMatchObject({ outcome: 'repeated', session })
   })
 })

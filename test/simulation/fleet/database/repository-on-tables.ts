@@ -2,6 +2,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
 import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
 import type { SessionRules } from '../../../../src/backend/sessions/session.ts'
+import { Coordinator } from './coordinator.ts'
 import { CrashPlan, DatabaseHealth } from './faults.ts'
 import type { Consistency, DataCenter } from './sites.ts'
 import { SimDatabase } from './sim-database.ts'
@@ -26,8 +27,8 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
     const crashes = new CrashPlan(new Tally())
     const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
     const random = seededStream(1, name)
-    const deps = { database, health, scheduler, simProcess, dc, consistency }
-    const tables = new SimTables({ ...deps, random, crashes, injectedFaults: new Tally() })
+    const deps = { health, scheduler, simProcess, dc, random, crashes, injectedFaults: new Tally() }
+    const tables = new SimTables(database, consistency, new Coordinator(deps))
     const store = new SessionRepository({ tables, rules, runtime, events, log: silentLogger, sweep: SWEEP })
     const play = async <T>(work: Promise<T>) => {
       const outcome = work.catch((error: unknown) => error)

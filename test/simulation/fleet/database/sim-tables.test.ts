@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../../src/base/rng.ts'
 import { CRASH_POINTS, CrashPlan, DatabaseHealth, type DecisionFault, HEALTHY_DATABASE } from './faults.ts'
+import { Coordinator } from './coordinator.ts'
 import { SimDatabase } from './sim-database.ts'
 import { SimTables } from './sim-tables.ts'
 import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
@@ -32,17 +33,16 @@ function world(fault?: DecisionFault) {
   const hit = new Tally()
   const crashes = new CrashPlan(hit)
   const simProcess = new SimProcess('server', scheduler)
-  const tables = new SimTables({
-    database: new SimDatabase(),
+  const coordinator = new Coordinator({
     health,
     scheduler,
     simProcess,
     dc: 'dc1',
-    consistency: 'QUORUM',
     random: seededStream(7, 'tables'),
     crashes,
     injectedFaults: new Tally(),
   })
+  const tables = new SimTables(new SimDatabase(), 'QUORUM', coordinator)
   if (fault) health.faults = { ...HEALTHY_DATABASE, decisions: { [fault]: 1 }, latestMs: LATEST_MS }
   const settle = async <T>(work: Promise<T>, ms = 3_000) => {
     const results: (T | string)[] = []

@@ -18,7 +18,7 @@ import {
   type TablePort,
   type UserView,
 } from '../../../../src/backend/storage/cassandra/table-port.ts'
-import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'
+import type { Coordinator, RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'
 import type { Consistency } from './sites.ts'
@@ -30,11 +30,8 @@ import type { Conditional, UserPartition } from './user-partition.ts'
  */
 const ACTIVE_LIST_HINT_TTL_MS = 3_000
 
-interface SimTablesDeps extends CoordinatorDeps {
-  readonly database: SimDatabase
-  /** The value of `CASSANDRA_CONSISTENCY`. */
-  readonly consistency: Consistency
-}
+/** Decides when a statement runs, on which replicas, and whether it fails. */
+export type StatementRunner = Pick<Coordinator, 'read' | 'write' | 'decide'>
 
 /** Implements `TablePort` on the simulated database, at the consistency levels that `DriverTables` uses. */
 export class SimTables implements TablePort {
@@ -62,18 +59,19 @@ export class SimTables implements TablePort {
     deleteRows: (deletion) =>
       this.#decide('decide deletion', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
   }
-  readonly #coordinator: Coordinator
+  readonly #coordinator: StatementRunner
   readonly #database: SimDatabase
   /** The consistency level for lookups. A stale lookup is safe, because a later statement verifies the result. */
   readonly #lookup: Consistency
   /** The consistency level for writes, Paxos commits, and non-serial reads other than lookups. */
   readonly #plain: Consistency
 
-  constructor(deps: SimTablesDeps) {
-    this.#coordinator = new Coordinator(deps)
-    this.#database = deps.database
-    this.#lookup = deps.consistency
-    this.#plain = deps.consistency === 'ONE' ? 'LOCAL_QUORUM' : deps.consistency
+  /** `consistency` is the value of `CASSANDRA_CONSISTENCY`. */
+  constructor(database: SimDatabase, consistency: Consistency, coordinator: StatementRunner) {
+    this.#coordinator = coordinator
+    this.#database = database
+    this.#lookup = consistency
+    this.#plain = consistency === 'ONE' ? 'LOCAL_QUORUM' : consistency
     this.usesLocalQuorum = this.#plain === 'LOCAL_QUORUM'
   }
 

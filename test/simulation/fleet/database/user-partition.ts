@@ -1,4 +1,4 @@
-import { type Session, SESSION_STATUSES } from '../../../../src/backend/sessions/session.ts'
+import type { Session } from '../../../../src/backend/sessions/session.ts'
 import type {
   AuthorityRow,
   Decision,
@@ -182,12 +182,9 @@ export class UserPartition {
 /** A commit that has not reached any replica yet, so only serial reads can see it. */
 export const nowhere: Delivery = () => ALL_REPLICAS.map(() => Infinity)
 
-/** Converts a session to the columns that the real driver writes. */
-export function toCells(session: Session): Cells {
-  const { region, startedAtMs, status, epoch, version, lastMove } = session
-  const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
-  const [movedFrom, movedAtMs] = [lastMove?.from, lastMove?.atMs]
-  return { region, startedAtMs, status, exitedAtMs, epoch, version, movedFrom, movedAtMs }
+/** Converts a session to one cell per column, as the real driver does. The IDs are in the row's key. */
+export function toCells({ userId: _user, sessionId: _session, lastMove, ...fields }: Session): Cells {
+  return { ...fields, movedFrom: lastMove?.from, movedAtMs: lastMove?.atMs }
 }
 
 /** Returns the columns that an update writes. The start time is excluded because it never changes. */
@@ -198,32 +195,21 @@ function changedCells({ session, endedBy }: AuthorityRow): Cells {
 
 /** Returns undefined if only part of the row is visible. */
 export function toAuthorityRow(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
-  const region = asString(cells['region'])
-  const startedAtMs = number(cells['startedAtMs'])
-  const status = SESSION_STATUSES.find((known) => known === cells['status'])
-  const version = number(cells['version'])
-  if (region === undefined || startedAtMs === undefined || !status || !version) return undefined
-  const [from, atMs = 0] = [asString(cells['movedFrom']), number(cells['movedAtMs'])]
-  const sessionFields = {
-    sessionId,
+  const { startedBy, endedBy, keptBy, writtenAtUs: _, movedFrom, movedAtMs, exitedAtMs, ...fields } = cells
+  // Only the insert writes the start time, and the insert writes every required column.
+  if (fields['startedAtMs'] === undefined) return undefined
+  const session = {
+    ...withoutEmptyCells(fields),
     userId,
-    region,
-    startedAtMs,
-    epoch: number(cells['epoch']) ?? 0,
-    version,
-    ...(from !== undefined && { lastMove: { from, to: region, atMs } }),
-  }
-  const session: Session =
-    status === 'active'
-      ? { ...sessionFields, status }
-      : { ...sessionFields, status, exitedAtMs: number(cells['exitedAtMs']) ?? startedAtMs }
-  const [startedBy, endedBy, keptBy] = ['startedBy', 'endedBy', 'keptBy'].map((name) => asString(cells[name]))
-  return {
-    session,
-    ...(startedBy !== undefined && { startedBy }),
-    ...(endedBy !== undefined && { endedBy }),
-    ...(keptBy !== undefined && { keptBy }),
-  }
+    sessionId,
+    ...(movedFrom !== undefined && { lastMove: { from: movedFrom, to: fields['region'], atMs: movedAtMs } }),
+    ...(fields['status'] !== 'active' && { exitedAtMs }),
+  } as Session
+  return { session, ...withoutEmptyCells({ startedBy, endedBy, keptBy }) }
+}
+
+function withoutEmptyCells(cells: Cells): Cells {
+  return Object.fromEntries(Object.entries(cells).filter(([, cell]) => cell !== undefined && cell !== null))
 }
 
 export function asString(cell: Cell | undefined): string | undefined {
