@@ -29,7 +29,11 @@ x-server: &server
   image: gamemesh:local
   # Keep this 10 s longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server exits before Docker kills it.
   stop_grace_period: 20s
-  # MATCH_QUEUES is a path on the host, such as ./queues.json. Without it, the servers use the image's `duel` queue.
+  # Enough for 10,000 connected players; see docs/performance.md. Node limits its heap to about half of this.
+  mem_limit: 1g
+  networks: [default, store]
+  # MATCH_QUEUES is a path on the host, such as ./queues.json. Without it, the servers use the image's `duel` queue,
+  # unless they are public.
   volumes:
     - ${MATCH_QUEUES:-/dev/null}:/etc/gamemesh/queues.json:ro
   # A DOMAIN makes the servers public: they require PLAYER_KEY and advertise their URL behind Caddy. Players cannot
@@ -41,7 +45,9 @@ x-server: &server
       case "$$PLAYER_URL" in http://0.0.0.0:* | "http://[::]:"*) unset PLAYER_URL ;; esac
       if [ -n "$$DOMAIN" ]; then export AUTH=required PLAYER_URL="$$DOMAIN_URL"; fi
       export MATCH_QUEUES=/etc/gamemesh/queues.json
-      if [ -c "$$MATCH_QUEUES" ]; then MATCH_QUEUES=/app/examples/queues.json; fi
+      if [ -c "$$MATCH_QUEUES" ]; then
+        if [ -n "$$DOMAIN" ]; then unset MATCH_QUEUES; else MATCH_QUEUES=/app/examples/queues.json; fi
+      fi
       exec gamemesh "$$@"
     - entrypoint
   command: [serve]
@@ -95,7 +101,10 @@ services:
     image: cassandra:5.0
     container_name: game-cassandra
     stop_grace_period: 1m
-    # This node has no password, so BIND does not apply to it.
+    # Keep this at three times MAX_HEAP_SIZE. Direct buffers can grow as large as the heap, and memtables and the JVM need more.
+    mem_limit: 3g
+    # This node has no password, so only the servers share its network, and BIND does not apply to it.
+    networks: [store]
     ports:
       - "127.0.0.1:9042:9042" # CQL
       - "127.0.0.1:7000-7001:7000-7001" # inter-node traffic
@@ -186,6 +195,7 @@ services:
     <<: *service
     profiles: [public]
     image: caddy:2
+    mem_limit: 1g
     ports:
       - "80:80"
       - "443:443"
@@ -203,6 +213,9 @@ services:
     depends_on:
       main:
         condition: service_healthy
+
+networks:
+  store: {}
 
 volumes:
   caddy-data:

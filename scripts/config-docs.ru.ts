@@ -27,7 +27,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   MATCH_QUEUES: {
     description:
       'Путь к JSON-файлу с очередями подбора игроков (см. docs/matches.md). На всех серверах файл должен быть одинаковым',
-    whenUnset: 'подбор игроков выключен; `npm start` и Compose создают очередь `duel`',
+    whenUnset: 'подбор игроков выключен; `npm start` и Compose без `DOMAIN` создают очередь `duel`',
   },
   PLACEMENT_POLICY: {
     description:

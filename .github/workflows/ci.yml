@@ -49,6 +49,16 @@ jobs:
       # If Docker is running, the tests start Cassandra through testcontainers.
       - run: npm test -- test/cassandra/schema
 
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Includes development dependencies, because some of them are bundled into the console.
+      - run: npm audit --audit-level=high
+
   # Checks the deployment files with the real tools, which `npm test` does not require.
   deploy:
     runs-on: ubuntu-24.04

@@ -16,17 +16,22 @@ const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 const INHERITED = /^(PATH|HOME|XDG_\w+|DOCKER_\w+|SSH_AUTH_SOCK|COMPOSE_API_VERSION|(HTTPS?|NO)_PROXY)$/i
 /** The same for every run in this checkout, so that a run removes what an interrupted one left behind. */
 const PROJECT = `gamemesh-test-${createHash('sha256').update(ROOT).digest('hex').slice(0, 8)}`
-const IMAGE = `${PROJECT}:local`
+export const IMAGE = `${PROJECT}:local`
 
 const SERVERS = ['main', 'eu', 'us'] as const
 type Server = (typeof SERVERS)[number]
 
 /** The fields of `docker inspect` that the tests use. */
 interface Container {
+  readonly Id: string
   readonly RestartCount: number
   readonly State: { readonly Status: string; readonly ExitCode: number; readonly Health?: { Status: string } }
   readonly Config: { readonly Labels: Readonly<Record<string, string>> }
-  readonly HostConfig: { readonly LogConfig: { readonly Config: Readonly<Record<string, string>> } }
+  readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>> }
+  readonly HostConfig: {
+    readonly Memory: number
+    readonly LogConfig: { readonly Config: Readonly<Record<string, string>> }
+  }
 }
 
 /**

@@ -8,7 +8,7 @@ import { WebSocket } from 'ws'
 import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 import { connect } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
-import { ComposeStack } from './compose-stack.ts'
+import { ComposeStack, IMAGE } from './compose-stack.ts'
 import { PLAYER_KEY } from './server-environment.ts'
 
 /** Caddy signs the certificate for a `.localhost` name itself. */
@@ -81,6 +81,15 @@ describe('without a .env file', () => {
         HostConfig: { LogConfig: { Config: { 'max-size': '10m' } } },
       })
     expect(await (await fetch(stack.url('main'))).text()).toMatch(/<!doctype html>/i)
+  })
+
+  it("[OPS-20] limits each container's memory, and Node fits its heap within the limit", async () => {
+    const containers = await stack.containers()
+    for (const container of Object.values(containers)) expect(container?.HostConfig.Memory).toBeGreaterThan(0)
+    const heapLimit = await stack.run(
+      'docker-compose exec -T main node -p "v8.getHeapStatistics().heap_size_limit"',
+    )
+    expect(Number(heapLimit)).toBeLessThan(0.75 * (containers['main']?.HostConfig.Memory ?? 0))
   })
 
   it('[OPS-9] places a player in the nearest region, by latency or by location', async () => {
@@ -193,6 +202,21 @@ describe('with the public profile', () => {
     } finally {
       await stack.run('docker-compose rm --force --stop caddy')
     }
+  })
+
+  it('[OPS-2] lets Caddy connect to the servers, but not to Cassandra', async () => {
+    await stack.up({ ...withoutKey, PLAYER_KEY })
+    const containers = await stack.containers()
+    const [store] = Object.values(containers['cassandra']?.NetworkSettings.Networks ?? {})
+    // Caddy's image has no Bash, so the probe runs in the servers' image and shares the container's network.
+    const canConnect = (service: string, host: string, port: string) =>
+      stack.run(
+        `docker run --rm --network container:${containers[service]?.Id} --entrypoint bash ${IMAGE} ` +
+          `-c 'timeout 3 bash -c "exec 3<>/dev/tcp/${host}/${port}" && echo yes || echo no'`,
+      )
+    expect(await canConnect('main', store?.IPAddress ?? '', '9042')).toBe('yes')
+    expect(await canConnect('caddy', store?.IPAddress ?? '', '9042')).toBe('no')
+    expect(await canConnect('caddy', 'main', new URL(stack.url('main')).port)).toBe('yes')
   })
 
   it('[OPS-2] serves only player routes at the public URLs, and works with plain `up` and `down`', async () => {

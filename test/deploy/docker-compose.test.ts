@@ -26,6 +26,8 @@ interface Service {
   readonly logging: { readonly options: Readonly<Record<string, string>> }
   readonly command?: readonly string[]
   readonly restart: string
+  readonly mem_limit: string
+  readonly networks?: readonly string[]
   readonly stop_grace_period: string
   readonly ports: readonly string[]
   readonly environment: Readonly<Record<string, string>>
@@ -85,7 +87,11 @@ describe('docker-compose.yml', () => {
   })
 
   it('[OPS-9] uses only features that Compose 1.29 supports', () => {
-    expect(Object.keys(compose).filter((key) => !key.startsWith('x-'))).toEqual(['services', 'volumes'])
+    expect(Object.keys(compose).filter((key) => !key.startsWith('x-'))).toEqual([
+      'services',
+      'networks',
+      'volumes',
+    ])
     // `readCompose` has resolved the only form of interpolation that this file may use.
     expect(JSON.stringify(compose).replaceAll('$$', '')).not.toContain('$')
   })
@@ -101,6 +107,35 @@ describe('docker-compose.yml', () => {
     expect(cassandra.container_name).toBe('game-cassandra')
     const { ports } = readCompose({ BIND: '0.0.0.0' }).services.cassandra
     expect(ports).toEqual(['127.0.0.1:9042:9042', '127.0.0.1:7000-7001:7000-7001'])
+  })
+
+  it('[OPS-2] puts the servers on a network with Cassandra, but not Caddy', () => {
+    const networksOf = ({ networks = ['default'] }: Service) => new Set(networks)
+    const neighbors = (service: Service) =>
+      Object.entries(compose.services)
+        .filter(([, other]) => other !== service && !networksOf(other).isDisjointFrom(networksOf(service)))
+        .map(([name]) => name)
+    expect(neighbors(cassandra)).toEqual(['main', 'eu', 'us'])
+    expect(neighbors(caddy)).toEqual(['main', 'eu', 'us'])
+  })
+
+  it.each(['README.md', 'README.ru.md', 'docs/running.md'])(
+    '[OPS-2] matches the `docker run` command in %s, which also publishes Cassandra only on localhost',
+    (page) => {
+      expect(/docker run .*? -p (\S+)/.exec(read(page))?.[1]).toBe(cassandra.ports[0])
+    },
+  )
+
+  it("[OPS-20] limits every container's memory, with room for the measured load and for Cassandra's heap", () => {
+    const mebibytes = (size = '') => Number(/^(\d+)g$/i.exec(size)?.[1]) * 1024
+    const measured = [...read('docs/performance.md').matchAll(/\| (\d+) MiB \|/g)].map(([, size]) =>
+      Number(size),
+    )
+    expect(measured).not.toEqual([])
+    for (const { mem_limit } of [main, eu, us])
+      expect(mebibytes(mem_limit)).toBeGreaterThan(1.5 * Math.max(...measured))
+    expect(mebibytes(cassandra.mem_limit)).toBe(3 * mebibytes(cassandra.environment['MAX_HEAP_SIZE']))
+    expect(mebibytes(caddy.mem_limit)).toBeGreaterThan(0)
   })
 
   it('caps the heap and keeps the data in a named volume', () => {
@@ -178,6 +213,16 @@ describe('docker-compose.yml', () => {
       expect(serverEnvironment(services[name])['MATCH_QUEUES']).toBe('./mine.json')
     }
     expect(read('Dockerfile')).toContain('COPY examples/queues.json ./examples/')
+  })
+
+  it('[MATCH-21] gives public servers only the queues in MATCH_QUEUES', () => {
+    const variables = { DOMAIN: 'game.example', PLAYER_KEY }
+    const { services: withoutFile } = readCompose(variables)
+    const { services: withFile } = readCompose({ ...variables, MATCH_QUEUES: './mine.json' })
+    for (const name of ['main', 'eu', 'us'] as const) {
+      expect(parseConfig(serverEnvironment(withoutFile[name])).getSecrets().queues).toBeUndefined()
+      expect(serverEnvironment(withFile[name])['MATCH_QUEUES']).toBe('./mine.json')
+    }
   })
 
   it('[OPS-9] advertises URLs that players can reach', () => {

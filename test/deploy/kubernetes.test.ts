@@ -39,8 +39,11 @@ interface Manifest extends Resource {
   readonly spec: {
     readonly type?: string
     readonly loadBalancerSourceRanges?: readonly string[]
+    readonly podSelector?: object
+    readonly ingress?: readonly PolicyRule[]
+    readonly egress?: readonly PolicyRule[]
     readonly template: {
-      readonly metadata: { readonly labels: object }
+      readonly metadata: { readonly labels: { readonly app: string } }
       readonly spec: {
         readonly nodeSelector?: Readonly<Record<string, string>>
         readonly terminationGracePeriodSeconds: number
@@ -49,6 +52,20 @@ interface Manifest extends Resource {
     }
   }
 }
+
+interface PolicyRule {
+  readonly from?: readonly PolicyPeer[]
+  readonly to?: readonly PolicyPeer[]
+  readonly ports?: readonly { readonly protocol: string; readonly port: number }[]
+}
+
+interface PolicyPeer {
+  readonly ipBlock?: { readonly cidr: string }
+  readonly podSelector?: object
+  readonly namespaceSelector?: object
+}
+
+const PRIVATE_RANGES = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16']
 
 const sites = readdirSync(OVERLAYS).map((site) => ({
   site,
@@ -145,7 +162,7 @@ describe('the Kubernetes overlays', () => {
       {
         type: 'LoadBalancer',
         selector: main.template.metadata.labels,
-        loadBalancerSourceRanges: ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
+        loadBalancerSourceRanges: PRIVATE_RANGES,
       },
     ])
   })
@@ -182,6 +199,40 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
 
   it('[OPS-3] joins the mesh at its pod address, on a fixed port', () => {
     expect(meshAddresses(config)).toEqual({ listen: '0.0.0.0:7946', advertise: `${POD_IP}:7946` })
+  })
+
+  it('[OPS-21] is limited to HTTP, the mesh, Cassandra and DNS by a network policy', () => {
+    const { spec } = find(manifests, 'NetworkPolicy', 'gamemesh')
+    expect(spec).toMatchObject({
+      policyTypes: ['Ingress', 'Egress'],
+      podSelector: {
+        matchExpressions: [
+          { key: 'app', operator: 'In', values: expect.arrayContaining([template.metadata.labels.app]) },
+        ],
+      },
+    })
+    const summarize = ({ from, to, ports }: PolicyRule) => ({
+      peers: (from ?? to)?.map(({ ipBlock, ...selectors }) => ipBlock?.cidr ?? selectors),
+      ports: ports?.map(({ protocol, port }) => `${port}/${protocol}`),
+    })
+    const namespaces = (matchLabels: object) => [{ namespaceSelector: { matchLabels } }]
+    const http = `${config.port}/TCP`
+    const betweenServers = {
+      peers: [{ podSelector: spec.podSelector }, ...PRIVATE_RANGES],
+      ports: [http, `${meshAddresses(config).listen.split(':')[1]}/TCP`],
+    }
+    expect(spec.ingress?.map(summarize)).toEqual([
+      betweenServers,
+      { peers: namespaces({ 'gamemesh-access': 'http' }), ports: [http] },
+    ])
+    expect(spec.egress?.map(summarize)).toEqual([
+      betweenServers,
+      {
+        peers: [{ namespaceSelector: {} }, ...PRIVATE_RANGES],
+        ports: [`${environment['CASSANDRA_HOSTS']?.split(':')[1]}/TCP`],
+      },
+      { peers: namespaces({ 'kubernetes.io/metadata.name': 'kube-system' }), ports: ['53/UDP', '53/TCP'] },
+    ])
   })
 
   it('[OPS-3] exposes only /game/ to players, over TLS, on a hostname that the server accepts and advertises', () => {

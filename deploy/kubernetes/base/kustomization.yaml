@@ -3,6 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - region.yaml
+  - network-policy.yaml
 configMapGenerator:
   # Read by every server, including main. Each overlay adds its Cassandra data center.
   - name: gamemesh

@@ -57,7 +57,7 @@ spec:
             preStop: { sleep: { seconds: 5 } }
           resources:
             requests: { cpu: 500m, memory: 256Mi }
-            limits: { memory: 512Mi }
+            limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

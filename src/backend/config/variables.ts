@@ -118,7 +118,7 @@ const common = {
   }),
   MATCH_QUEUES: str({
     default: undefined,
-    desc: 'Path to the JSON file that defines the matchmaking queues; see docs/matches.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose provide a `duel` queue',
+    desc: 'Path to the JSON file that defines the matchmaking queues; see docs/matches.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without `DOMAIN` provide a `duel` queue',
   }),
   MATCH_WEBHOOK_SECRET: webhookSecrets({
     default: undefined,
