@@ -21,8 +21,7 @@ export function overviewHeadline(
   if (unavailable.length > 0) return outageHeadline(unavailable, demo?.players ?? [], messages)
   if (audit.lost.length > 0) return messages.sessionsLost(audit.lost.length)
   if (demo && hasStalledPlayers(demo)) return messages.playersStalled
-  if (demo && demo.players.length > 0)
-    return messages.playersOnline(demo.players.length, formatPlayersByRegion(demo, messages.playersInRegion))
+  if (demo && demo.players.length > 0) return demoHeadline(regions, demo.players, messages)
   const sessions = totalSessions(regions)
   if (demo && !sessions) return messages.noPlayers(countAliveServers(cluster))
   if (regions.length === 0) return messages.noRegions
@@ -41,6 +40,22 @@ export function hasStalledPlayers({ players, responseTimes }: DemoState): boolea
 export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
   const sessionCounts = regions.flatMap(({ sessions }) => sessions ?? [])
   return sessionCounts.length === 0 ? undefined : sessionCounts.reduce((sum, count) => sum + count, 0)
+}
+
+/**
+ * Counts each region's sessions while demo players are online. A region updates its own count only every few seconds, so
+ * that count is used only if the cluster has more sessions than the demo has players.
+ */
+export function sessionsByRegion(
+  regions: readonly ConsoleRegion[],
+  players: readonly DemoPlayer[],
+): Map<string, number> {
+  const counts = new Map<string, number>()
+  for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
+  if ((totalSessions(regions) ?? 0) > players.length)
+    for (const { region, sessions = 0 } of regions)
+      counts.set(region, Math.max(sessions, counts.get(region) ?? 0))
+  return counts
 }
 
 function outageHeadline(
@@ -71,13 +86,20 @@ function outageHeadline(
   return sentences.join(' ')
 }
 
-function formatPlayersByRegion({ players }: DemoState, format: SummaryMessages['playersInRegion']): string {
-  const counts = new Map<string, number>()
-  for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
-  return [...counts]
+function demoHeadline(
+  regions: readonly ConsoleRegion[],
+  players: readonly DemoPlayer[],
+  messages: SummaryMessages,
+): string {
+  const counts = [...sessionsByRegion(regions, players)].filter(([, count]) => count > 0)
+  const places = counts
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([region, count]) => format(count, region))
+    .map(([region, count]) => messages.playersInRegion(count, region))
     .join(', ')
+  const sessions = counts.reduce((sum, [, count]) => sum + count, 0)
+  return sessions > players.length
+    ? messages.sessionsWithDemo(sessions, places, players.length)
+    : messages.playersOnline(players.length, places)
 }
 
 export function countAliveServers({ servers }: Cluster): number {

@@ -6,6 +6,7 @@ import { playersRu, pluralFormRu, pluralize, pluralizeRu, sessionsRu } from './f
 export interface SummaryMessages {
   readonly noPlayers: (servers: number) => string
   readonly playersOnline: (players: number, places: string) => string
+  readonly sessionsWithDemo: (sessions: number, places: string, demoPlayers: number) => string
   readonly playersInRegion: (players: number, region: string) => string
   readonly playersStalled: string
   /** `others` is the number of unavailable regions that are not listed in `regions`. */
@@ -30,6 +31,8 @@ const listRu = new Intl.ListFormat('ru')
 export const SUMMARY_EN: SummaryMessages = {
   noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
   playersOnline: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
+  sessionsWithDemo: (sessions, places, demoPlayers) =>
+    `${pluralize(sessions, 'session')}: ${places}, including ${pluralize(demoPlayers, 'demo player')}.`,
   playersInRegion: (players, region) => `${players} in ${region}`,
   playersStalled: 'Some players have been waiting over a second for a response.',
   outage: (regions, others) =>
@@ -57,6 +60,8 @@ export const SUMMARY_EN: SummaryMessages = {
 export const SUMMARY_RU: SummaryMessages = {
   noPlayers: (servers) => `${pluralizeRu(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
   playersOnline: (count, places) => `${playersRu(count)} онлайн: ${places}.`,
+  sessionsWithDemo: (count, places, demoPlayers) =>
+    `${sessionsRu(count)}: ${places}. Из них демоигроков: ${demoPlayers}.`,
   playersInRegion: (count, region) => `${count} в ${region}`,
   playersStalled: 'Некоторые игроки ждут ответа дольше секунды.',
   outage: (regions, others) =>

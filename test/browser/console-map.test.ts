@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser } from 'playwright-core'
+import { eventually } from '../e2e/gamemesh-process.ts'
 import { LibraryServers } from '../support/library-servers.ts'
 import { openBrowser } from './browser.ts'
 
@@ -80,6 +81,43 @@ describe('the map', () => {
     await page.reload()
     await page.locator('.unlocated span', { hasText: 'aaa' }).waitFor()
     expect(await color()).toBe(before)
+    await page.close()
+  })
+
+  it('[CON-46] repaints only what changed', async () => {
+    const ownUrl = await startCluster()
+    await register('paris', { location: LOCATIONS.paris }, ownUrl)
+    const page = await browser.newPage({ locale: 'en-US' })
+    await page.addInitScript(`
+      window.circles = 0
+      const { arc } = CanvasRenderingContext2D.prototype
+      CanvasRenderingContext2D.prototype.arc = function (...args) {
+        window.circles += 1
+        arc.apply(this, args)
+      }`)
+    /** Returns the number of circles that were drawn since the last call. */
+    const takeCircles = () =>
+      page.evaluate<number>(`new Promise(requestAnimationFrame)
+        .then(() => new Promise(requestAnimationFrame))
+        .then(() => { const drawn = circles; circles = 0; return drawn })`)
+    const landIsPainted = () =>
+      eventually('the land is painted', async () => (await takeCircles()) > 2_000 || undefined)
+    await page.goto(ownUrl)
+    await page.locator('.map span:visible').waitFor()
+    await landIsPainted()
+
+    await register('nowhere', {}, ownUrl)
+    await page.locator('.unlocated').waitFor()
+    expect(await takeCircles()).toBe(0)
+
+    await register('london', { location: LOCATIONS.london }, ownUrl)
+    await page.locator('.map span:visible', { hasText: 'london' }).waitFor()
+    expect(await takeCircles()).toBe(2)
+
+    await page.emulateMedia({ colorScheme: 'dark' })
+    await landIsPainted()
+    await page.setViewportSize({ width: 600, height: 800 })
+    await landIsPainted()
     await page.close()
   })
 

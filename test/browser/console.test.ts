@@ -75,6 +75,46 @@ describe('the overview', () => {
     expect(await countActiveSessions('us')).toBe(0)
     await page.close()
   })
+
+  it('[CON-47] counts real sessions in the headline and on the map while demo players are online', async () => {
+    const page = await open()
+    await page.getByRole('button', { name: /Add 24 players/ }).click()
+    await until(page, /^24 players online/)
+    const ids = await Promise.all(['dee', 'eve', 'fay'].map((user) => startSession(cluster.url, user)))
+    try {
+      const [eu, us] = await Promise.all(['eu', 'us'].map(countActiveSessions))
+      await until(page, new RegExp(`^27 sessions: ${eu} in eu, ${us} in us, including 24 demo players\\.$`))
+      expect(await page.locator('.map span').allTextContents()).toEqual([`eu ${eu}`, `us ${us}`])
+    } finally {
+      for (const id of ids)
+        await fetch(`${cluster.url}/game/exit`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body: JSON.stringify({ session_id: id }),
+        })
+      await page.getByRole('button', { name: 'Remove players' }).click()
+      await until(page, /no players yet/)
+      await page.close()
+    }
+  })
+
+  it.each(['en-US', 'ru-RU'])('[CON-9] scrolls wide code samples instead of the page: %s', async (locale) => {
+    const page = await open('', { locale })
+    // The test browser may have no monospace font, and its fallback is narrow enough to fit.
+    await page.evaluate(
+      "for (const sample of document.querySelectorAll('pre')) sample.style.letterSpacing = '3px'",
+    )
+    for (const width of [1280, 375]) {
+      await page.setViewportSize({ width, height: 800 })
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width)
+      expect(
+        await page.evaluate(
+          "[...document.querySelectorAll('pre')].some((one) => one.scrollWidth > one.clientWidth)",
+        ),
+      ).toBe(true)
+    }
+    await page.context().close()
+  })
 })
 
 describe('the other pages', () => {

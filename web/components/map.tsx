@@ -47,43 +47,26 @@ export function WorldMap({ regions: allRegions, players, label }: MapProps) {
   const regions = allRegions
     .toSorted((a, b) => Number(b.isUnavailable) - Number(a.isUnavailable))
     .slice(0, MAX_REGIONS)
-  const canvas = useRef<HTMLCanvasElement>(null)
+  const shown = players.slice(0, MAX_DOTS)
+  const land = useRef<HTMLCanvasElement>(null)
+  const overlay = useRef<HTMLCanvasElement>(null)
   const flights = useRef(new Map<string, Flight>())
-  const draw = useRef(() => {})
-  useEffect(() => {
-    const element = canvas.current
-    const context = element?.getContext('2d')
-    if (!element || !context) return undefined
-    const shown = players.slice(0, MAX_DOTS)
-    let frame = 0
-    draw.current = () => {
-      cancelAnimationFrame(frame)
-      moveToSlots(flights.current, assignSlots(regions, shown, slotSpacing(element)))
-      if (drawMap(element, context, regions, shown, flights.current))
-        frame = requestAnimationFrame(draw.current)
-    }
-    draw.current()
-    return () => cancelAnimationFrame(frame)
-  }, [regions, players])
-  useEffect(() => {
-    const redraw = () => draw.current()
-    const theme = matchMedia('(prefers-color-scheme: dark)')
-    const size = new ResizeObserver(redraw)
-    if (canvas.current) size.observe(canvas.current)
-    theme.addEventListener('change', redraw)
-    return () => {
-      size.disconnect()
-      theme.removeEventListener('change', redraw)
-    }
-  }, [])
+  // The land has thousands of dots, so it has its own canvas, which updates to the cluster never repaint.
+  useEffect(() => paintOnResizeOrTheme(land.current, drawLand), [])
+  // The props are new objects several times a second, even if nothing on the map has changed.
+  const content = JSON.stringify([regions, shown.map(({ id, region }) => [id, region])])
+  useEffect(
+    () =>
+      paintOnResizeOrTheme(overlay.current, (context) => {
+        moveToSlots(flights.current, assignSlots(regions, shown, slotSpacing(context.canvas)))
+        return drawOverlay(context, regions, shown, flights.current)
+      }),
+    [content],
+  )
   return (
     <div class="map">
-      <canvas
-        ref={canvas}
-        role="img"
-        aria-label={label}
-        style={{ aspectRatio: COLUMNS / (LAST_ROW - FIRST_ROW) }}
-      />
+      <canvas ref={land} aria-hidden="true" style={{ aspectRatio: COLUMNS / (LAST_ROW - FIRST_ROW) }} />
+      <canvas ref={overlay} role="img" aria-label={label} />
       {regions.map((region) => (
         <span
           key={region.region}
@@ -95,6 +78,37 @@ export function WorldMap({ regions: allRegions, players, label }: MapProps) {
       ))}
     </div>
   )
+}
+
+/**
+ * Paints a canvas now, and again when its size or the theme changes. If `draw` returns true, it is called again in the
+ * next animation frame. Returns a function that stops the painting.
+ */
+function paintOnResizeOrTheme(
+  element: HTMLCanvasElement | null,
+  draw: (context: CanvasRenderingContext2D) => boolean | void,
+): (() => void) | undefined {
+  const context = element?.getContext('2d')
+  if (!element || !context) return undefined
+  let frame = 0
+  const paint = () => {
+    cancelAnimationFrame(frame)
+    // Setting the size also clears the canvas.
+    element.width = Math.round(element.clientWidth * devicePixelRatio)
+    element.height = Math.round(element.clientHeight * devicePixelRatio)
+    context.scale(devicePixelRatio, devicePixelRatio)
+    if (draw(context)) frame = requestAnimationFrame(paint)
+  }
+  const theme = matchMedia('(prefers-color-scheme: dark)')
+  theme.addEventListener('change', paint)
+  // The observer also reports the initial size, which triggers the first paint.
+  const size = new ResizeObserver(paint)
+  size.observe(element)
+  return () => {
+    cancelAnimationFrame(frame)
+    size.disconnect()
+    theme.removeEventListener('change', paint)
+  }
 }
 
 /** A region outside the cropped rows is drawn at the edge of the map. */
@@ -148,31 +162,39 @@ function currentPosition({ from, to, startedMs }: Flight, nowMs: number): Dot {
   return [from[0] + (to[0] - from[0]) * eased, from[1] + (to[1] - from[1]) * eased]
 }
 
-/** Draws the map. Returns true if a dot is still moving, in which case another animation frame is needed. */
-function drawMap(
-  element: HTMLCanvasElement,
+/** Returns the width of a map column in pixels. */
+function columnWidth({ canvas }: CanvasRenderingContext2D): number {
+  return canvas.clientWidth / COLUMNS
+}
+
+function toPixels([column, row]: Dot, unit: number): Dot {
+  return [(column + 0.5) * unit, (row - FIRST_ROW + 0.5) * unit]
+}
+
+function circle(context: CanvasRenderingContext2D, center: Dot, radius: number): void {
+  context.beginPath()
+  context.arc(...center, radius, 0, 2 * Math.PI)
+}
+
+function drawLand(context: CanvasRenderingContext2D): void {
+  const unit = columnWidth(context)
+  context.fillStyle = tokenValue('--land')
+  for (const point of LAND) {
+    if (point[1] < FIRST_ROW || point[1] >= Math.min(LAST_ROW, ROWS)) continue
+    circle(context, toPixels(point, unit), unit * 0.3)
+    context.fill()
+  }
+}
+
+/** Draws the regions and players. Returns true if a dot is still moving, in which case another frame is needed. */
+function drawOverlay(
   context: CanvasRenderingContext2D,
   regions: readonly MapRegion[],
   players: readonly MapPlayer[],
   flights: ReadonlyMap<string, Flight>,
 ): boolean {
-  const { clientWidth: width, clientHeight: height } = element
-  const unit = width / COLUMNS
-  const density = devicePixelRatio
-  element.width = Math.round(width * density)
-  element.height = Math.round(height * density)
-  context.setTransform(density, 0, 0, density, 0, 0)
-  const toPixels = ([column, row]: Dot): Dot => [(column + 0.5) * unit, (row - FIRST_ROW + 0.5) * unit]
-  const circle = (point: Dot, radius: number) => {
-    context.beginPath()
-    context.arc(...toPixels(point), radius, 0, 2 * Math.PI)
-  }
-  context.fillStyle = tokenValue('--land')
-  for (const point of LAND) {
-    if (point[1] < FIRST_ROW || point[1] >= Math.min(LAST_ROW, ROWS)) continue
-    circle(point, unit * 0.3)
-    context.fill()
-  }
+  const { canvas: element } = context
+  const unit = columnWidth(context)
   context.lineWidth = 1.5
   const markers = regions.map((region) => {
     const dots = players.filter((player) => player.region === region.region).length
@@ -180,9 +202,9 @@ function drawMap(
     const color = tokenValue(region.isUnavailable ? '--bad' : regionColor(region.region))
     context.strokeStyle = color
     context.setLineDash(region.isUnavailable ? [4, 4] : [])
-    circle(regionCenter(region), radius)
+    const [x, y] = toPixels(regionCenter(region), unit)
+    circle(context, [x, y], radius)
     context.stroke()
-    const [x, y] = toPixels(regionCenter(region))
     return { region, color, box: { x: x - radius, y: y - radius, width: 2 * radius, height: 2 * radius } }
   })
   context.setLineDash([])
@@ -193,7 +215,7 @@ function drawMap(
     context.fillStyle = tokenValue(regionColor(startRegion))
     for (const flight of group.flatMap(({ id }) => flights.get(id) ?? [])) {
       isFlying ||= nowMs - flight.startedMs < FLIGHT_MS
-      circle(currentPosition(flight, nowMs), Math.max(1.8, unit * 0.42))
+      circle(context, toPixels(currentPosition(flight, nowMs), unit), Math.max(1.8, unit * 0.42))
       context.fill()
     }
   }

@@ -23,6 +23,7 @@ import {
   countAliveServers,
   hasStalledPlayers,
   overviewHeadline,
+  sessionsByRegion,
   totalSessions,
   unavailableRegions,
 } from '../../src/cluster-summary/headline.ts'
@@ -223,9 +224,9 @@ interface RegionMapProps {
 /** Draws a map of the regions. Regions without a location are listed below the map. */
 function RegionMap({ regions, demo: demoState, label }: RegionMapProps) {
   const players = demoState?.players ?? []
+  const counts = sessionsByRegion(regions, players)
   const labeled = regions.map(({ region, status, sessions, latitude, longitude }) => {
-    // Prefer the demo's own player count, because a region updates its session count only every few seconds.
-    const count = players.length > 0 ? players.filter((player) => player.region === region).length : sessions
+    const count = players.length > 0 ? (counts.get(region) ?? 0) : sessions
     const isUnavailable = status === 'unavailable'
     const detail = isUnavailable
       ? strings.summary.status.unavailable

@@ -35,6 +35,25 @@ describe("the overview's headline", () => {
     expect(headline({ ...NO_DEMO, players })).toBe('3 players online: 1 in eu, 2 in us.')
   })
 
+  const withSessions = (eu: number, us: number): Cluster => ({
+    ...CLUSTER,
+    regions: [region('eu', { sessions: eu }), region('us', { sessions: us })],
+  })
+  const twoInUs = { ...NO_DEMO, players: [player('a', 'us'), player('b', 'us')] }
+
+  it('[CON-47] counts other sessions along with the demo players', () => {
+    expect(headline(twoInUs, withSessions(3, 4))).toBe(
+      '7 sessions: 3 in eu, 4 in us, including 2 demo players.',
+    )
+    expect(headline(twoInUs, withSessions(3, 0))).toBe(
+      '5 sessions: 3 in eu, 2 in us, including 2 demo players.',
+    )
+  })
+
+  it('[CON-47] does not count a demo player twice if the regions have not reported its move yet', () => {
+    expect(headline(twoInUs, withSessions(1, 1))).toBe('2 players online: 2 in us.')
+  })
+
   const outage = (sessions: number, ...names: string[]): Cluster => ({
     ...CLUSTER,
     regions: names.map((name) =>

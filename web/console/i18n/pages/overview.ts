@@ -36,7 +36,7 @@ export interface OverviewMessages {
 export const OVERVIEW_EN: OverviewMessages = {
   hint: 'Add some players, then kill a region and watch them keep playing.',
   mapHint:
-    'Each dot is a player, colored by starting region. All servers run on this machine, so their locations are simulated.',
+    'Each dot is a demo player, colored by starting region. All servers run on this machine, so their locations are simulated.',
   auditScope: (sampleSize, reporting, servers) =>
     `To detect lost sessions, the console looks up a sample of up to ${sampleSize} acknowledged sessions in the store. Servers reporting: ${reporting} of ${servers}.`,
   regionKilled: (region) => `${region} was killed`,
@@ -73,7 +73,7 @@ export const OVERVIEW_EN: OverviewMessages = {
 export const OVERVIEW_RU: OverviewMessages = {
   hint: 'Добавьте игроков, затем остановите регион и убедитесь, что игра продолжается.',
   mapHint:
-    'Каждая точка — игрок, её цвет — регион, в котором началась сессия. Все серверы запущены на этом компьютере, поэтому их расположение условно.',
+    'Каждая точка — демоигрок, её цвет — регион, в котором началась сессия. Все серверы запущены на этом компьютере, поэтому их расположение условно.',
   auditScope: (sampleSize, reporting, servers) =>
     `Чтобы обнаружить потери, консоль выборочно сверяет с хранилищем до ${sampleSize} подтверждённых сессий. Серверов на связи: ${reporting} из ${servers}.`,
   regionKilled: (region) => `Остановка ${region}`,
