@@ -1,5 +1,7 @@
 // Every fault is caused from outside the console. The detection times depend on the machine's load, so they are only
 // printed. `test/backend/console/cluster-observer.test.ts` checks the limit of four seconds in virtual time.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,6 +23,7 @@ const backbone = new BlackholeProxy()
 const uplink = new BlackholeProxy()
 const processes: Running[] = []
 const timings: string[] = []
+const LOCK_HOLDER = join(import.meta.dirname, '../contract/support/lock-holder.ts')
 const HEALTHY = /^\d+ sessions? in 1 region\.$/
 
 let browser: Browser
@@ -120,6 +123,29 @@ describe('the overview', () => {
     await waitForText('h1', HEALTHY)
     await euPage.getByText('connected to eu').waitFor()
     await euPage.close()
+  })
+
+  it("[CON-48] names a frozen process as the likely cause when it holds the store's write lock", async () => {
+    await openHealthy(urlOf('main'))
+    // A server holds the lock too briefly to be frozen at the right moment, so another process takes the lock.
+    const holder = spawn(process.execPath, [LOCK_HOLDER, join(folder, 'data')], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
+    try {
+      await once(holder.stdout, 'data')
+      holder.kill('SIGSTOP')
+      await waitForText(
+        '.load-error',
+        /^The embedded store is unavailable\. A frozen process probably holds the store's write lock\. Resume or kill/,
+      )
+      eu.signal('SIGSTOP')
+      await waitForText('.load-error', /write lock \(not responding: eu\)\./)
+    } finally {
+      eu.signal('SIGCONT')
+      holder.kill('SIGKILL')
+    }
+    await waitForText('.store-health p', /^The embedded store is available\.$/)
+    await waitForText('h1', HEALTHY)
   })
 
   it('[CON-40] names a partitioned region on both sides of the partition', async () => {

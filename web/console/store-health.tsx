@@ -1,4 +1,4 @@
-import { storeHealth } from './connection.ts'
+import { cluster, storeHealth } from './connection.ts'
 import { strings } from './language.ts'
 import { Table } from './table.tsx'
 
@@ -9,11 +9,22 @@ export function StoreOutage() {
   const servers = storeHealth.value
   const failed = servers.filter(({ latencyMs }) => latencyMs === null)
   if (!failed[0]) return null
+  // The embedded store has one write lock, so a process that freezes during a write blocks every server.
+  const mayBeLocked = failed[0].kind === 'embedded' && failed.length === servers.length
   return (
     <p class="load-error bad" aria-live="polite">
       <b>{labels.unavailable(labels.name(failed[0].kind), failed.length, servers.length)}</b>
+      {mayBeLocked && ` ${labels.writeLockHint(silentRegions().join(', '))}`}
     </p>
   )
+}
+
+/** Returns the regions of the servers that have stopped responding without shutting down. */
+function silentRegions(): string[] {
+  const silent = (cluster.value?.servers ?? []).filter(
+    ({ status }) => status === 'suspect' || status === 'dead',
+  )
+  return [...new Set(silent.map(({ name, region }) => region ?? name))].sort()
 }
 
 /**

@@ -12,6 +12,8 @@ export interface ChartsMessages {
     readonly available: (store: string) => string
     readonly degraded: (store: string) => string
     readonly unavailable: (store: string, failures: number, servers: number) => string
+    /** `silent` lists the servers that are not responding, and may be empty. */
+    readonly writeLockHint: (silent: string) => string
     readonly server: string
     readonly latency: string
     readonly nodesUp: string
@@ -41,6 +43,8 @@ export const CHARTS_EN: ChartsMessages = {
       failures === servers
         ? `${store} is unavailable.`
         : `${store} is unavailable to ${failures} of ${servers} servers.`,
+    writeLockHint: (silent) =>
+      `A frozen process probably holds the store's write lock${silent && ` (not responding: ${silent})`}. Resume or kill that process. If no process is frozen, check the disk.`,
     server: 'Server',
     latency: 'Latency',
     nodesUp: 'Nodes up',
@@ -70,6 +74,8 @@ export const CHARTS_RU: ChartsMessages = {
       failures === servers
         ? `${store} недоступна.`
         : `${store} недоступна для части серверов (${failures} из ${servers}).`,
+    writeLockHint: (silent) =>
+      `Вероятно, блокировку записи удерживает зависший процесс${silent && ` (нет ответа от ${silent})`}. Возобновите или завершите его. Если зависших процессов нет, проверьте диск.`,
     server: 'Сервер',
     latency: 'Время ответа',
     nodesUp: 'Доступно узлов',
