@@ -1,52 +1,84 @@
 import type { Express } from 'express'
 import { createExpressApp, RESPOND_TO_OPTIONS, sendJson, setFinalHandler } from '../platform/http/express.ts'
-import { metricsRouter } from '../platform/http/metrics-router.ts'
+import { metricsRouter, type MetricsSource } from '../platform/http/metrics-router.ts'
 import { errorHandler } from '../platform/http/middleware/error-handler.ts'
 import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middleware/request-checks.ts'
 import { requestContext } from '../platform/http/middleware/request-context.ts'
 import { requestLog } from '../platform/http/middleware/request-log.ts'
-import { consoleRouter } from './api/console.ts'
-import type { AppDeps } from './api/ports.ts'
+import { consoleRouter, type ConsoleRouterDeps } from './api/console.ts'
 import { docsRouter } from './api/docs.ts'
 import { healthRouter } from './api/health.ts'
-import { liveRouter } from './api/live.ts'
-import { matchesRouter } from './api/matches.ts'
-import { allowedHosts, createMiddleware, gameCors, MAX_URL_LENGTH, problemDetails } from './api/middleware.ts'
+import { liveRouter, type LiveRouterDeps } from './api/live.ts'
+import { matchesRouter, type MatchesRouterDeps } from './api/matches.ts'
+import {
+  allowedHosts,
+  createMiddleware,
+  gameCors,
+  MAX_URL_LENGTH,
+  type MiddlewareDeps,
+  problemDetails,
+} from './api/middleware.ts'
 import { placementRouter } from './api/placement.ts'
-import { playersRouter } from './api/players.ts'
+import { playersRouter, type PlayersRouterDeps } from './api/players.ts'
+import type { PlacementPort, Readiness } from './api/ports.ts'
 import { queuesRouter } from './api/queues.ts'
-import { regionsRouter } from './api/regions.ts'
+import { regionsRouter, type RegionsRouterDeps } from './api/regions.ts'
 import { serversRouter } from './api/servers.ts'
-import { sessionsRouter } from './api/sessions.ts'
-import { startsRouter } from './api/starts.ts'
-import { ticketsRouter } from './api/tickets.ts'
-import { usersRouter } from './api/users.ts'
+import { sessionsRouter, type SessionsRouterDeps } from './api/sessions.ts'
+import { startsRouter, type StartsRouterDeps } from './api/starts.ts'
+import { ticketsRouter, type TicketsRouterDeps } from './api/tickets.ts'
+import { usersRouter, type UsersRouterDeps } from './api/users.ts'
+import type { QueueOverview } from './matches/queue-report.ts'
+
+/** Everything that the middleware and the routers need. `wiring/api.ts` provides it. */
+export type AppDeps = MiddlewareDeps &
+  StartsRouterDeps &
+  SessionsRouterDeps &
+  PlayersRouterDeps &
+  TicketsRouterDeps &
+  MatchesRouterDeps &
+  UsersRouterDeps &
+  LiveRouterDeps &
+  RegionsRouterDeps &
+  ConsoleRouterDeps & {
+    readonly version: string
+    readonly allowedHosts: readonly string[]
+    readonly metrics: MetricsSource
+    readonly readiness: Readiness
+    readonly queueOverview: () => Promise<QueueOverview>
+    /** Set only on the main server. */
+    readonly placement?: PlacementPort | undefined
+  }
 
 export function createApp(deps: AppDeps): Express {
+  const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
+  const { starts, sessions, players, scoreWriters, queues, tickets, matches, feeds } = deps
+  const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo } = deps
+  const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS)
 
-  app.use(requestContext(deps), requestLog(deps), defaultHeaders())
+  app.use(requestContext(perRequest), requestLog(perRequest), defaultHeaders())
   app.use(checkRequest(MAX_URL_LENGTH), checkHost(allowedHosts(deps.allowedHosts)))
   app.use('/game', gameCors)
 
-  app.use(startsRouter(deps, middleware))
-  app.use(sessionsRouter(deps, middleware))
-  app.use(healthRouter(deps))
-  app.use(playersRouter(deps, middleware))
-  app.use(ticketsRouter(deps, middleware))
-  app.use(matchesRouter(deps, middleware))
-  app.use(usersRouter(deps, middleware))
-  app.use(liveRouter(deps, middleware))
-  app.use(regionsRouter(deps, middleware))
-  app.use(serversRouter(deps, middleware))
-  app.use(queuesRouter(deps, middleware))
-  if (deps.placement) app.use(placementRouter(deps.placement, deps.runtime, middleware))
+  app.use(startsRouter({ starts, access, loadShedder, ...perRequest }, middleware))
+  app.use(sessionsRouter({ sessions, regionNames }, middleware))
+  app.use(healthRouter(deps.readiness))
+  app.use(playersRouter({ players, scoreWriters }, middleware))
+  app.use(ticketsRouter({ queues, tickets }, middleware))
+  app.use(matchesRouter({ matches, runtime }, middleware))
+  app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
+  app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
+  app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
+  app.use(serversRouter(servers, middleware))
+  app.use(queuesRouter(deps.queueOverview, middleware))
+  if (deps.placement) app.use(placementRouter(deps.placement, runtime, middleware))
   app.use(metricsRouter(deps.metrics))
-  app.use(docsRouter(deps))
-  app.use(consoleRouter(deps, middleware))
+  app.use(docsRouter(deps.version, regions ? 'main' : 'regional'))
+  app.use(consoleRouter({ consoleFeeds, demo, acceptWebSocket, runtime }, middleware))
 
-  const onError = errorHandler(deps.runtime, problemDetails, sendJson)
+  const onError = errorHandler(runtime, problemDetails, sendJson)
   app.use(onError)
   // Use a final handler for 404 responses. Ordinary middleware would run before the custom routes from
   // `ServerOptions.routes`, which are added later.

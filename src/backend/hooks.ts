@@ -6,6 +6,11 @@ import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
 
+export interface Hooks {
+  readonly beforeStart?: BeforeStart
+  readonly onSessionEvent?: OnSessionEvent
+}
+
 /**
  * Runs before every session start, on the server that will host the session. To reject the request, throw an error with
  * a 4xx `status` and `expose: true`, as `http-errors` does. The client receives the error's message, and no other

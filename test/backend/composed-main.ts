@@ -5,8 +5,8 @@ import { memoryMatchPorts } from '../support/memory-matches.ts'
 import { memoryPlayers } from '../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../src/backend/auth/player-tokens.ts'
 import type { MainConfig } from '../../src/backend/config/server-config.ts'
-import type { ComposedServer, ComposeDeps } from '../../src/backend/wiring/compose-server.ts'
-import { composeMain } from '../../src/backend/wiring/roles.ts'
+import { type ComposedServer, composeServer } from '../../src/backend/wiring/compose-server.ts'
+import type { ComposeDeps } from '../../src/backend/wiring/deps.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { memorySessionStore } from '../support/memory-session-store.ts'
@@ -62,7 +62,7 @@ export function newMain(
   const lines: LogLine[] = []
   const store = memorySessionStore(runtime)
   const metrics = createMetrics('main')
-  const server = composeMain({
+  const server = composeServer({
     matchmaking: memoryMatchPorts(),
     config: { ...CONFIG, ...config },
     version: '0.0.0',
@@ -74,6 +74,7 @@ export function newMain(
     // These are used only after `start`.
     registry: { renewLease: unused, read: unused, put: unused },
     openMesh: unused,
+    detectPublicUrl: unused,
     metrics,
     acceptWebSocket: acceptSimSocket,
     credentials: clusterCredentials(),

@@ -352,10 +352,9 @@ const targets: Record<string, Target<Main>> = {
       traffic: new TrafficRecorder(runtime),
       store: { health: undefined, refresh: async () => {} },
       activeSessions: () => 0,
-      isWatched: () => true,
       runtime,
     })
-    stats.start()
+    stats.start(() => true)
     await Promise.all([stats.stop(), advance(0)])
     const starts = stats.history().regions.flatMap((region) => region.starts)
     assert(starts.every((value) => value === null || Number.isSafeInteger(value)))

@@ -1,4 +1,9 @@
-import { composeMatchmaking, type MatchmakingPorts } from '../../src/backend/wiring/matchmaking.ts'
+import {
+  composeMatchmaking,
+  type MatchmakingCluster,
+  type MatchmakingDeps,
+  type MatchmakingPorts,
+} from '../../src/backend/wiring/matchmaking.ts'
 import type { MatchStore, VersionedRow } from '../../src/backend/matches/ports.ts'
 import type { Queue, Queues } from '../../src/backend/matches/queue.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
@@ -57,16 +62,16 @@ export function memoryMatchPorts(overrides: Partial<MatchmakingPorts> = {}): Mat
 /** The matchmaking services of a server in the region `eu` that has no peers. Call `start()` to run the matcher. */
 export function memoryMatchmaking(
   runtime: Runtime,
-  overrides: Partial<Parameters<typeof composeMatchmaking>[0]> = {},
+  overrides: Partial<MatchmakingDeps> = {},
+  cluster: Partial<MatchmakingCluster> = {},
 ) {
-  return composeMatchmaking({
-    ...memoryMatchPorts(),
-    region: 'eu',
-    servers: { list: () => [] },
-    mesh: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
-    publish: () => {},
-    runtime,
-    log: silentLogger,
-    ...overrides,
-  })
+  return composeMatchmaking(
+    { ...memoryMatchPorts(), region: 'eu', runtime, log: silentLogger, ...overrides },
+    {
+      servers: { list: () => [] },
+      discovery: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
+      publisher: { ticketChanged: () => {} },
+      ...cluster,
+    },
+  )
 }

@@ -68,8 +68,8 @@ export class Servers {
       ...descriptor,
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
-    const discovery = new ServerDiscovery({
-      registry,
+    const discovery = new ServerDiscovery({ registry, servers, regionHealth, runtime, log: silentLogger })
+    discovery.start({
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
@@ -78,16 +78,9 @@ export class Servers {
           log: silentLogger,
           overrides: this.#mesh.overrides(address, simProcess, runtime),
         }),
-      servers,
-      regionHealth,
       describe: buildDescriptor,
-      onBroadcast: () => {},
-      onMessage: () => {},
-      onQueuesQuery: () => ({}),
-      runtime,
-      log: silentLogger,
+      handlers: { onBroadcast: () => {}, onMessage: () => {}, onQueuesQuery: () => ({}) },
     })
-    discovery.start()
     const seen = () => servers.list().map(({ region, liveness }) => `${region} ${liveness}`)
     return {
       simProcess,

@@ -8,7 +8,7 @@ import { readSource } from './source-text.ts'
  */
 const PURE: readonly RegExp[] = [
   /^src\/(base|mesh)\//,
-  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|sessions)\//,
+  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|sessions|wiring)\//,
   /^src\/gossiper\/(full-exchange|http-frames|player-board|player-form|router)\.ts$/,
   /^src\/platform\/http\//,
   /^src\/lab\/simulator\//,

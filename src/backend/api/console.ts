@@ -5,7 +5,9 @@ import { CONSOLE_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
 import { guardedAccept } from '../../platform/http/sockets.ts'
 import { webAssets } from '../../platform/http/static-files.ts'
 import { WEB_ROOT } from '../../platform/http/web-files.ts'
-import type { AppDeps } from './ports.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
+import type { AcceptWebSocket } from './ports.ts'
 import { type Middleware, requireWebSocket } from './middleware.ts'
 import { demoRequest } from './schemas/demo.ts'
 import { validate } from './validate.ts'
@@ -14,8 +16,16 @@ export const CONSOLE_PATH = '/api/console'
 
 const PAGES = { '/': 'console.html', '/lab': 'lab.html', '/tic-tac-toe': 'tic-tac-toe.html' }
 
+export interface ConsoleRouterDeps {
+  readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
+  /** Set only if the server runs under `gamemesh up`. */
+  readonly demo?: Demo | undefined
+  readonly acceptWebSocket: AcceptWebSocket
+  readonly runtime: Runtime
+}
+
 /** Serves the pages that are built from `web/`, and the console's WebSocket. */
-export function consoleRouter(deps: AppDeps, { allow, allowSocket, json }: Middleware): Router {
+export function consoleRouter(deps: ConsoleRouterDeps, { allow, allowSocket, json }: Middleware): Router {
   const { consoleFeeds, demo, runtime, acceptWebSocket } = deps
   const router = createRouter()
 

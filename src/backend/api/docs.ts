@@ -4,7 +4,6 @@ import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { DOCS_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
-import type { AppDeps } from './ports.ts'
 import { openApiDocument } from './openapi.ts'
 
 /** Swagger UI is served from the installed package instead of a CDN, so that the page works offline. */
@@ -34,14 +33,14 @@ const DOCS_SCRIPT = `SwaggerUIBundle({ url: 'openapi.json', dom_id: '#swagger-ui
 `
 
 /** The OpenAPI document, and Swagger UI to browse it. */
-export function docsRouter({ version, regions }: AppDeps): Router {
+export function docsRouter(version: string, role: 'main' | 'regional'): Router {
   const router = createRouter()
 
   let document: string | undefined
   router
     .route('/openapi.json')
     .get((_req, res) => {
-      document ??= JSON.stringify(openApiDocument(version, regions ? 'main' : 'regional'))
+      document ??= JSON.stringify(openApiDocument(version, role))
       res.type('json').send(document)
     })
     .all(methodNotAllowed)

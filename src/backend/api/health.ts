@@ -1,10 +1,10 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
-import type { AppDeps } from './ports.ts'
+import type { Readiness } from './ports.ts'
 
 /** Liveness and readiness probes. */
-export function healthRouter({ readiness }: AppDeps): Router {
+export function healthRouter(readiness: Readiness): Router {
   const router = createRouter()
 
   router

@@ -1,7 +1,9 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { guardedAccept } from '../../platform/http/sockets.ts'
-import type { AppDeps } from './ports.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { LiveFeeds } from '../live/live-feeds.ts'
+import type { AcceptWebSocket } from './ports.ts'
 import { type Middleware, requireWebSocket } from './middleware.ts'
 import { liveQuery, sessionParams } from './schemas/session.ts'
 import { validate } from './validate.ts'
@@ -12,8 +14,14 @@ import { validate } from './validate.ts'
  */
 export const LIVE_FEED = /^\/game\/sessions\/[^/?]+\/live(?:\?|$)/
 
+export interface LiveRouterDeps {
+  readonly feeds: Pick<LiveFeeds, 'admit'>
+  readonly acceptWebSocket: AcceptWebSocket
+  readonly runtime: Runtime
+}
+
 /** Serves the WebSocket that streams session updates and scores to a game client. */
-export function liveRouter(deps: AppDeps, { allowSocket, shedLoad }: Middleware): Router {
+export function liveRouter(deps: LiveRouterDeps, { allowSocket, shedLoad }: Middleware): Router {
   const { feeds, runtime, acceptWebSocket } = deps
   const router = createRouter()
 

@@ -8,7 +8,8 @@ import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
-import type { AppDeps } from './ports.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { MatchService } from '../matches/match-service.ts'
 import type { Middleware } from './middleware.ts'
 import {
   endRequest,
@@ -22,8 +23,13 @@ import { fullMatchView, memberMatchView, publicMatchView } from './schemas/match
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
+export interface MatchesRouterDeps {
+  readonly matches: Pick<MatchService, keyof MatchService>
+  readonly runtime: Runtime
+}
+
 /** Routes for matches. Any server can handle any match. */
-export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middleware): Router {
+export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middleware: Middleware): Router {
   const { allowStrictly, matchBytes, shedLoad } = middleware
   const withServerToken = allowServerToken(runtime)
   const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))

@@ -1,17 +1,17 @@
 import cors from 'cors'
 import type { Request, RequestHandler, Response } from 'express'
 import type { Caller, Role } from '../../platform/http/callers.ts'
-import { type Auth, authorize, createAuth } from '../../platform/http/middleware/auth.ts'
+import { type Auth, type Authenticator, authorize, createAuth } from '../../platform/http/middleware/auth.ts'
 import { jsonBody, jsonBytes } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { isUpgrade } from '../../platform/http/sockets.ts'
-import { parsingCost } from '../auth/player-rate-limiter.ts'
+import { parsingCost, type PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
-import type { AppDeps } from './ports.ts'
+import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import { MAX_STATE_BYTES } from './schemas/match-requests.ts'
 import { stateView, ticketView } from './schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
@@ -49,7 +49,13 @@ export function matchBodyCost(bytes: number): number {
   return parsingCost(Math.min(bytes, MAX_MATCH_BODY_BYTES) / 4)
 }
 
-export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps): Middleware {
+export interface MiddlewareDeps {
+  readonly access: Authenticator
+  readonly rateLimiter: PlayerRateLimiter
+  readonly loadShedder: LoadShedder
+}
+
+export function createMiddleware({ access, rateLimiter, loadShedder }: MiddlewareDeps): Middleware {
   const charge = (caller: Caller, units: number) => {
     if (caller.kind === 'player') rateLimiter.charge(caller.userId, units)
   }

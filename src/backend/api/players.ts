@@ -6,17 +6,22 @@ import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
 import { canReadServerMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
-import type { AppDeps } from './ports.ts'
+import type { PlayerService } from '../players/player-service.ts'
 import type { Middleware } from './middleware.ts'
 import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from './schemas/player.ts'
 import { noQuery, validate } from './validate.ts'
+
+export interface PlayersRouterDeps {
+  readonly players: Omit<PlayerService, 'blockSessions' | 'erase'>
+  readonly scoreWriters: ScoreWriters
+}
 
 /**
  * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`,
  * which would round them.
  */
 export function playersRouter(
-  { players, scoreWriters }: AppDeps,
+  { players, scoreWriters }: PlayersRouterDeps,
   { allow, jsonBytes, shedLoad, charge }: Middleware,
 ): Router {
   const router = createRouter()

@@ -1,11 +1,11 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { AppDeps } from './ports.ts'
+import type { QueueOverview } from '../matches/queue-report.ts'
 import type { Middleware } from './middleware.ts'
 import { queueListView } from './schemas/queue.ts'
 
 /** Serves the state of the matchmaking queues, merged from all servers. */
-export function queuesRouter({ queueOverview }: AppDeps, { allow }: Middleware): Router {
+export function queuesRouter(queueOverview: () => Promise<QueueOverview>, { allow }: Middleware): Router {
   const router = createRouter()
 
   router

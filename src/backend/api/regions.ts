@@ -9,17 +9,31 @@ import { isPublicHost, isForbiddenAddress } from '../forwarding/forbidden-addres
 import { sessionsByServer } from '../regions/region-load.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 import { OutcomeUnknownError } from '../sessions/errors.ts'
-import type { AppDeps } from './ports.ts'
+import type { RegionNames } from '../regions/region-names.ts'
+import type { RegionDirectory, ServerDirectory, SessionsPort } from './ports.ts'
+import type { GameRegionsView } from './schemas/player.ts'
 import type { Middleware } from './middleware.ts'
 import { type DrainResponse, regionParams, registerRequest, type RemovalResponse } from './schemas/region.ts'
 import { validate } from './validate.ts'
 import { gameRegionsView, regionStatusView, regionView, registrationView } from './views.ts'
 
+export interface RegionsRouterDeps {
+  /** All regional servers that are known to this server. */
+  readonly gameRegions: Pick<RegionDirectory, 'list'>
+  /** The response fields of `GET /game/regions` that describe this server. */
+  readonly routingHints?: Omit<GameRegionsView, 'regions'> | undefined
+  /** Set only on the main server. */
+  readonly regions?: RegionDirectory | undefined
+  readonly regionNames: Pick<RegionNames, 'assertKnown' | 'list' | 'remove'>
+  readonly servers: ServerDirectory
+  readonly sessions: Pick<SessionsPort, 'countActive'>
+}
+
 /**
  * Routes that let game clients and operators list the regions. The main server also has routes to register, drain and
  * remove regions.
  */
-export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
+export function regionsRouter(deps: RegionsRouterDeps, { allow, json, shedLoad }: Middleware): Router {
   const { gameRegions, regions, regionNames, servers, sessions } = deps
   const router = createRouter()
 

@@ -1,11 +1,11 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { AppDeps } from './ports.ts'
+import type { ServerDirectory } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { serverView } from './views.ts'
 
 /** Serves this server's view of the mesh. */
-export function serversRouter({ servers }: AppDeps, { allow }: Middleware): Router {
+export function serversRouter(servers: Pick<ServerDirectory, 'members'>, { allow }: Middleware): Router {
   const router = createRouter()
 
   router

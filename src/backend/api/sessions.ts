@@ -4,7 +4,8 @@ import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
 import type { Session } from '../sessions/session.ts'
-import type { AppDeps } from './ports.ts'
+import type { RegionNames } from '../regions/region-names.ts'
+import type { SessionsPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { sessionListQuery } from './schemas/session-list.ts'
 import {
@@ -19,8 +20,16 @@ import {
 import { noQuery, validate } from './validate.ts'
 import { sessionPageView } from './views.ts'
 
+export interface SessionsRouterDeps {
+  readonly sessions: SessionsPort
+  readonly regionNames: Pick<RegionNames, 'assertKnown'>
+}
+
 /** Routes for existing sessions. Any server can handle any session. */
-export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: Middleware): Router {
+export function sessionsRouter(
+  { sessions, regionNames }: SessionsRouterDeps,
+  middleware: Middleware,
+): Router {
   const { allow, json, shedLoad, charge } = middleware
   const router = createRouter()
 

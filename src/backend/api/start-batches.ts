@@ -4,9 +4,13 @@ import { FORWARDED_HEADER, PROBLEM_TYPE } from '../../platform/http/headers.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
 import { checkJsonObject, parseJsonBytes } from '../../platform/http/middleware/body.ts'
 import { handleError } from '../../platform/http/middleware/error-handler.ts'
-import { openContext } from '../../platform/http/middleware/request-context.ts'
-import { CLIENT_CLOSED_REQUEST, requestRecorder } from '../../platform/http/middleware/request-log.ts'
-import type { AppDeps } from './ports.ts'
+import { openContext, type RequestContextDeps } from '../../platform/http/middleware/request-context.ts'
+import {
+  CLIENT_CLOSED_REQUEST,
+  type RequestLogDeps,
+  requestRecorder,
+} from '../../platform/http/middleware/request-log.ts'
+import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import { problemDetails } from './middleware.ts'
 import {
   encodeBatchResponse,
@@ -14,7 +18,7 @@ import {
   NDJSON_TYPE,
   parseStartBatch,
 } from './schemas/start-batch.ts'
-import { detectForwarding, type StartMessage } from './start-request.ts'
+import { detectForwarding, type ForwardingDeps, type StartMessage } from './start-request.ts'
 
 /** The HTTP response to one session start request. */
 export interface StartOutcome {
@@ -25,11 +29,15 @@ export interface StartOutcome {
 
 type Start = (message: StartMessage, locals: RequestLocals) => Promise<StartOutcome>
 
+export interface StartBatchDeps extends ForwardingDeps, RequestContextDeps, RequestLogDeps {
+  readonly loadShedder: LoadShedder
+}
+
 /**
  * Handles a batch of session start requests concurrently, and streams each response as soon as it is ready.
  * Each request gets the same deadline, load shedding, logging, metrics and tracing as a standalone request.
  */
-export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
+export function batchHandler(deps: StartBatchDeps, start: Start): RequestHandler {
   const startRecording = requestRecorder(deps)
 
   async function run(entry: BatchedStart, req: Request, res: Response, aborts: Set<Abort>) {

@@ -16,7 +16,7 @@ import { parseLocation } from '../regions/location.ts'
 import type { PlacedStartRequest } from '../regions/ports.ts'
 import { isRegionName } from '../regions/region.ts'
 import { isRandomSessionId, sessionIdForKey } from '../sessions/session.ts'
-import type { AppDeps } from './ports.ts'
+import type { Authenticator } from '../../platform/http/middleware/auth.ts'
 import { IDEMPOTENCY_KEY, startRequest, toStartRequest } from './schemas/session.ts'
 import { validate } from './validate.ts'
 
@@ -87,6 +87,11 @@ const POSITIVE_INTEGER = /^[1-9]\d{0,8}$/
  */
 const MIN_TIMEOUT_MS = 100
 
+export interface ForwardingDeps {
+  readonly access: Authenticator
+  readonly requestTimeoutMs: number
+}
+
 /**
  * Sets `locals.isForwarded` if another server forwarded the request, and shortens the timeout to the forwarding
  * server's deadline. When authentication is off, a client can forge the forwarding headers, but the headers affect only
@@ -95,7 +100,7 @@ const MIN_TIMEOUT_MS = 100
 export function detectForwarding(
   headers: IncomingHttpHeaders,
   locals: RequestLocals,
-  { access, requestTimeoutMs }: Pick<AppDeps, 'access' | 'requestTimeoutMs'>,
+  { access, requestTimeoutMs }: ForwardingDeps,
 ): void {
   const isTrusted = locals.caller.kind === 'main' || !access.requiresCredential(['main'])
   locals.isForwarded = isTrusted && isRegionName(getHeader(headers, FORWARDED_HEADER) ?? '')

@@ -5,17 +5,21 @@ import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { JSON_TYPE } from '../../platform/http/headers.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
 import { rawBody } from '../../platform/http/middleware/body.ts'
-import type { AppDeps } from './ports.ts'
+import type { StartPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { startView } from './schemas/session.ts'
 import { MAX_BATCH_BYTES, START_BATCH_PATH } from './schemas/start-batch.ts'
-import { batchHandler, type StartOutcome } from './start-batches.ts'
+import { batchHandler, type StartBatchDeps, type StartOutcome } from './start-batches.ts'
 import { detectForwarding, parseStart, type StartMessage } from './start-request.ts'
+
+export interface StartsRouterDeps extends StartBatchDeps {
+  readonly starts: StartPort
+}
 
 /**
  * Routes that start sessions. The main server forwards each request to a region. Under load, it batches the requests.
  */
-export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
+export function startsRouter(deps: StartsRouterDeps, { allow, json, shedLoad }: Middleware): Router {
   const router = createRouter()
 
   const markForwarded: RequestHandler = (req, res, next) => {

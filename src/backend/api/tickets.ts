@@ -7,15 +7,21 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Queue, Queues } from '../matches/queue.ts'
 import { ticketNotFound } from '../matches/ticket-commands.ts'
 import { type TicketRequest, toParty } from '../matches/ticket.ts'
-import type { AppDeps } from './ports.ts'
+import type { TicketService } from '../matches/ticket-service.ts'
 import type { Middleware } from './middleware.ts'
 import { cancelQuery, ticketQuery, ticketRequest } from './schemas/match-requests.ts'
 import { ticketView } from './schemas/match-views.ts'
 import { playerParams } from './schemas/player.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
+export interface TicketsRouterDeps {
+  /** Empty if matchmaking is off. */
+  readonly queues: Queues
+  readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel'>
+}
+
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
-export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middleware): Router {
+export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware: Middleware): Router {
   const { allowStrictly, json, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()

@@ -1,7 +1,9 @@
 import type { Router } from 'express'
 import type { RequestContext } from '../../base/request-context.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { AppDeps } from './ports.ts'
+import type { TicketService } from '../matches/ticket-service.ts'
+import type { PlayerService } from '../players/player-service.ts'
+import type { SessionsPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
 import { userParams } from './schemas/session.ts'
 import { validate } from './validate.ts'
@@ -16,7 +18,14 @@ const RESPONSE_MARGIN_MS = 10_000
  */
 const RECENT_SESSIONS = 8
 
-export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Router {
+export interface UsersRouterDeps {
+  readonly sessions: Pick<SessionsPort, 'listByUser' | 'eraseUser'>
+  readonly players: Pick<PlayerService, 'blockSessions' | 'erase'>
+  readonly tickets: Pick<TicketService, 'erase'>
+  readonly requestTimeoutMs: number
+}
+
+export function usersRouter(deps: UsersRouterDeps, { allow, shedLoad }: Middleware): Router {
   const router = createRouter()
 
   router
@@ -33,7 +42,11 @@ export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Rou
   return router
 }
 
-async function eraseUser({ sessions, players, tickets }: AppDeps, userId: string, context: RequestContext) {
+async function eraseUser(
+  { sessions, players, tickets }: UsersRouterDeps,
+  userId: string,
+  context: RequestContext,
+) {
   const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
   // Block score writes before deleting the sessions. Blocking needs the session IDs, and a retried erasure could not
   // look up the IDs of deleted sessions.

@@ -55,8 +55,6 @@ export interface ClusterStatsDeps {
   readonly sample: SessionSample
   readonly audit?: Pick<SessionAudit, 'add' | 'dropExpired' | 'report' | 'refresh'> | undefined
   readonly activeSessions: () => number | undefined
-  /** Returns true while a console is open on this server. */
-  readonly isWatched: () => boolean
   readonly runtime: Runtime
 }
 
@@ -77,11 +75,12 @@ export class ClusterStats {
     this.#deps = deps
   }
 
-  start(): void {
+  /** `isWatched` returns true while a console is open on this server. */
+  start(isWatched: () => boolean): void {
     const { runtime } = this.#deps
     // Ticks are aligned with the wall clock, so that each time slot's sample is saved as soon as the slot ends.
     const untilNextTick = () => TICK_MS - (runtime.wallNowMs() % TICK_MS)
-    this.#loop = every(runtime, this.#stop.signal, async () => this.#tick(), untilNextTick)
+    this.#loop = every(runtime, this.#stop.signal, async () => this.#tick(isWatched()), untilNextTick)
   }
 
   async stop(): Promise<void> {
@@ -134,13 +133,12 @@ export class ClusterStats {
     return { checked: 0, lost: [], ...this.#deps.audit?.report(), servers }
   }
 
-  #tick(): void {
+  #tick(isWatched: boolean): void {
     const { traffic, activeSessions, audit, mesh, runtime } = this.#deps
     traffic.closeSlot(activeSessions())
     this.#history = undefined
     for (const { name, ageMs } of this.reports())
       if (ageMs > HISTORY_SLOTS * SLOT_MS) this.#servers.delete(name)
-    const isWatched = this.#deps.isWatched()
     audit?.dropExpired()
     if (isWatched) audit?.refresh()
     if (!isWatched && runtime.monotonicNowMs() - this.#polledAtMs < SLOT_MS - TICK_MS / 2) return

@@ -14,10 +14,9 @@ export interface PlayerListener {
 export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime
-  readonly #listeners: () => readonly PlayerListener[]
+  readonly #listeners: readonly PlayerListener[]
 
-  /** `listeners` is a function because this service and the live feeds depend on each other. */
-  constructor(store: PlayerStore, runtime: Runtime, listeners: () => readonly PlayerListener[]) {
+  constructor(store: PlayerStore, runtime: Runtime, listeners: readonly PlayerListener[]) {
     this.#store = store
     this.#runtime = runtime
     this.#listeners = listeners
@@ -25,7 +24,7 @@ export class PlayerService {
 
   async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
     const state = await this.#store.write(id, write, this.#nowNanos(), deadline)
-    for (const listener of this.#listeners()) listener.playerChanged(id, state)
+    for (const listener of this.#listeners) listener.playerChanged(id, state)
     return state
   }
 
@@ -65,8 +64,7 @@ export class PlayerService {
   }
 
   #notifyRemoved(id: string, timestamp: bigint | undefined): void {
-    if (timestamp !== undefined)
-      for (const listener of this.#listeners()) listener.playerRemoved(id, timestamp)
+    if (timestamp !== undefined) for (const listener of this.#listeners) listener.playerRemoved(id, timestamp)
   }
 
   #nowNanos(): bigint {

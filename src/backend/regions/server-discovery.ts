@@ -1,4 +1,4 @@
-import { errorMessage } from '../../base/errors.ts'
+import { assert, errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
@@ -38,18 +38,20 @@ const JOIN_INTERVAL_MS = 5_000
  */
 const FAILED_JOINS_BEFORE_WARNING = 6
 
-export interface ServerDiscoveryDeps extends Pick<
-  MeshEvents,
-  'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery'
-> {
+export interface ServerDiscoveryDeps {
   readonly registry: ServerRegistry
-  readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
-  /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
-  readonly describe: (origin: string) => ServerDescriptor
   readonly runtime: Runtime
   readonly log: Logger
+}
+
+/** This server's part in the mesh: what it publishes, and how it handles the other servers' messages. */
+export interface MeshParticipant {
+  readonly handlers: Pick<MeshEvents, 'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery'>
+  readonly openMesh: OpenMesh
+  /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
+  readonly describe: (origin: string) => ServerDescriptor
 }
 
 /**
@@ -62,6 +64,7 @@ export class ServerDiscovery {
   readonly #deps: ServerDiscoveryDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
+  #participant: MeshParticipant | undefined
   #mesh: Mesh | undefined
   /** The descriptor that this server last advertised. */
   #advertisedDescriptor: ServerDescriptor | undefined
@@ -116,13 +119,14 @@ export class ServerDiscovery {
     return (await this.#mesh?.ping(names)) ?? false
   }
 
-  start(): void {
+  start(participant: MeshParticipant): void {
     const { runtime } = this.#deps
+    this.#participant = participant
     this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
     const repeat = (task: () => Promise<void>, intervalMs: number) =>
       every(runtime, this.#stop.signal, task, () => intervalMs)
     this.#loops = [
-      repeat(() => this.#syncRegistry(), REGISTRY_INTERVAL_MS),
+      repeat(() => this.#syncRegistry(participant), REGISTRY_INTERVAL_MS),
       repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
       repeat(async () => this.#advertiseDescriptor(), ADVERTISE_INTERVAL_MS),
     ]
@@ -175,10 +179,10 @@ export class ServerDiscovery {
     this.#joinMesh(content, mesh)
   }
 
-  async #syncRegistry(): Promise<void> {
+  async #syncRegistry(participant: MeshParticipant): Promise<void> {
     const { registry, log } = this.#deps
     try {
-      this.#mesh ??= await this.#openMesh()
+      this.#mesh ??= await this.#openMesh(participant)
       await this.#withTimeout(
         REGISTRY_TIMEOUT_MS,
         registry.renewLease(this.#buildLease(this.#mesh), LEASE_TTL_MS),
@@ -213,15 +217,12 @@ export class ServerDiscovery {
     }
   }
 
-  async #openMesh(): Promise<Mesh> {
-    const { openMesh, servers, regionHealth, log } = this.#deps
+  async #openMesh({ openMesh, handlers }: MeshParticipant): Promise<Mesh> {
+    const { servers, regionHealth, log } = this.#deps
     const mesh = await openMesh({
       onMemberChange: (member) => this.#onMemberChange(member),
       onProbeResponse: () => regionHealth.recordMeshResponse(),
-      onBroadcast: (message) => this.#deps.onBroadcast(message),
-      onMessage: (message) => this.#deps.onMessage(message),
-      onQueuesQuery: () => this.#deps.onQueuesQuery(),
-      onStatsQuery: (request) => this.#deps.onStatsQuery?.(request),
+      ...handlers,
       onStop: (reason) => {
         servers.markMeshStopped()
         log.error('this server is no longer in the mesh; restart it to rejoin', { reason })
@@ -259,7 +260,8 @@ export class ServerDiscovery {
   }
 
   #currentDescriptor(mesh: Mesh): ServerDescriptor {
-    const descriptor = this.#deps.describe(mesh.origin)
+    assert(this.#participant, 'the mesh opens only after discovery has started')
+    const descriptor = this.#participant.describe(mesh.origin)
     return this.#drainedAt === undefined ? descriptor : { ...descriptor, drainedAt: this.#drainedAt }
   }
 

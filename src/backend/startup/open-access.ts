@@ -8,7 +8,7 @@ import { TokenCache } from '../auth/token-store.ts'
 import { ClusterSecret, type ClusterValues, isProtected, setProtected } from '../regions/cluster-secret.ts'
 import { ClusterProtectedError } from '../regions/errors.ts'
 import type { RegionClient } from '../regions/ports.ts'
-import type { ComposeDeps } from '../wiring/compose-server.ts'
+import type { ComposeDeps } from '../wiring/deps.ts'
 import type { PlayerKey } from '../config/parsers.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 

@@ -5,49 +5,33 @@ import { isLoopback } from '../../platform/config/parsers.ts'
 const CONNECT_TIMEOUT_MS = 2_000
 
 interface PublicUrlOptions {
-  /** PUBLIC_URL, if it is set. */
-  readonly configured: string | undefined
   readonly mainServerUrl: string
   /** The HOST that this server listens on. */
   readonly host: string
-  /** Returns the listening port. With PORT=0, the port is not known until the server is listening. */
-  readonly port: () => number
+  readonly port: number
 }
 
 /** Matches wildcard addresses such as 0.0.0.0 and `::`. */
 const WILDCARD_ADDRESS = /^[0.:]+$/
 
 /**
- * Returns a function that detects the URL at which the main server can reach this server. The first match
- * wins:
+ * Detects the URL at which the main server can reach a server that has no PUBLIC_URL. The first match wins:
  *
- * 1. PUBLIC_URL, if it is set.
- * 2. HOST, if it is a specific IP address.
- * 3. localhost, if the main server is on this machine.
- * 4. The local address of a TCP connection to the main server.
- *
- * If that connection fails, the function rejects, and the next call tries again.
+ * 1. HOST, if it is a specific IP address.
+ * 2. localhost, if the main server is on this machine.
+ * 3. The local address of a TCP connection to the main server. If that connection fails, this function rejects.
  */
-export function publicUrlFinder(options: PublicUrlOptions): () => Promise<string> {
-  const { configured, mainServerUrl, host, port } = options
-  let publicUrl = configured
-  return async () => {
-    publicUrl ??= isSpecificAddress(host)
-      ? `http://${formatAddress({ host, port: port() })}`
-      : await findPublicUrl(new URL(mainServerUrl), port())
-    return publicUrl
-  }
-}
-
-function isSpecificAddress(host: string): boolean {
-  return isIP(host) !== 0 && !WILDCARD_ADDRESS.test(host) && !isLoopback(host)
-}
-
-async function findPublicUrl(main: URL, port: number): Promise<string> {
+export async function detectPublicUrl({ mainServerUrl, host, port }: PublicUrlOptions): Promise<string> {
+  if (isSpecificAddress(host)) return `http://${formatAddress({ host, port })}`
+  const main = new URL(mainServerUrl)
   if (isLoopback(main.hostname)) return `http://localhost:${port}`
   const address = await findLocalAddress(main)
   if (isLoopback(address)) return `http://localhost:${port}`
   return `http://${formatAddress({ host: address, port })}`
+}
+
+function isSpecificAddress(host: string): boolean {
+  return isIP(host) !== 0 && !WILDCARD_ADDRESS.test(host) && !isLoopback(host)
 }
 
 function findLocalAddress(main: URL): Promise<string> {

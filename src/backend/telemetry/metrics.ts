@@ -25,7 +25,7 @@ export interface Metrics extends SessionEvents, StoreEvents, RegionEvents {
   text(): Promise<{ contentType: string; text: string }>
 }
 
-interface GaugeSources {
+export interface GaugeSources {
   /** Returns the number of active sessions in this region, or undefined if the last count query failed. */
   readonly activeSessions: () => number | undefined
   readonly liveFeeds: () => number

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundTracer } from '../../base/tracer-port.ts'
+import type { ChangePublisher } from '../live/change-events.ts'
 import { FollowedTickets, type TicketPosition } from '../live/followed-tickets.ts'
 import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
@@ -26,71 +27,50 @@ export interface MatchmakingPorts {
   readonly tracer?: BackgroundTracer | undefined
 }
 
-interface MatchmakingDeps extends MatchmakingPorts {
+export interface MatchmakingDeps extends MatchmakingPorts {
   readonly region: string
-  readonly servers: Pick<KnownServers, 'list'>
-  readonly mesh: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
-  /** Notifies the other servers that a ticket or its match has changed. */
-  readonly publish: (userId: string, position: TicketPosition) => void
   readonly runtime: Runtime
   readonly log: Logger
 }
 
+/** The other servers, as matchmaking uses them. */
+export interface MatchmakingCluster {
+  readonly servers: Pick<KnownServers, 'list'>
+  readonly discovery: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
+  readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
+}
+
+export type MatchmakingFeature = ReturnType<typeof composeMatchmaking>
+
 /**
  * Creates the matchmaking services. If no queues are configured, no background work runs, but erasing a user still
  * deletes the user's ticket.
+ *
+ * The services form a loop: a stored ticket is followed, then offered to the matcher, which stores its match.
  */
-export function composeMatchmaking(deps: MatchmakingDeps) {
-  const { queues, store, allocator, mesh, metrics, runtime, log } = deps
+export function composeMatchmaking(
+  deps: MatchmakingDeps,
+  { servers, discovery, publisher }: MatchmakingCluster,
+) {
+  const { queues, store, allocator, metrics, tracer, runtime, log } = deps
   const isEnabled = queues.size > 0
   const digest = queuesDigest(queues)
 
-  const notify = (userId: string, position: TicketPosition) => {
-    followedTickets.changed(userId, position)
-    deps.publish(userId, position)
-  }
   const monitor = new QueueMonitor({
     queues,
     waiting: (queue) => matchmaker.waiting(queue),
     metrics,
     runtime,
   })
-  const listener: MatchListener = {
-    ticketChanged(ticket) {
-      monitor.ticketChanged(ticket)
-      notify(ticket.userId, [ticket.version, 0])
-    },
-    matchChanged(match, previous) {
-      monitor.matchChanged(match, previous)
-      if (isSave(match, previous)) return
-      for (const { userId, ticketVersion } of match.teams.flat())
-        notify(userId, [ticketVersion, match.version])
-    },
-  }
+  const listener = matchListener(monitor, (userId, position) => {
+    followedTickets.changed(userId, position)
+    publisher.ticketChanged(userId, position)
+  })
   const rows = new MatchRows({ store, listener, runtime })
-  const starter = new MatchStarter({
-    queues,
-    rows,
-    allocator,
-    regions: () => availableRegions(deps),
-    metrics,
-    tracer: deps.tracer,
-    runtime,
-    log,
-  })
+  const regions = () => availableRegions(servers, deps.region)
+  const starter = new MatchStarter({ queues, rows, allocator, regions, metrics, tracer, runtime, log })
   const matchmaker: Matchmaker = new Matchmaker({ queues, starter, metrics, runtime })
-
-  const receiveOffers = (json: string) => {
-    const changes = parseOffers(json)
-    if (changes[0]) metrics?.offersTransferred(changes[0].offer.request.queue, 'received')
-    for (const change of changes) matchmaker.receive(change)
-  }
-  const offers = new OfferSender(runtime, (queue, json) => {
-    metrics?.offersTransferred(queue, 'sent')
-    const matcher = selectMatcher(queue, digest, mesh.members())
-    if (matcher && !matcher.isSelf) mesh.send(matcher.name, json)
-    else receiveOffers(json)
-  })
+  const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const tickets: TicketService = new TicketService({
     queues,
     rows,
@@ -102,19 +82,11 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
     runtime,
   })
   const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
-
+  const matches = new MatchService({ rows, store, starter, runtime })
   const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
-  // Concurrent overview requests share one mesh query. The mesh limits the number of queries in flight, and matchmaking
-  // offers count toward that limit. Without sharing, many overview requests could block matchmaking.
-  let pendingOverview: Promise<QueueOverview> | undefined
-  const queueOverview = () =>
-    (pendingOverview ??= mesh
-      .queryQueues()
-      .then((responses) => mergeReports(queueReport(), responses, mesh.members()))
-      .finally(() => (pendingOverview = undefined)))
 
   return {
-    appDeps: { queues, queueOverview, tickets, matches: new MatchService({ rows, store, starter, runtime }) },
+    appDeps: { queues, queueOverview: sharedOverview(discovery, queueReport), tickets, matches },
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
     receiveOffers,
@@ -132,6 +104,59 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
   }
 }
 
+/** Counts each change, and calls `notify` for each player who can see it. */
+function matchListener(
+  monitor: QueueMonitor,
+  notify: (userId: string, position: TicketPosition) => void,
+): MatchListener {
+  return {
+    ticketChanged(ticket) {
+      monitor.ticketChanged(ticket)
+      notify(ticket.userId, [ticket.version, 0])
+    },
+    matchChanged(match, previous) {
+      monitor.matchChanged(match, previous)
+      if (isSave(match, previous)) return
+      for (const { userId, ticketVersion } of match.teams.flat())
+        notify(userId, [ticketVersion, match.version])
+    },
+  }
+}
+
+/** Sends each offer to its queue's matcher, which can be this server. */
+function exchangeOffers(
+  { metrics, runtime }: MatchmakingDeps,
+  mesh: MatchmakingCluster['discovery'],
+  matchmaker: Matchmaker,
+  digest: string,
+) {
+  const receiveOffers = (json: string) => {
+    const changes = parseOffers(json)
+    if (changes[0]) metrics?.offersTransferred(changes[0].offer.request.queue, 'received')
+    for (const change of changes) matchmaker.receive(change)
+  }
+  const offers = new OfferSender(runtime, (queue, json) => {
+    metrics?.offersTransferred(queue, 'sent')
+    const matcher = selectMatcher(queue, digest, mesh.members())
+    if (matcher && !matcher.isSelf) mesh.send(matcher.name, json)
+    else receiveOffers(json)
+  })
+  return { offers, receiveOffers }
+}
+
+/**
+ * Concurrent overview requests share one mesh query. The mesh limits the number of queries in flight, and matchmaking
+ * offers count toward that limit. Without sharing, many overview requests could block matchmaking.
+ */
+function sharedOverview(mesh: MatchmakingCluster['discovery'], ownReport: () => QueueReport) {
+  let pending: Promise<QueueOverview> | undefined
+  return () =>
+    (pending ??= mesh
+      .queryQueues()
+      .then((responses) => mergeReports(ownReport(), responses, mesh.members()))
+      .finally(() => (pending = undefined)))
+}
+
 /**
  * Returns true if the change is a state update by a game server. Players cannot see that state, so the update needs no
  * change event.
@@ -141,7 +166,7 @@ function isSave(match: Match, previous: Match | undefined): boolean {
 }
 
 /** Falls back to this server's region, so that a main server can host matches when there are no regional servers. */
-function availableRegions({ servers, region }: MatchmakingDeps): string[] {
+function availableRegions(servers: MatchmakingCluster['servers'], region: string): string[] {
   const available = servers
     .list()
     .filter((server) => server.liveness === 'available' && server.isAuthenticated && !server.draining)

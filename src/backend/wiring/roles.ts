@@ -1,55 +1,86 @@
+import type { PlacementPort, RegionDirectory, StartPort } from '../api/ports.ts'
+import type { GameRegionsView } from '../api/schemas/player.ts'
+import type { RegionalConfig } from '../config/server-config.ts'
 import { Forwarder } from '../forwarding/forwarder.ts'
 import { Heartbeat } from '../forwarding/heartbeat.ts'
 import { StartSender } from '../forwarding/start-sender.ts'
 import { Admission } from '../regions/admission.ts'
 import { Breakers } from '../regions/breakers.ts'
-import { KnownServers } from '../regions/known-servers.ts'
+import type { KnownServers } from '../regions/known-servers.ts'
+import type { OpenMesh } from '../regions/mesh-port.ts'
 import { Placer } from '../regions/placement/placer.ts'
 import { CENTRAL_POLICIES } from '../regions/placement/policies.ts'
-import { MAIN_REGION } from '../regions/region.ts'
-import { relocateOnMain, relocateOnRegional } from '../regions/relocation.ts'
+import { type Relocate, relocateOnMain, relocateOnRegional } from '../regions/relocation.ts'
 import { StartDispatcher } from '../regions/start-dispatcher.ts'
-import type { RegionalConfig } from '../config/server-config.ts'
-import { type ComposeDeps, type ComposedServer, composeServer, type Role } from './compose-server.ts'
+import type { GaugeSources } from '../telemetry/metrics.ts'
+import type { ClusterFeature } from './cluster.ts'
+import type { ComposeDeps } from './deps.ts'
+import { describeServer } from './describe-server.ts'
+import type { SessionsFeature } from './sessions.ts'
+
+/** The behavior that differs between main and regional servers. */
+export interface RoleFeature {
+  readonly starts: StartPort
+  readonly chooseRegion: Relocate
+  /** The response fields of `GET /game/regions` that describe this server. */
+  readonly routingHints: Omit<GameRegionsView, 'regions'>
+  /** Returns the URL that other servers use to reach this server, or undefined if the URL is not known yet. */
+  readonly baseUrl: () => string | undefined
+  readonly openMesh: OpenMesh
+  /** A regional server sends heartbeats in the background. */
+  readonly jobs: readonly Heartbeat[]
+  /** Only a main server has these. */
+  readonly regions?: RegionDirectory
+  readonly placement?: PlacementPort
+  readonly gauges?: Pick<GaugeSources, 'regionsAlive' | 'breakersOpen'>
+}
+
+export function composeRole(
+  deps: ComposeDeps,
+  cluster: ClusterFeature,
+  sessions: SessionsFeature,
+): RoleFeature {
+  const { config } = deps
+  return config.role === 'main'
+    ? composeMain(deps, cluster, sessions)
+    : composeRegional({ ...deps, config }, cluster, sessions)
+}
 
 /**
- * Builds a main server, which tracks the regional servers and forwards session starts to them. If no region
- * accepts a session, the main server can host the session itself.
+ * A main server tracks the regional servers and forwards session starts to them. If no region accepts a session, the
+ * main server can host the session itself.
  */
-export function composeMain(deps: ComposeDeps): ComposedServer {
-  const { config, runtime, client, metrics } = deps
-  const servers = new KnownServers(runtime, [MAIN_REGION, config.region])
+function composeMain(
+  { config, client, credentials, openMesh, metrics, runtime }: ComposeDeps,
+  { servers, regionHealth }: ClusterFeature,
+  { service: local }: SessionsFeature,
+): RoleFeature {
+  const { region, placementPolicy: policy, mainAcceptsSessions: acceptsSessions } = config
   const breakers = new Breakers(runtime, metrics)
-  return composeServer(deps, {
-    servers,
-    regions: servers,
-    breakersOpen: () => breakers.openByRegion(servers.list()),
-    regionsAlive: () => countAvailableRegions(servers),
+  const placer = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
+  const gateway = new Forwarder(new StartSender(client, runtime), region, credentials)
+  return {
+    starts: new StartDispatcher({
+      placer,
+      gateway,
+      breakers,
+      events: metrics,
+      runtime,
+      local,
+      acceptsSessions,
+    }),
+    chooseRegion: relocateOnMain(placer, regionHealth, acceptsSessions ? region : undefined),
+    routingHints: CENTRAL_POLICIES.includes(policy) ? { central_placement: true } : {},
     baseUrl: () => config.publicUrl,
-    serve(local, regionHealth) {
-      const policy = config.placementPolicy
-      const placement = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
-      const starts = new StartDispatcher({
-        placer: placement,
-        gateway: new Forwarder(new StartSender(client, runtime), config.region, deps.credentials),
-        breakers,
-        events: metrics,
-        runtime,
-        local,
-        acceptsSessions: config.mainAcceptsSessions,
-      })
-      return {
-        starts,
-        placement,
-        routingHints: CENTRAL_POLICIES.includes(policy) ? { central_placement: true } : {},
-        chooseRegion: relocateOnMain(
-          placement,
-          regionHealth,
-          config.mainAcceptsSessions ? config.region : undefined,
-        ),
-      }
+    openMesh,
+    jobs: [],
+    regions: servers,
+    placement: placer,
+    gauges: {
+      regionsAlive: () => countAvailableRegions(servers),
+      breakersOpen: () => breakers.openByRegion(servers.list()),
     },
-  })
+  }
 }
 
 function countAvailableRegions(servers: KnownServers): number {
@@ -57,69 +88,36 @@ function countAvailableRegions(servers: KnownServers): number {
   return new Set(available.map(({ region }) => region)).size
 }
 
-interface RegionalDeps extends ComposeDeps {
-  readonly config: RegionalConfig
-  /**
-   * Resolves with the URL that the main server uses to reach this server. Rejects if the URL cannot be detected yet.
-   */
-  readonly publicUrl: () => Promise<string>
-}
-
-/** Builds a regional server. A regional server hosts sessions and sends heartbeats to the main server. */
-export function composeRegional(deps: RegionalDeps): ComposedServer {
-  const { config, runtime, log, client, credentials, openMesh } = deps
+/** A regional server hosts sessions and sends heartbeats to the main server. */
+function composeRegional(
+  deps: ComposeDeps & { readonly config: RegionalConfig },
+  { servers, regionHealth }: ClusterFeature,
+  { service: sessions, activeCount }: SessionsFeature,
+): RoleFeature {
+  const { config, client, credentials, runtime, log } = deps
+  const { region, capacity, mainServerUrl } = config
+  const admission = new Admission({ region, capacity, sessions, activeCount, servers })
   let baseUrl = config.publicUrl
-  const publicUrl = async () => (baseUrl = await deps.publicUrl())
-  const servers = new KnownServers(runtime)
-  const role: Role = {
-    servers,
-    baseUrl: () => baseUrl,
-    serve(sessions, regionHealth, activeCount) {
-      const { region, capacity } = config
-      const admission = new Admission({ region, capacity, sessions, activeCount, servers })
-      return {
-        starts: {
-          start: async (request, forwarded, context) => ({
-            kind: 'session',
-            result: await admission.start(request, forwarded, context),
-          }),
-        },
-        routingHints: { server_region: region },
-        chooseRegion: relocateOnRegional(admission, servers, regionHealth, region),
-      }
-    },
+  const detectBaseUrl = async () => (baseUrl ??= await deps.detectPublicUrl(mainServerUrl))
+  const describe = async () => {
+    const [url] = await Promise.all([detectBaseUrl(), activeCount.latest()])
+    return describeServer(config, url, activeCount, deps.isStopping())
   }
-  const server = composeServer(
-    {
-      ...deps,
-      // Detect the public URL before opening the mesh, so that mesh peers and the main server get the same
-      // URL.
-      openMesh: async (events) => {
-        await publicUrl().catch(() => {})
-        return openMesh(events)
-      },
-    },
-    role,
-  )
-  const heartbeat = new Heartbeat({
-    credentials,
-    mainServerUrl: config.mainServerUrl,
-    client,
-    runtime,
-    log,
-    describe: async () => {
-      const [url] = await Promise.all([publicUrl(), server.activeCount.latest()])
-      return server.describe(url)
-    },
-  })
   return {
-    appDeps: server.appDeps,
-    start() {
-      server.start()
-      heartbeat.start()
+    starts: {
+      start: async (request, forwarded, context) => ({
+        kind: 'session',
+        result: await admission.start(request, forwarded, context),
+      }),
     },
-    async stop() {
-      await Promise.all([heartbeat.stop(), server.stop()])
+    chooseRegion: relocateOnRegional(admission, servers, regionHealth, region),
+    routingHints: { server_region: region },
+    baseUrl: () => baseUrl,
+    // Detect the URL before opening the mesh, so that mesh peers and the main server get the same URL.
+    async openMesh(events) {
+      await detectBaseUrl().catch(() => {})
+      return deps.openMesh(events)
     },
+    jobs: [new Heartbeat({ credentials, mainServerUrl, client, runtime, log, describe })],
   }
 }

@@ -3,8 +3,8 @@ import supertest, { type Test } from 'supertest'
 import { type LogFields, type Logger, silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
-import type { AppDeps, PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/ports.ts'
-import { createApp } from '../../../src/backend/app.ts'
+import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/ports.ts'
+import { type AppDeps, createApp } from '../../../src/backend/app.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import type { DispatchResult } from '../../../src/backend/regions/start-dispatcher.ts'
@@ -180,7 +180,7 @@ export class FakeDeps {
         members: () => this.members,
         drain: (...args) => this.drain(...args),
       },
-      players: new PlayerService(memoryPlayers(), runtime, () => []),
+      players: new PlayerService(memoryPlayers(), runtime, []),
       scoreWriters: 'players',
       ...memoryMatchmaking(runtime).appDeps,
       feeds: {

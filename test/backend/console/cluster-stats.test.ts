@@ -62,10 +62,9 @@ function createCluster() {
       traffic,
       store: new StoreMonitor({ check }, { kind: 'embedded' }, runtime),
       activeSessions: () => state.activeSessions,
-      isWatched: () => state.isWatched,
       runtime,
     })
-    stats.start()
+    stats.start(() => state.isWatched)
     responders.set(name, (request) => stats.report(request))
     const series = (of: string, metric: Metric) =>
       stats.history().regions.find((one) => one.region === of)?.[metric] ?? []

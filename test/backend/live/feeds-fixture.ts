@@ -5,7 +5,7 @@ import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
 import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
-import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
@@ -57,8 +57,9 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
   const { runtime, advance } = manualRuntime()
   const store = memorySessionStore(runtime, { rules })
   const unavailable = new Set<string>()
-  const players = new PlayerService(memoryPlayers(), runtime, () => [feeds.players])
-  const feeds: LiveFeeds = new LiveFeeds({
+  const listeners: PlayerListener[] = []
+  const players = new PlayerService(memoryPlayers(), runtime, listeners)
+  const feeds = new LiveFeeds({
     store,
     players,
     scoreWriters: 'players',
@@ -73,6 +74,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     log: silentLogger,
     ...deps,
   })
+  listeners.push(feeds.players)
   feeds.start()
   const withTimeout = <T>(work: Parameters<typeof withDeadline<T>>[2]) => withDeadline(runtime, 5_000, work)
   const { session } = await withTimeout((deadline) =>

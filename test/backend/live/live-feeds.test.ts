@@ -129,7 +129,7 @@ describe('a live feed', () => {
 
   it('[LIVE-3] receives a change within 3 s, even if other servers did not yet know that this server had feeds', async () => {
     const store = memoryPlayers()
-    const players = new PlayerService(store, manualRuntime().runtime, () => [])
+    const players = new PlayerService(store, manualRuntime().runtime, [])
     const { connect, move, advance } = await createFeeds({ players })
     await advance(20_500)
     const client = await connect()

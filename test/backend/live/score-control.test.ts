@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
 import type { LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
-import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { createFeeds, USER } from './feeds-fixture.ts'
@@ -14,9 +14,11 @@ const SECRET = '{"note":"suspect"}'
 /** Returns the feeds of one server, and a second server that shares its store and sends it change events. */
 async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
   const store = memoryPlayers()
-  const players = new PlayerService(store, manualRuntime().runtime, () => [local.feeds.players])
-  const local: Awaited<ReturnType<typeof createFeeds>> = await createFeeds({ players, ...deps })
+  const listeners: PlayerListener[] = []
+  const players = new PlayerService(store, manualRuntime().runtime, listeners)
+  const local = await createFeeds({ players, ...deps })
   const { feeds, runtime } = local
+  listeners.push(feeds.players)
   const mesh = { isLossy: false, sent: [] as string[] }
   const publisher = new ChangePublisher(runtime, (json) => {
     mesh.sent.push(json)
@@ -29,7 +31,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
       playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
     })
   })
-  const remote = new PlayerService(store, runtime, () => [publisher])
+  const remote = new PlayerService(store, runtime, [publisher])
   const context = () => ({ requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger })
   return {
     ...local,

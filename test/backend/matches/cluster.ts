@@ -60,32 +60,39 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     descriptor: { ...REGISTRATION, region: name, role: name, ...main.descriptor },
   })
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
-    memoryMatchmaking(runtime, {
-      queues,
-      store: faults.store,
-      metrics: metrics[self],
-      allocator: {
-        allocate(url, request, deadline) {
-          allocations.push(request)
-          return faults.allocate(url, request, deadline)
+    memoryMatchmaking(
+      runtime,
+      {
+        queues,
+        store: faults.store,
+        metrics: metrics[self],
+        allocator: {
+          allocate(url, request, deadline) {
+            allocations.push(request)
+            return faults.allocate(url, request, deadline)
+          },
         },
       },
-      servers: { list: () => REGIONS },
-      mesh: {
-        members: () => [member('main', self), member('regional', self)],
-        send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
-        queryQueues: async () =>
-          new Map(
-            Object.entries(
-              faults.dropsReports ? {} : { main: main.queueReport(), regional: regional.queueReport() },
+      {
+        servers: { list: () => REGIONS },
+        discovery: {
+          members: () => [member('main', self), member('regional', self)],
+          send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
+          queryQueues: async () =>
+            new Map(
+              Object.entries(
+                faults.dropsReports ? {} : { main: main.queueReport(), regional: regional.queueReport() },
+              ),
             ),
-          ),
+        },
+        publisher: {
+          ticketChanged(userId, position) {
+            if (!faults.dropsEvents)
+              (self === 'main' ? regional : main).followedTickets?.changed(userId, position)
+          },
+        },
       },
-      publish(userId, position) {
-        if (!faults.dropsEvents)
-          (self === 'main' ? regional : main).followedTickets?.changed(userId, position)
-      },
-    })
+    )
   const main = createServer('main')
   const regional = createServer('regional')
   main.start()

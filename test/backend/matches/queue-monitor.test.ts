@@ -200,9 +200,13 @@ describe('the queue overview', () => {
   it('[MATCH-80] concurrent requests share one mesh query', async () => {
     let queries = 0
     const queryQueues = async () => (queries++, new Map())
-    const { appDeps } = memoryMatchmaking(manualRuntime().runtime, {
-      mesh: { members: () => [], send: () => {}, queryQueues },
-    })
+    const { appDeps } = memoryMatchmaking(
+      manualRuntime().runtime,
+      {},
+      {
+        discovery: { members: () => [], send: () => {}, queryQueues },
+      },
+    )
     await Promise.all([appDeps.queueOverview(), appDeps.queueOverview()])
     await appDeps.queueOverview()
     expect(queries).toBe(2)

@@ -194,9 +194,13 @@ describe('region failure detection', () => {
         },
         put: async (row) => void rows.push(row),
       },
-      openMesh: async () => MESH_OF_ONE,
       servers,
       regionHealth: new RegionHealth(servers, runtime),
+      runtime,
+      log: silentLogger,
+    })
+    discovery.start({
+      openMesh: async () => MESH_OF_ONE,
       describe: (baseUrl) => ({
         role: 'main',
         region: 'main',
@@ -206,13 +210,8 @@ describe('region failure detection', () => {
         draining: false,
         isAuthenticated: true,
       }),
-      onBroadcast: () => {},
-      onMessage: () => {},
-      onQueuesQuery: () => ({}),
-      runtime,
-      log: silentLogger,
+      handlers: { onBroadcast: () => {}, onMessage: () => {}, onQueuesQuery: () => ({}) },
     })
-    discovery.start()
     await advance(1_000)
     readMs = 10
     void discovery.drain('eu', true)

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { type Server, createServer } from 'node:net'
-import { publicUrlFinder } from '../../../src/backend/startup/public-url.ts'
+import { detectPublicUrl } from '../../../src/backend/startup/public-url.ts'
 
 const servers: Server[] = []
 
@@ -19,19 +19,14 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close()
 })
 
-const open = { configured: undefined, host: '0.0.0.0', port: () => 8081 }
+const open = { host: '0.0.0.0', port: 8081 }
 
-describe('the public URL of a regional server', () => {
-  it('[HBT-1] is PUBLIC_URL if that variable is set', async () => {
-    const find = publicUrlFinder({ ...open, configured: 'http://eu:8081', mainServerUrl: 'http://main:1' })
-    expect(await find()).toBe('http://eu:8081')
-  })
-
+describe('the public URL of a regional server without PUBLIC_URL', () => {
   it.each(['http://localhost:8080', 'http://127.0.0.1:8080', 'http://[::1]:8080'])(
     '[HBT-1] is localhost when main is at the local address %s',
     async (mainServerUrl) => {
-      const find = publicUrlFinder({ ...open, mainServerUrl })
-      expect(await find()).toBe('http://localhost:8081')
+      const detected = detectPublicUrl({ ...open, mainServerUrl })
+      expect(await detected).toBe('http://localhost:8081')
     },
   )
 
@@ -41,19 +36,19 @@ describe('the public URL of a regional server', () => {
     ['127.0.0.1', 'http://localhost:8081'],
     ['::', 'http://localhost:8081'],
   ])('[HBT-1] with HOST=%s and a local main server, resolves to %s', async (host, url) => {
-    const find = publicUrlFinder({ ...open, host, mainServerUrl: 'http://localhost:8080' })
-    expect(await find()).toBe(url)
+    const detected = detectPublicUrl({ ...open, host, mainServerUrl: 'http://localhost:8080' })
+    expect(await detected).toBe(url)
   })
 
   it("[HBT-1] is localhost when main's name resolves to this machine", async () => {
     const mainServerUrl = (await mainAt('127.0.0.1')).replace('127.0.0.1', '0.0.0.0')
-    const find = publicUrlFinder({ ...open, mainServerUrl })
-    expect(await find()).toBe('http://localhost:8081')
+    const detected = detectPublicUrl({ ...open, mainServerUrl })
+    expect(await detected).toBe('http://localhost:8081')
   })
 
   it('[HBT-1] is unknown while main is unreachable', async () => {
     // Nothing listens on port 1.
-    const find = publicUrlFinder({ ...open, mainServerUrl: 'http://0.0.0.0:1' })
-    await expect(find()).rejects.toThrow('ECONNREFUSED')
+    const detected = detectPublicUrl({ ...open, mainServerUrl: 'http://0.0.0.0:1' })
+    await expect(detected).rejects.toThrow('ECONNREFUSED')
   })
 })

@@ -6,8 +6,8 @@ import type { PlayerStore } from '../../../src/backend/players/player-store.ts'
 import type { OpenMesh } from '../../../src/backend/regions/mesh-port.ts'
 import type { RegionClient } from '../../../src/backend/regions/ports.ts'
 import type { ServerRegistry } from '../../../src/backend/regions/server-registry.ts'
-import type { ComposedServer, ComposeDeps } from '../../../src/backend/wiring/compose-server.ts'
-import { composeMain, composeRegional } from '../../../src/backend/wiring/roles.ts'
+import { type ComposedServer, composeServer } from '../../../src/backend/wiring/compose-server.ts'
+import type { ComposeDeps } from '../../../src/backend/wiring/deps.ts'
 import type { Allocator, MatchStore } from '../../../src/backend/matches/ports.ts'
 import type { Queues } from '../../../src/backend/matches/queue.ts'
 import type { RegionalConfig, ServerConfig } from '../../../src/backend/config/server-config.ts'
@@ -248,12 +248,13 @@ export class FleetServer {
       client: this.#sabotage.client?.(client, server) ?? client,
       registry: this.#sabotage.registry?.(registry, server) ?? registry,
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
+      detectPublicUrl: async () => this.origin,
       metrics: noMetrics,
       acceptWebSocket: acceptSimSocket,
       credentials: CLUSTER_CREDENTIALS,
       isStopping: () => this.#running?.isStopping ?? false,
     }
-    const composed = this.#composeRole(deps)
+    const composed = composeServer(deps)
     const http = serveInMemory(createApp(composed.appDeps))
     return {
       simProcess,
@@ -262,12 +263,6 @@ export class FleetServer {
       http: this.#sabotage.http?.(http, server) ?? http,
       isStopping: false,
     }
-  }
-
-  #composeRole(deps: ComposeDeps): ComposedServer {
-    const { config } = deps
-    if (config.role === 'main') return composeMain(deps)
-    return composeRegional({ ...deps, config, publicUrl: async () => this.origin })
   }
 
   #config(): ServerConfig {

@@ -1,0 +1,116 @@
+import type { Lifecycle } from '../../base/lifecycle.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { systemRuntime } from '../../platform/system-runtime.ts'
+import { version } from '../../platform/version.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import { HttpAllocator } from '../forwarding/http-allocator.ts'
+import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
+import { emitSessionEvents, guardStarts, type Hooks } from '../hooks.ts'
+import { acceptWebSocket } from '../live/web-sockets.ts'
+import { detectPublicUrl } from './public-url.ts'
+import { meshAddresses, openMeshNode } from './mesh-node.ts'
+import { openAccess } from './open-access.ts'
+import { openStore } from './open-store.ts'
+import type { StoreEvents } from '../sessions/ports.ts'
+import { linkToSupervisor } from './supervisor-link.ts'
+import {
+  createMetrics,
+  instrumentMatchStore,
+  instrumentPlayerStore,
+  instrumentSessionStore,
+} from '../telemetry/metrics.ts'
+import type { Tracing } from '../telemetry/tracing.ts'
+import type { ComposeDeps } from '../wiring/deps.ts'
+
+interface ServerState {
+  readonly log: Logger
+  readonly lifecycle: Lifecycle
+  /** Returns the bound port, or the configured port if the server is not listening yet. */
+  readonly port: () => number
+  readonly isStopping: () => boolean
+}
+
+/** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
+export async function openServices(
+  config: ServerConfig,
+  { beforeStart, onSessionEvent }: Hooks,
+  { log, lifecycle, port, isStopping }: ServerState,
+): Promise<ComposeDeps> {
+  const tracer = await openTracer(config, lifecycle, log)
+  const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
+  const metrics = createMetrics(config.region)
+  const emit = emitSessionEvents(onSessionEvent, log)
+  const storeEvents: StoreEvents = {
+    sessionExpired(session) {
+      metrics.sessionExpired(session)
+      emit('ended', session)
+    },
+  }
+  const store = await openStore(config, runtime, storeEvents, log)
+  lifecycle.opened('session store', () => store.close())
+  const client = new UndiciRegionClient()
+  lifecycle.opened('connections to other servers', () => client.close())
+  const values = store.clusterValues
+  const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
+  const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
+  const allocator = new HttpAllocator(webhookSecrets)
+
+  return {
+    ...access,
+    config,
+    version: version(),
+    runtime,
+    log,
+    store: instrumentSessionStore(store, runtime, metrics),
+    auditStore: store,
+    players: instrumentPlayerStore(store.players, runtime, metrics),
+    client,
+    registry: store.serverRegistry,
+    matchmaking: {
+      queues,
+      store: instrumentMatchStore(store.matches, runtime, metrics),
+      allocator,
+      metrics: metrics.matches,
+      tracer,
+    },
+    async openMesh(events) {
+      const addresses = meshAddresses(config)
+      const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
+      return openMeshNode({ addresses, httpPort: port(), secret, events, log, overrides })
+    },
+    detectPublicUrl: (mainServerUrl) => detectPublicUrl({ mainServerUrl, host: config.host, port: port() }),
+    storeInfo: { kind: config.storage.kind, nodes: store.nodes },
+    metrics,
+    tracer,
+    acceptWebSocket,
+    demo: linkToSupervisor(),
+    guardStart: beforeStart && guardStarts(beforeStart, config.region),
+    emitSessionEvent: emit,
+    isStopping,
+  }
+}
+
+/**
+ * Imports the OpenTelemetry SDK only if tracing is on, because the SDK adds 10 MB of memory and 0.2 s of
+ * startup time.
+ */
+async function openTracer(
+  config: ServerConfig,
+  lifecycle: Lifecycle,
+  log: Logger,
+): Promise<Tracing['tracer'] | undefined> {
+  const { tracing } = config.getSecrets()
+  if (!tracing) return undefined
+  const { openTracing } = await import('../telemetry/tracing.ts')
+  const { tracer, close } = openTracing(config, tracing, log)
+  lifecycle.opened('tracing', close)
+  return tracer
+}
+
+function logClockJump(jumpMs: number, log: Logger): void {
+  log.warn('the system clock jumped; the jump will not cause sessions to expire early', {
+    jump_seconds: Math.round(jumpMs / 1000),
+    remedy:
+      'check time synchronization; if the clock is correct now, restart this server so that it uses the new time immediately',
+  })
+}

@@ -1,0 +1,49 @@
+import { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
+import type { AppDeps } from '../app.ts'
+import type { ComposeDeps } from './deps.ts'
+import type { Features } from './features.ts'
+import { readiness } from './readiness.ts'
+
+/** Collects what the Express app needs from each feature. */
+export function composeApi(deps: ComposeDeps, features: Features): AppDeps {
+  const { config, version, acceptWebSocket, metrics, tracer, demo, runtime, log } = deps
+  const { requestTimeoutMs, allowedHosts, scoreWriters } = config
+  const { auth, cluster, sessions, role, players, matchmaking, feeds, webConsole } = features
+  return {
+    runtime,
+    log,
+    version,
+    tracer,
+    requestTimeoutMs,
+    allowedHosts,
+    acceptWebSocket,
+    access: auth.access,
+    rateLimiter: auth.rateLimiter,
+    loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs }),
+    events: {
+      requestFinished(route, method, status, seconds) {
+        metrics.requestFinished(route, method, status, seconds)
+        webConsole.traffic.requestFinished(route, status, seconds)
+      },
+    },
+    metrics: () => metrics.text(),
+    readiness: readiness(deps, () => config.role === 'main' && cluster.discovery.isDiscovering),
+
+    starts: role.starts,
+    sessions: sessions.service,
+    players,
+    scoreWriters,
+    ...matchmaking.appDeps,
+    feeds,
+
+    regionNames: cluster.regionNames,
+    gameRegions: cluster.servers,
+    servers: cluster.discovery,
+    routingHints: role.routingHints,
+    regions: role.regions,
+    placement: role.placement,
+
+    consoleFeeds: webConsole.feeds,
+    demo,
+  }
+}

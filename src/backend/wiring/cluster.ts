@@ -1,0 +1,24 @@
+import { ChangePublisher } from '../live/change-events.ts'
+import { KnownServers } from '../regions/known-servers.ts'
+import { RegionHealth } from '../regions/region-health.ts'
+import { RegionNames } from '../regions/region-names.ts'
+import { MAIN_REGION } from '../regions/region.ts'
+import { ServerDiscovery } from '../regions/server-discovery.ts'
+import type { ComposeDeps } from './deps.ts'
+import type { ServerEvents } from './events.ts'
+
+export type ClusterFeature = ReturnType<typeof composeCluster>
+
+/** Builds this server's view of the other servers, and the broadcasts that notify them of its changes. */
+export function composeCluster({ config, registry, store, runtime, log }: ComposeDeps, events: ServerEvents) {
+  const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
+  const regionHealth = new RegionHealth(servers, runtime)
+  const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
+  const discovery = new ServerDiscovery({ registry, servers, regionHealth, runtime, log })
+  const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll))
+  events.on('localSessionChange', (type, session) => {
+    // A new session has no subscribers yet, so no change event is needed.
+    if (type !== 'started') publisher.sessionChanged(session)
+  })
+  return { servers, regionHealth, regionNames, discovery, publisher }
+}

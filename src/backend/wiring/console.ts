@@ -1,0 +1,70 @@
+import { ClusterObserver } from '../console/cluster-observer.ts'
+import { ClusterStats } from '../console/cluster-stats.ts'
+import { ConsoleFeeds } from '../console/console-feeds.ts'
+import { SessionAudit } from '../console/session-audit.ts'
+import { SessionSample } from '../console/session-sample.ts'
+import { StoreMonitor } from '../console/store-monitor.ts'
+import { TrafficRecorder } from '../console/traffic-recorder.ts'
+import type { AuthFeature } from './auth.ts'
+import type { ClusterFeature } from './cluster.ts'
+import type { ComposeDeps } from './deps.ts'
+import type { ServerEvents } from './events.ts'
+import type { SessionsFeature } from './sessions.ts'
+
+export type ConsoleFeature = ReturnType<typeof composeConsole>
+
+/** Builds the console's WebSockets, and the statistics and events that they stream. */
+export function composeConsole(
+  { config, version, store, storeInfo, auditStore, demo, runtime, log }: ComposeDeps,
+  events: ServerEvents,
+  { identify }: AuthFeature,
+  { servers, discovery, regionHealth }: ClusterFeature,
+  { activeCount }: SessionsFeature,
+) {
+  const traffic = new TrafficRecorder(runtime)
+  const sample = new SessionSample(runtime)
+  const audit = auditStore && new SessionAudit({ store: auditStore, runtime, log })
+  const stats =
+    storeInfo &&
+    new ClusterStats({
+      region: config.region,
+      mesh: discovery,
+      traffic,
+      sample,
+      audit,
+      store: new StoreMonitor(store, storeInfo, runtime),
+      activeSessions: () => activeCount.current,
+      runtime,
+    })
+  const observer = new ClusterObserver({ servers, mesh: discovery, regionHealth, store, runtime })
+  const feeds = new ConsoleFeeds({
+    stats,
+    identity: { role: config.role, region: config.region, version },
+    observer,
+    isDiscovering: () => discovery.isDiscovering,
+    queryViews: () => discovery.queryViews(),
+    ...(identify && { identify }),
+    ...(demo && { demo }),
+    runtime,
+  })
+  events.on('localSessionChange', (type, session) => {
+    sample.record(session)
+    if (type === 'started') traffic.sessionCreated()
+  })
+  events.on('sessionsMoved', (from, to, count) => {
+    feeds.log.moved(from, to, count)
+    observer.sessionsMoved()
+  })
+  return {
+    feeds,
+    stats,
+    traffic,
+    start(): void {
+      feeds.start()
+      stats?.start(() => feeds.isWatched)
+    },
+    async stop(): Promise<void> {
+      await Promise.all([stats?.stop(), audit?.stop(), feeds.stop()])
+    },
+  }
+}

@@ -1,0 +1,24 @@
+import { EventEmitter } from 'node:events'
+import type { ChangeListener } from '../live/change-events.ts'
+import type { SessionListener } from '../sessions/session-events.ts'
+
+type EventArguments = { [Name in keyof ChangeListener]: Parameters<ChangeListener[Name]> } & {
+  /** This server has started, moved or ended a session. */
+  localSessionChange: Parameters<SessionListener>
+}
+
+/**
+ * Carries changes between the features of one server, so that a feature does not need to know who follows its changes.
+ * Each `ChangeListener` method emits the event of the same name.
+ */
+export class ServerEvents extends EventEmitter<EventArguments> implements ChangeListener {
+  readonly sessionChanged = this.#emitter('sessionChanged')
+  readonly sessionsMoved = this.#emitter('sessionsMoved')
+  readonly playerChanged = this.#emitter('playerChanged')
+  readonly playerRemoved = this.#emitter('playerRemoved')
+  readonly ticketChanged = this.#emitter('ticketChanged')
+
+  #emitter<Name extends keyof ChangeListener>(name: Name) {
+    return (...args: EventArguments[Name]) => void (this as EventEmitter).emit(name, ...args)
+  }
+}

@@ -1,0 +1,40 @@
+import { gameRegionsView } from '../api/views.ts'
+import { LiveFeeds } from '../live/live-feeds.ts'
+import { RegionProbe } from '../regions/region-probe.ts'
+import type { ComposeDeps } from './deps.ts'
+import type { ServerEvents } from './events.ts'
+import type { Features } from './features.ts'
+
+/** Builds the players' WebSockets, and subscribes them to the changes that they stream. */
+export function composeLiveFeeds(
+  { config, store, runtime, log }: ComposeDeps,
+  events: ServerEvents,
+  { auth, cluster, sessions, role, players, matchmaking }: Omit<Features, 'feeds' | 'webConsole'>,
+): LiveFeeds {
+  const probe = new RegionProbe({ mesh: cluster.discovery, runtime })
+  const feeds = new LiveFeeds({
+    store,
+    players,
+    tickets: matchmaking.followedTickets,
+    scoreWriters: config.scoreWriters,
+    rateLimiter: auth.rateLimiter,
+    identify: auth.identify,
+    regions: cluster.regionHealth,
+    chooseRegion: role.chooseRegion,
+    isSilent: (region) => probe.isSilent(region),
+    regionUrl: (region) =>
+      gameRegionsView(cluster.servers.list()).regions.find((one) => one.region === region)?.url,
+    ttlMs: config.rules.ttlMs,
+    events: sessions.sessionEvents,
+    runtime,
+    log,
+  })
+  events.on('localSessionChange', (type, session) => {
+    if (type !== 'started') feeds.sessionUpdated(session)
+  })
+  events.on('sessionChanged', (id, version) => feeds.sessionChanged(id, version))
+  events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
+  events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
+  events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
+  return feeds
+}

@@ -1,0 +1,30 @@
+import { dispatchChanges } from '../live/change-events.ts'
+import type { MeshParticipant } from '../regions/server-discovery.ts'
+import type { ComposeDeps } from './deps.ts'
+import { describeServer } from './describe-server.ts'
+import type { ServerEvents } from './events.ts'
+import type { Features } from './features.ts'
+
+/** Returns what this server publishes to the mesh, and how it handles the other servers' messages. */
+export function meshParticipant(
+  { config, isStopping }: ComposeDeps,
+  events: ServerEvents,
+  { sessions, role, matchmaking, feeds, webConsole }: Features,
+): MeshParticipant {
+  return {
+    openMesh: role.openMesh,
+    describe: (origin) => ({
+      ...describeServer(config, role.baseUrl() ?? origin, sessions.activeCount, isStopping()),
+      role: config.role,
+      ...matchmaking.descriptor,
+      ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
+      ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
+    }),
+    handlers: {
+      onBroadcast: (json) => dispatchChanges(json, events),
+      onMessage: matchmaking.receiveOffers,
+      onQueuesQuery: matchmaking.queueReport,
+      onStatsQuery: (request) => webConsole.stats?.report(request),
+    },
+  }
+}
