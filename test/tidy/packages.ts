@@ -18,7 +18,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   '@opentelemetry/resources': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-node': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
-  undici: /^src\/(backend\/forwarding\/undici-region-client|cli\/api\/http)\.ts$/,
+  undici: /^src\/(backend\/forwarding\/(undici-region-client|http-allocator)|cli\/api\/http)\.ts$/,
   standardwebhooks: /^src\/backend\/forwarding\/http-allocator\.ts$/,
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,

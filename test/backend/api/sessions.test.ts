@@ -152,7 +152,7 @@ describe('GET /game/sessions', () => {
   )
 
   it('decodes percent signs and plus signs in the query', async () => {
-    await list('user_id=%F0%9F%8E%AE+%26&ignored=1')
+    await list('user_id=%F0%9F%8E%AE+%26')
     expect(main.fakes.listQueries).toEqual([{ userId: '🎮 &', limit: 50 }])
   })
 

@@ -56,8 +56,8 @@ const operations: Operation[] = described.map(([path, method, operation]) => ({
   callers: operation['x-callers'],
 }))
 
-/** A valid state update, because a server token is verified only after the body. */
-const BODY = '{"state_version":0,"state":null}'
+/** The routes that take a server token get a valid body, because the token is verified only after the body. */
+const bodyFor = (path: string) => (path.endsWith('/state') ? '{"state_version":0,"state":null}' : '{}')
 
 function send(app: Express, method: string, path: string, headers: Record<string, string>, body?: string) {
   const test = request(app)[method.toLowerCase() as 'get'](path).set(headers)
@@ -98,7 +98,13 @@ describe('every route of a protected server', () => {
     const headers = bearer(token)
     for (const operation of operations) {
       const { method, path } = operation
-      const response = await send(main.app, method, path, headers, method === 'GET' ? undefined : BODY)
+      const response = await send(
+        main.app,
+        method,
+        path,
+        headers,
+        method === 'GET' ? undefined : bodyFor(path),
+      )
       const rejection = [401, 403].includes(response.status) ? response.status : undefined
       expect([method, path, rejection]).toEqual([method, path, expectedRejection(operation, kind)])
     }
