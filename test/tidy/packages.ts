@@ -23,7 +23,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,
-  uuid: /^src\/(backend\/(sessions|players|storage\/embedded)|platform|lab\/simulator)\//,
+  uuid: /^src\/(backend\/(sessions|players|storage\/embedded)|platform)\//,
   zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live|matches)\/|mesh-node\/|cli\/api\/|lab\/simulator\/placement\/scenario\.ts$)/,
   'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }
@@ -31,9 +31,9 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
 /** Domain logic gets everything through ports, and the client and the mesh engine also run in browsers. */
 const WITHOUT_NODE = /^src\/(base|client|backend\/(sessions|players|regions)|mesh(?!\/(transport|sdk)))\//
 
-/** The UUID versions that use randomness or the clock. The simulator supplies its own random bytes. */
+/** The UUID versions that use randomness or the clock. */
 const RANDOM_UUID = /\b(v1|v4|v6|v7)\b|\*/
-const MAY_GENERATE_UUIDS = /^src\/(platform|lab\/simulator)\//
+const MAY_GENERATE_UUIDS = /^src\/platform\//
 
 export function packageViolations(imports: readonly Import[]): string[] {
   return imports.flatMap((entry) => {

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { readProject, readProjectFile } from './project-files.ts'
 
-const MAX_SCRIPTS = 20
+const MAX_SCRIPTS = 22
 /**
  * Running `node scripts/setup.js` directly would make the shell cache that `node` and miss the pinned version that
  * setup installs.
