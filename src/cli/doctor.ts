@@ -4,15 +4,15 @@ import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
-import { hasLease } from '../backend/regions/region-health.ts'
-import type { RegistryContent, ServerLease } from '../backend/regions/server-registry.ts'
+import { hasLease } from '../backend/regions/failover/region-health.ts'
+import type { RegistryContent, ServerLease } from '../backend/regions/discovery/server-registry.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore } from '../backend/startup/open-store.ts'
 import { hasStore } from '../backend/storage/embedded/data-file.ts'
 import type { OpenedStore } from '../backend/storage/opened-store.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
-import type { Finding } from '../backend/storage/cassandra/findings.ts'
+import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
 import { findCluster } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, SHELL_COMMAND } from './terminal.ts'
@@ -63,7 +63,7 @@ async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
   try {
     // Run the Cassandra checks first, because they can explain why the store does not open.
     if (storage.kind === 'cassandra') {
-      const { checkCluster } = await import('../backend/storage/cassandra/cluster-check.ts')
+      const { checkCluster } = await import('../backend/storage/cassandra/checks/cluster-check.ts')
       yield* await checkCluster(cassandraOptions(storage, config), systemRuntime())
     }
     store = await openStore(config, systemRuntime(), { sessionExpired() {} }, silentLogger)

@@ -8,7 +8,7 @@ import {
   toAuthenticatedRow,
   toDrainRow,
   toLeaseRow,
-} from '../../src/backend/regions/server-registry.ts'
+} from '../../src/backend/regions/discovery/server-registry.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { regionServer } from '../support/region-server.ts'
 import { get, post, SESSION_ID } from './api/fixture.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { boundedMap } from '../../src/backend/storage/cassandra/call.ts'
+import { boundedMap } from '../../src/backend/storage/cassandra/connection/call.ts'
 import { times } from '../contract/rules/parallel.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { checkCluster } from '../../src/backend/storage/cassandra/cluster-check.ts'
+import { checkCluster } from '../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runGamemesh } from '../e2e/gamemesh-process.ts'
 import { noStoreEvents } from '../support/no-events.ts'

@@ -2,9 +2,9 @@ import cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
-import { connect, type Connection } from '../../src/backend/storage/cassandra/connect.ts'
-import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
-import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/player-store.ts'
+import { connect, type Connection } from '../../src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/connection/levels.ts'
+import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/players/player-store.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000

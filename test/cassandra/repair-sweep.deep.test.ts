@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { connect } from '../../src/backend/storage/cassandra/connect.ts'
-import { DriverTables } from '../../src/backend/storage/cassandra/driver-tables.ts'
-import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
-import { SessionRepository } from '../../src/backend/storage/cassandra/session-repository.ts'
+import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '../../src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/connection/levels.ts'
+import { SessionRepository } from '../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000

@@ -1,8 +1,12 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
-import { connect } from '../../src/backend/storage/cassandra/connect.ts'
-import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
-import { Schema } from '../../src/backend/storage/cassandra/schema.ts'
-import { FORMAT, SCHEMA_STEPS, type SchemaStep } from '../../src/backend/storage/cassandra/schema-steps.ts'
+import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/connection/levels.ts'
+import { Schema } from '../../src/backend/storage/cassandra/schema/schema.ts'
+import {
+  FORMAT,
+  SCHEMA_STEPS,
+  type SchemaStep,
+} from '../../src/backend/storage/cassandra/schema/schema-steps.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES, describeRules } from '../../src/backend/sessions/session.ts'

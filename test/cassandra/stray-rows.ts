@@ -1,6 +1,6 @@
 import { v4 } from 'uuid'
-import { bucketFor } from '../../src/backend/storage/cassandra/active-list.ts'
-import type { SessionKey } from '../../src/backend/storage/cassandra/session-deleter.ts'
+import { bucketFor } from '../../src/backend/storage/cassandra/sessions/active-list.ts'
+import type { SessionKey } from '../../src/backend/storage/cassandra/deletion/session-deleter.ts'
 import type { TestKeyspace } from './keyspaces.ts'
 
 function insert(keyspace: TestKeyspace, table: string, row: object, timestampUs: number) {

@@ -6,7 +6,7 @@ import {
   toDrainRow,
   toOutageRow,
   type ServerDescriptor,
-} from '../../src/backend/regions/server-registry.ts'
+} from '../../src/backend/regions/discovery/server-registry.ts'
 
 type Store = HasClusterValues & HasServerRegistry
 

@@ -8,7 +8,7 @@ import {
   toAuthenticatedRow,
   type ServerLease,
   toLeaseRow,
-} from '../../src/backend/regions/server-registry.ts'
+} from '../../src/backend/regions/discovery/server-registry.ts'
 import { createMetrics } from '../../src/backend/telemetry/metrics.ts'
 import { get, post } from '../backend/api/fixture.ts'
 import { newMain } from '../backend/composed-main.ts'

@@ -28,7 +28,7 @@ import {
   parseRegistryRows,
   toLeaseRow,
   type ServerDescriptor,
-} from '../../src/backend/regions/server-registry.ts'
+} from '../../src/backend/regions/discovery/server-registry.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { openMeshNode } from '../../src/backend/startup/mesh-node.ts'
 import { NO_DEMO } from '../../src/backend/startup/supervisor-link.ts'

@@ -4,7 +4,7 @@ import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import {
   type RepositoryDeps,
   SessionRepository,
-} from '../../src/backend/storage/cassandra/session-repository.ts'
+} from '../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { type ReadView, SimDatabase } from '../simulation/fleet/database/sim-database.ts'
 import { SimTables, type StatementRunner } from '../simulation/fleet/database/sim-tables.ts'
 import { ALL_REPLICAS, type Consistency } from '../simulation/fleet/database/sites.ts'

@@ -8,7 +8,7 @@ import type {
   History,
   ServerStoreHealth,
 } from '../../src/backend/console/state.ts'
-import type { MeshView } from '../../src/backend/regions/mesh-port.ts'
+import type { MeshView } from '../../src/backend/regions/discovery/mesh-port.ts'
 import { regionColor } from '../components/regions.ts'
 import { parseRawJson } from '../../src/base/exact-json.ts'
 import { strings } from './language.ts'

@@ -1,4 +1,4 @@
-import type { MeshView } from '../../src/backend/regions/mesh-port.ts'
+import type { MeshView } from '../../src/backend/regions/discovery/mesh-port.ts'
 import type { MeshMessages } from './i18n/pages/mesh.ts'
 
 export function meshHeadline(views: readonly MeshView[], messages: MeshMessages): string {

@@ -4,7 +4,7 @@ import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { DOCS_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
-import { openApiDocument } from './openapi.ts'
+import { openApiDocument } from './openapi/openapi.ts'
 
 /** Swagger UI is served from the installed package instead of a CDN, so that the page works offline. */
 const SWAGGER_UI_ROOT = dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'))

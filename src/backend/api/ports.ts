@@ -2,11 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { AcceptSocket } from '../../platform/http/sockets.ts'
-import type { MeshMember } from '../regions/mesh-port.ts'
+import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { Placer } from '../regions/placement/placer.ts'
 import type { PlacedStartRequest } from '../regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
-import type { DispatchResult } from '../regions/start-dispatcher.ts'
+import type { DispatchResult } from '../regions/dispatch/start-dispatcher.ts'
 import type { SessionService } from '../sessions/session-service.ts'
 
 /** Completes a WebSocket handshake. Production uses the `ws` package, and the simulator uses its virtual network. */

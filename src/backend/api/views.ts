@@ -1,4 +1,4 @@
-import type { MeshMember } from '../regions/mesh-port.ts'
+import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { Explanation } from '../regions/placement/placer.ts'
 import type { KnownRegion } from '../regions/region-names.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { every, runGuarded, type Runtime } from '../../base/runtime-port.ts'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
-import type { Mesh } from '../regions/mesh-port.ts'
+import type { Mesh } from '../regions/discovery/mesh-port.ts'
 import { mergeHistory } from './history.ts'
 import type { SessionAudit } from './session-audit.ts'
 import type { SessionSample } from './session-sample.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
-import type { MeshView } from '../regions/mesh-port.ts'
+import type { MeshView } from '../regions/discovery/mesh-port.ts'
 import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
 import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/sockets.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'

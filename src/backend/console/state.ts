@@ -1,4 +1,4 @@
-import type { MeshView } from '../regions/mesh-port.ts'
+import type { MeshView } from '../regions/discovery/mesh-port.ts'
 
 /**
  * A message from the server to the browser console in `web/console`. Messages contain raw data. The browser formats the

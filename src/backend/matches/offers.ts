@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
-import type { MeshMember } from '../regions/mesh-port.ts'
+import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { MAX_MATCH_PLAYERS, MAX_SKILL, type Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { MeshMember } from '../regions/mesh-port.ts'
+import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { selectMatcher } from './offers.ts'
 
 export const WINDOW_MINUTES = 15

@@ -2,10 +2,10 @@ import { type Deadline, within } from '../../base/runtime-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import { RegionInUseError, RegionNotFoundError } from './errors.ts'
-import type { KnownServers } from './known-servers.ts'
-import type { RegionHealth } from './region-health.ts'
+import type { KnownServers } from './discovery/known-servers.ts'
+import type { RegionHealth } from './failover/region-health.ts'
 import { acceptsSessions } from './region-load.ts'
-import { type ServerRegistry, toRemovedRow } from './server-registry.ts'
+import { type ServerRegistry, toRemovedRow } from './discovery/server-registry.ts'
 
 export interface KnownRegion {
   readonly region: string

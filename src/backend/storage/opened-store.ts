@@ -1,7 +1,7 @@
 import type { HasMatchStore } from '../matches/ports.ts'
 import type { HasPlayerStore } from '../players/player-store.ts'
 import type { HasClusterValues } from '../regions/cluster-secret.ts'
-import type { HasServerRegistry } from '../regions/server-registry.ts'
+import type { HasServerRegistry } from '../regions/discovery/server-registry.ts'
 import type { DeletionMarkers, SessionStore } from '../sessions/ports.ts'
 
 export interface HasNodes {

@@ -1,9 +1,9 @@
 import { ChangePublisher } from '../live/change-events.ts'
-import { KnownServers } from '../regions/known-servers.ts'
-import { RegionHealth } from '../regions/region-health.ts'
+import { KnownServers } from '../regions/discovery/known-servers.ts'
+import { RegionHealth } from '../regions/failover/region-health.ts'
 import { RegionNames } from '../regions/region-names.ts'
 import { MAIN_REGION } from '../regions/region.ts'
-import { ServerDiscovery } from '../regions/server-discovery.ts'
+import { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
 

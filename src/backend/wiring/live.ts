@@ -1,6 +1,6 @@
 import { gameRegionsView } from '../api/views.ts'
 import { LiveFeeds } from '../live/live-feeds.ts'
-import { RegionProbe } from '../regions/region-probe.ts'
+import { RegionProbe } from '../regions/failover/region-probe.ts'
 import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
 import type { Features } from './features.ts'

@@ -14,8 +14,8 @@ import { QueueMonitor } from '../matches/queue-monitor.ts'
 import { mergeReports, type QueueOverview, type QueueReport } from '../matches/queue-report.ts'
 import type { Queues } from '../matches/queue.ts'
 import { TicketService } from '../matches/ticket-service.ts'
-import type { KnownServers } from '../regions/known-servers.ts'
-import type { ServerDiscovery } from '../regions/server-discovery.ts'
+import type { KnownServers } from '../regions/discovery/known-servers.ts'
+import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 
 /** The parts of matchmaking that differ between production and the simulation. */
 export interface MatchmakingPorts {

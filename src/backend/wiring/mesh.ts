@@ -1,5 +1,5 @@
 import { dispatchChanges } from '../live/change-events.ts'
-import type { MeshParticipant } from '../regions/server-discovery.ts'
+import type { MeshParticipant } from '../regions/discovery/server-discovery.ts'
 import type { ComposeDeps } from './deps.ts'
 import { describeServer } from './describe-server.ts'
 import type { ServerEvents } from './events.ts'

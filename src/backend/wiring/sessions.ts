@@ -1,4 +1,4 @@
-import { Evacuation } from '../regions/evacuation.ts'
+import { Evacuation } from '../regions/failover/evacuation.ts'
 import { ActiveCount } from '../sessions/active-count.ts'
 import { ExpirySweep } from '../sessions/expiry-sweep.ts'
 import { RetentionSweep } from '../sessions/retention-sweep.ts'

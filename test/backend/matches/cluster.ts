@@ -9,7 +9,7 @@ import type {
 } from '../../../src/backend/matches/ports.ts'
 import type { Queue } from '../../../src/backend/matches/queue.ts'
 import type { TicketRequest } from '../../../src/backend/matches/ticket.ts'
-import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
+import type { MeshMember } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import type { RegionInstance } from '../../../src/backend/regions/region.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'

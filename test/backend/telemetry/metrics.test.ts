@@ -8,7 +8,7 @@ import {
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memorySessionStore } from '../../support/memory-session-store.ts'
-import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
+import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/dispatch/breakers.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { activeSession, endedSession, get, post } from '../api/fixture.ts'
 import { newMain } from '../composed-main.ts'

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { connect, type Connection } from '../../../src/backend/storage/cassandra/connect.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/levels.ts'
+import { connect, type Connection } from '../../../src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import {
   CassandraMatchStore,
   MAX_WRITES_IN_FLIGHT,
-} from '../../../src/backend/storage/cassandra/match-store.ts'
+} from '../../../src/backend/storage/cassandra/matches/match-store.ts'
 import { DeadlineExceededError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { connect } from '../../../src/backend/storage/cassandra/connect.ts'
-import { DriverTables } from '../../../src/backend/storage/cassandra/driver-tables.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/levels.ts'
+import { connect } from '../../../src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { runtime, testKeyspace } from '../keyspaces.ts'
 import { tablePortContract } from '../../contract/table-port-contract.ts'
 

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { MAX_DELETED_PER_BATCH } from '../../../src/backend/storage/cassandra/session-deleter.ts'
+import { MAX_DELETED_PER_BATCH } from '../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
 import { uniformRoundTrips } from '../../support/sites/network.ts'
 import { inTime, runtime } from '../keyspaces.ts'
 import { exit, find, mapConcurrently, start } from './play.ts'

@@ -6,7 +6,7 @@ import {
   INSERT_TIMESTAMP_US,
   type PlainWrite,
   type RowDeletion,
-} from '../../../src/backend/storage/cassandra/table-port.ts'
+} from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { endedRow, type Tables } from './tables.ts'
 
 export function deletionRules({ call, newSession, newOperation }: Tables): void {

@@ -4,7 +4,7 @@ import {
   type Session,
   type SessionRules,
 } from '../../../src/backend/sessions/session.ts'
-import { bucketFor } from '../../../src/backend/storage/cassandra/active-list.ts'
+import { bucketFor } from '../../../src/backend/storage/cassandra/sessions/active-list.ts'
 import { EPOCH_MS } from '../../../src/lab/simulator/world/scheduler.ts'
 import type { Violation } from '../../../src/lab/simulator/world/trace.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'

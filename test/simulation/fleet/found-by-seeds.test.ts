@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
 import { ALL_REPLICAS } from './database/sites.ts'
-import { derivedTimestampUs } from '../../../src/backend/storage/cassandra/derived-rows.ts'
+import { derivedTimestampUs } from '../../../src/backend/storage/cassandra/sessions/derived-rows.ts'
 import { SimClock } from '../../../src/lab/simulator/world/scheduler.ts'
 import { repositoryOnTables } from './database/repository-on-tables.ts'
 

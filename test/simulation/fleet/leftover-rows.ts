@@ -1,5 +1,5 @@
-import { MAX_CLOCK_SKEW_MS } from '../../../src/backend/storage/cassandra/keep-alives.ts'
-import { markerKey } from '../../../src/backend/storage/cassandra/session-deleter.ts'
+import { MAX_CLOCK_SKEW_MS } from '../../../src/backend/storage/cassandra/sessions/keep-alives.ts'
+import { markerKey } from '../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
 import { EPOCH_MS } from '../../../src/lab/simulator/world/scheduler.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import { ALL_REPLICAS, REQUIRED_REPLICAS } from './database/sites.ts'

@@ -3,7 +3,11 @@ import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../src/backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
 import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
-import type { Decision, PlainWrite, TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
+import type {
+  Decision,
+  PlainWrite,
+  TablePort,
+} from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'

@@ -1,4 +1,4 @@
-import type { DeletionPort } from '../../../src/backend/storage/cassandra/table-port.ts'
+import type { DeletionPort } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'

@@ -1,5 +1,5 @@
-import type { Mesh } from '../../../src/backend/regions/mesh-port.ts'
-import type { Decision } from '../../../src/backend/storage/cassandra/table-port.ts'
+import type { Mesh } from '../../../src/backend/regions/discovery/mesh-port.ts'
+import type { Decision } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'

@@ -2,7 +2,7 @@ import type {
   Decision,
   DecisionOutcome,
   TablePort,
-} from '../../../src/backend/storage/cassandra/table-port.ts'
+} from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'

@@ -1,4 +1,8 @@
-import type { PlainWrite, ReadLevel, TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
+import type {
+  PlainWrite,
+  ReadLevel,
+  TablePort,
+} from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'

@@ -1,4 +1,4 @@
-import { MAX_KNOWN_SERVERS } from '../known-servers.ts'
+import { MAX_KNOWN_SERVERS } from '../discovery/known-servers.ts'
 import { serverKey, type RegionInstance } from '../region.ts'
 import { groupKey, capacityShare } from '../region-load.ts'
 

@@ -4,23 +4,28 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import type { StoreEvents } from '../../sessions/ports.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
-import type { ServerRegistry } from '../../regions/server-registry.ts'
+import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
 import type { OpenedStore } from '../opened-store.ts'
-import { describeCluster, logClusterFindings } from './cluster-check.ts'
-import { CassandraClusterValues } from './cluster-values.ts'
-import { connect, type Connection } from './connect.ts'
-import { DriverTables } from './driver-tables.ts'
-import { checkSerialLevel, replicaDataCenters, consistencyLevels, prefersLocalCommit } from './levels.ts'
-import { LocalCommitGuard } from './local-commit.ts'
-import { CassandraMatchStore } from './match-store.ts'
-import { readNodes } from './node-settings.ts'
+import { describeCluster, logClusterFindings } from './checks/cluster-check.ts'
+import { CassandraClusterValues } from './cluster/cluster-values.ts'
+import { connect, type Connection } from './connection/connect.ts'
+import { DriverTables } from './sessions/driver-tables.ts'
+import {
+  checkSerialLevel,
+  replicaDataCenters,
+  consistencyLevels,
+  prefersLocalCommit,
+} from './connection/levels.ts'
+import { LocalCommitGuard } from './connection/local-commit.ts'
+import { CassandraMatchStore } from './matches/match-store.ts'
+import { readNodes } from './checks/node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
-import { SLOW_SWEEP } from './repair.ts'
-import { Schema } from './schema.ts'
-import { CassandraPlayerStore } from './player-store.ts'
-import { CassandraServerRegistry } from './server-registry.ts'
-import { SessionRepository } from './session-repository.ts'
-import { initSettings, readRules, writeRules } from './rules.ts'
+import { SLOW_SWEEP } from './sessions/repair.ts'
+import { Schema } from './schema/schema.ts'
+import { CassandraPlayerStore } from './players/player-store.ts'
+import { CassandraServerRegistry } from './cluster/server-registry.ts'
+import { SessionRepository } from './sessions/session-repository.ts'
+import { initSettings, readRules, writeRules } from './schema/rules.ts'
 
 /**
  * Connects to Cassandra, migrates the schema and opens the session store. If startup fails, rejects with an

@@ -5,7 +5,7 @@ import {
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
-} from '../../regions/server-registry.ts'
+} from '../../regions/discovery/server-registry.ts'
 import type { Environment, ServerRow } from './environment.ts'
 
 /**

@@ -10,7 +10,7 @@ import { SimTables } from './sim-tables.ts'
 import { Scheduler, SimClock } from '../../../../src/lab/simulator/world/scheduler.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
 import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
-import { SessionRepository } from '../../../../src/backend/storage/cassandra/session-repository.ts'
+import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 
 const CALL_MS = 5_000
 const SWEEP = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: CALL_MS / 2 }

@@ -12,7 +12,7 @@ import {
   type OwnerRow,
   type PlainWrite,
   type PublicRow,
-} from '../../../../src/backend/storage/cassandra/table-port.ts'
+} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
 import { toAuthorityRow, toCells, number, asString, UserPartition } from './user-partition.ts'
 

@@ -19,7 +19,7 @@ import {
   type StoredPlayer,
   type SessionRef,
 } from '../../../../src/backend/players/player-store.ts'
-import { UserQueue } from '../../../../src/backend/storage/cassandra/user-queue.ts'
+import { UserQueue } from '../../../../src/backend/storage/cassandra/sessions/user-queue.ts'
 
 /** Maps each player ID to the player's past states, oldest first. Removing a player clears that history. */
 export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {

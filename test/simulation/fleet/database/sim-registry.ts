@@ -6,7 +6,7 @@ import {
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
-} from '../../../../src/backend/regions/server-registry.ts'
+} from '../../../../src/backend/regions/discovery/server-registry.ts'
 import type { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'

@@ -7,7 +7,7 @@ import { SimTables } from './sim-tables.ts'
 import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
 import { SimProcess } from '../../world/sim-process.ts'
 import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
-import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/table-port.ts'
+import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 
 const LATEST_MS = 10_000
 

@@ -17,7 +17,7 @@ import {
   type Slot,
   type TablePort,
   type UserView,
-} from '../../../../src/backend/storage/cassandra/table-port.ts'
+} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import type { Coordinator, RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'

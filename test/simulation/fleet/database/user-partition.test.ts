@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
-import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/table-port.ts'
+import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { ALL_REPLICAS } from './sites.ts'
 import { nowhere, UserPartition } from './user-partition.ts'
 

@@ -1,0 +1,170 @@
+import {
+  BODY_ERRORS,
+  jsonBody,
+  jsonResponse,
+  type Operation,
+  problemResponse,
+  retryableResponse,
+  UNAVAILABLE,
+} from './operation-helpers.ts'
+import {
+  cancelQuery,
+  ticketQuery,
+  endRequest,
+  leaveRequest,
+  matchParams,
+  stateRequest,
+  ticketRequest,
+  unreachableRequest,
+} from '../schemas/match-requests.ts'
+import { matchResponse, stateProblem, ticketProblem, ticketResponse } from '../schemas/match.ts'
+import { playerParams } from '../schemas/player.ts'
+
+const TICKET_ROUTE = {
+  path: '/game/players/{player_id}/ticket',
+  roles: ['player', 'game-server', 'operator'],
+  tags: ['matches'],
+  requestParams: { path: playerParams },
+} satisfies Partial<Operation>
+
+const INVALID_TICKET = problemResponse(
+  'The request is invalid, or `number` is higher than the player’s next ticket number.',
+  ticketProblem,
+)
+const NO_TICKET = problemResponse('The player has never had a ticket, so the next `number` is 1.')
+
+const MATCH_ROUTE = { tags: ['matches'], requestParams: { path: matchParams } }
+
+const MATCH_RESPONSES = {
+  200: jsonResponse('The current match.', matchResponse),
+  404: problemResponse('The match does not exist, or the player is not a member.'),
+  503: UNAVAILABLE,
+}
+
+const WRITERS =
+  'In shared-state mode, any remaining member can call this. In game-server mode, the current game server calls it with its `server_token`, retries on 503, and must stop on `superseded`.'
+
+export const MATCH_OPERATIONS: readonly Operation[] = [
+  {
+    ...TICKET_ROUTE,
+    method: 'put',
+    operationId: 'createTicket',
+    summary: 'Enter a matchmaking queue',
+    description:
+      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets.',
+    requestBody: jsonBody(ticketRequest),
+    responses: {
+      201: jsonResponse('The ticket. A retry returns its current state.', ticketResponse),
+      ...BODY_ERRORS,
+      400: INVALID_TICKET,
+      409: problemResponse(
+        'The player is already waiting or playing (`ticket_open`), or `number` belongs to another ticket (`ticket_number_used`).',
+        ticketProblem,
+      ),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    ...TICKET_ROUTE,
+    method: 'get',
+    operationId: 'getTicket',
+    summary: 'Get a player’s ticket and its match',
+    description:
+      'Keeps a waiting ticket in the queue for 10 s, unless the token is read-only or `keep_alive` is `false`.',
+    requestParams: { path: playerParams, query: ticketQuery },
+    responses: {
+      200: jsonResponse('The player’s most recent ticket.', ticketResponse),
+      400: problemResponse('The player ID is invalid.'),
+      404: NO_TICKET,
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    ...TICKET_ROUTE,
+    method: 'delete',
+    operationId: 'cancelTicket',
+    summary: 'Cancel a ticket',
+    requestParams: { path: playerParams, query: cancelQuery },
+    responses: {
+      200: jsonResponse('The ticket, which is canceled or had already timed out.', ticketResponse),
+      400: INVALID_TICKET,
+      404: NO_TICKET,
+      409: problemResponse(
+        'The match has started (`already_matched`), `number` belongs to an earlier ticket (`ticket_number_used`), or the previous ticket is still open (`ticket_open`).',
+        ticketProblem,
+      ),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'get',
+    path: '/game/matches/{match_id}',
+    roles: ['player', 'game-server', 'operator'],
+    acceptsServerToken: true,
+    operationId: 'getMatch',
+    summary: 'Get a match',
+    responses: { ...MATCH_RESPONSES, 400: problemResponse('The match ID is invalid.') },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'put',
+    path: '/game/matches/{match_id}/state',
+    roles: ['player', 'operator'],
+    acceptsServerToken: true,
+    operationId: 'updateMatchState',
+    summary: 'Replace a match’s state',
+    description: `The update succeeds only if \`state_version\` is current. ${WRITERS}`,
+    requestBody: jsonBody(stateRequest),
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The state has changed (`version_conflict`), the outcome of this `update_id` is no longer stored (`version_too_old`), the match has ended (`match_ended`), or the game server must stop (`superseded`).',
+        stateProblem,
+      ),
+      429: retryableResponse(
+        'The caller exceeded its rate limit, or the match exceeded five updates per second (one per second in game-server mode).',
+      ),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/end',
+    roles: ['player', 'operator'],
+    acceptsServerToken: true,
+    operationId: 'endMatch',
+    summary: 'End a match',
+    description: `The first request sets the result, and every request returns that result. ${WRITERS}`,
+    requestBody: { ...jsonBody(endRequest), required: false },
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse('The game server must stop (`superseded`).'),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/leave',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'leaveMatch',
+    summary: 'Leave a match permanently',
+    description: 'The match ends when its last member leaves. Safe to retry.',
+    requestBody: { ...jsonBody(leaveRequest), required: false },
+    responses: { ...MATCH_RESPONSES, ...BODY_ERRORS },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/unreachable',
+    roles: ['player', 'operator'],
+    operationId: 'reportUnreachable',
+    summary: 'Report that a match’s game server is unreachable',
+    description:
+      'The match fails over when more than half of the remaining members report the current game server as unreachable within 15 s. If an operator omits `user_id`, the match fails over immediately.',
+    requestBody: jsonBody(unreachableRequest),
+    responses: { ...MATCH_RESPONSES, ...BODY_ERRORS },
+  },
+]

@@ -1,0 +1,66 @@
+import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiPathsObject } from 'zod-openapi'
+import type { Role } from '../../../platform/http/callers.ts'
+import { problemResponse, retryableResponse } from './operation-helpers.ts'
+import { COMMON_OPERATIONS, MAIN_OPERATIONS } from './operations.ts'
+
+const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')
+
+export function openApiDocument(version: string, role: 'main' | 'regional'): object {
+  const paths: ZodOpenApiPathsObject = {}
+  const operations = role === 'main' ? [...COMMON_OPERATIONS, ...MAIN_OPERATIONS] : COMMON_OPERATIONS
+  for (const { method, path, roles, acceptsServerToken = false, ...operation } of operations) {
+    operation.responses = { ...operation.responses, default: OTHER_ERROR }
+    paths[path] = {
+      ...paths[path],
+      [method]: roles ? withAuth(operation, roles, acceptsServerToken) : operation,
+    }
+  }
+  return createDocument({
+    openapi: '3.1.1',
+    info: {
+      title: 'Gamemesh',
+      version,
+      description: 'Places each game session in the best region for the player and stores it durably.',
+      license: { name: 'MIT', identifier: 'MIT' },
+    },
+    servers: [{ url: '/', description: 'This server' }],
+    tags: [
+      { name: 'sessions', description: 'Game sessions. Any server can handle any session.' },
+      { name: 'players', description: 'Scores and metadata. Every server returns the same data.' },
+      { name: 'matches', description: 'Matchmaking tickets and matches. Any server can handle any match.' },
+      { name: 'regions', description: 'Manage the regions and servers of the cluster.' },
+      { name: 'server', description: 'Health checks, metrics and this OpenAPI document.' },
+    ],
+    components: {
+      securitySchemes: {
+        token: {
+          type: 'http',
+          scheme: 'bearer',
+          description:
+            'A player token from your login service, or a game server or operator token from `gamemesh token`. A token is required if PLAYER_KEY is set. Even without PLAYER_KEY, operator-only routes require a token if the server listens on a non-loopback address.',
+        },
+        serverToken: {
+          type: 'http',
+          scheme: 'bearer',
+          description: 'The `server_token` that the allocator received. It is valid for one match only.',
+        },
+      },
+    },
+    paths,
+  })
+}
+
+/** Adds the security scheme, the accepted roles, and the responses for authentication and rate limit errors. */
+function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[], acceptsServerToken: boolean) {
+  return {
+    ...operation,
+    security: [{ token: [] }, ...(acceptsServerToken ? [{ serverToken: [] }] : []), {}],
+    'x-callers': acceptsServerToken ? [...roles, 'server-token'] : roles,
+    responses: {
+      ...(roles.includes('player') && { 429: retryableResponse('The player exceeded the rate limit.') }),
+      ...operation.responses,
+      401: problemResponse('The token is missing or invalid.'),
+      403: problemResponse('The token does not allow this operation, or belongs to another user or region.'),
+    },
+  }
+}

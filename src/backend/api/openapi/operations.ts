@@ -1,0 +1,368 @@
+import { z } from 'zod'
+import { MATCH_OPERATIONS } from './match-operations.ts'
+import {
+  BODY_ERRORS,
+  jsonBody,
+  jsonResponse,
+  type Operation,
+  problemResponse,
+  retryableResponse,
+  UNAVAILABLE,
+} from './operation-helpers.ts'
+import { PLAYER_OPERATIONS } from './player-operations.ts'
+import { healthResponse, readyResponse } from '../schemas/health.ts'
+import { placementExplanation } from '../schemas/placement.ts'
+import { gameRegions } from '../schemas/player.ts'
+import { queueList } from '../schemas/queue.ts'
+import {
+  drainResponse,
+  regionList,
+  regionParams,
+  regionStatusList,
+  registerResponse,
+  registerRequest,
+  removalResponse,
+  serverList,
+} from '../schemas/region.ts'
+import { sessionListQuery } from '../schemas/session-list.ts'
+import {
+  exitResponse,
+  exitRequest,
+  heartbeatResponse,
+  liveHeaders,
+  liveQuery,
+  moveRequest,
+  sessionPage,
+  sessionParams,
+  sessionWithMoves,
+  startResponse,
+  startHeaders,
+  startRequest,
+  userParams,
+} from '../schemas/session.ts'
+
+/** The routes that every server has. */
+export const COMMON_OPERATIONS: readonly Operation[] = [
+  {
+    method: 'post',
+    path: '/game/start',
+    roles: ['player', 'game-server', 'main', 'operator'],
+    operationId: 'startSession',
+    summary: 'Start or resume a session',
+    tags: ['sessions'],
+    requestParams: { header: startHeaders },
+    requestBody: jsonBody(startRequest),
+    responses: {
+      200: jsonResponse('An existing session, in its current state.', startResponse),
+      201: jsonResponse('A new session.', startResponse),
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The user already has an active session and the policy is `reject` (`active_session_exists`), or the session ID is taken.',
+      ),
+      429: retryableResponse(
+        'The player exceeded the rate limit, or the request was sent directly to a region that is at capacity (`region_full`) or draining (`region_draining`).',
+      ),
+      '4XX': problemResponse(
+        'The `beforeStart` hook rejected the request (`rejected`). The hook sets the HTTP status.',
+      ),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'post',
+    path: '/game/exit',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'exitSession',
+    summary: 'End a session',
+    description: 'Safe to retry: a repeated request gets the same response.',
+    tags: ['sessions'],
+    requestBody: jsonBody(exitRequest),
+    responses: {
+      200: jsonResponse('The session has ended.', exitResponse),
+      ...BODY_ERRORS,
+      404: problemResponse('The session does not exist.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'post',
+    path: '/game/sessions/{session_id}/heartbeat',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'keepSessionAlive',
+    summary: 'Send a heartbeat to keep a session alive',
+    tags: ['sessions'],
+    requestParams: { path: sessionParams },
+    responses: {
+      200: jsonResponse('The session is still active.', heartbeatResponse),
+      400: problemResponse('The session ID is not a UUID.'),
+      404: problemResponse('The session does not exist.'),
+      409: problemResponse('The session has ended.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'post',
+    path: '/game/sessions/{session_id}/move',
+    roles: ['operator'],
+    operationId: 'moveSession',
+    summary: 'Move an active session to another region',
+    tags: ['sessions'],
+    requestParams: { path: sessionParams },
+    requestBody: jsonBody(moveRequest),
+    responses: {
+      200: jsonResponse('The session, now in the requested region.', sessionWithMoves),
+      ...BODY_ERRORS,
+      404: problemResponse(
+        'The session or the region does not exist. For an unknown region, `known_regions` lists the valid names.',
+      ),
+      409: problemResponse('The session has ended.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/game/sessions/{session_id}',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'getSession',
+    summary: 'Get a session',
+    tags: ['sessions'],
+    requestParams: { path: sessionParams },
+    responses: {
+      200: jsonResponse('The session.', sessionWithMoves),
+      400: problemResponse('The session ID is not a UUID.'),
+      404: problemResponse('The session does not exist.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/game/sessions',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'listSessions',
+    summary: 'List a user’s sessions or a region’s active sessions',
+    // Only the description states which query parameters can be combined. A `oneOf` schema would need an object
+    // parameter, which clients such as openapi-fetch would serialize as `filter[user_id]`.
+    description:
+      'Pass either `user_id`, or `region` with `status=active`. Passing both or neither returns 400.',
+    tags: ['sessions'],
+    requestParams: { query: sessionListQuery },
+    responses: {
+      200: jsonResponse('One page of sessions, newest first.', sessionPage),
+      400: problemResponse('The query is invalid.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/game/sessions/{session_id}/live',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'followSession',
+    summary: 'Stream session and score updates over a WebSocket',
+    description:
+      'Connect with a WebSocket client, which sets the handshake headers. docs/client.md describes the messages.',
+    tags: ['sessions'],
+    requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
+    responses: {
+      101: { description: 'The connection was upgraded to a WebSocket.' },
+      400: problemResponse('The session ID, the query or the handshake is invalid.'),
+      404: problemResponse('The session does not exist.'),
+      426: problemResponse('The request is not a WebSocket handshake.'),
+      503: UNAVAILABLE,
+    },
+  },
+  ...PLAYER_OPERATIONS,
+  ...MATCH_OPERATIONS,
+  {
+    method: 'get',
+    path: '/game/regions',
+    operationId: 'listGameRegions',
+    summary: 'List the regions that accept sessions',
+    tags: ['sessions'],
+    responses: { 200: jsonResponse('The regions and their URLs, sorted by name.', gameRegions) },
+  },
+  {
+    method: 'delete',
+    path: '/api/users/{user_id}',
+    roles: ['operator'],
+    operationId: 'eraseUser',
+    summary: 'Erase a user',
+    description:
+      "Ends the user's active session, and deletes all of the user's sessions, scores and metadata.",
+    tags: ['players'],
+    requestParams: { path: userParams },
+    responses: {
+      204: { description: 'The store holds no data about the user.' },
+      400: BODY_ERRORS[400],
+      503: retryableResponse('The erasure is incomplete. Repeat the request to continue it.'),
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/regions/status',
+    roles: ['region', 'operator'],
+    operationId: 'listRegionStatuses',
+    summary: 'List the status of every region',
+    description: 'Includes regions that have no running server.',
+    tags: ['regions'],
+    responses: {
+      200: jsonResponse('One entry for each region, sorted by name.', regionStatusList),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/servers',
+    roles: ['region', 'operator'],
+    operationId: 'listServers',
+    summary: 'List all servers in the mesh',
+    tags: ['regions'],
+    responses: { 200: jsonResponse('The main and regional servers, as this server sees them.', serverList) },
+  },
+  {
+    method: 'get',
+    path: '/api/queues',
+    roles: ['operator'],
+    operationId: 'listQueues',
+    summary: 'List the matchmaking queues and recent matches',
+    tags: ['matches'],
+    responses: {
+      200: jsonResponse(
+        'Queue statistics, merged from the servers that responded within one second.',
+        queueList,
+      ),
+    },
+  },
+  {
+    method: 'get',
+    path: '/health',
+    operationId: 'health',
+    summary: 'Check that the process is running',
+    tags: ['server'],
+    responses: {
+      200: jsonResponse('The process is running. Its dependencies are not checked.', healthResponse),
+    },
+  },
+  {
+    method: 'get',
+    path: '/ready',
+    operationId: 'ready',
+    summary: 'Check that the server is ready for requests',
+    tags: ['server'],
+    responses: {
+      200: jsonResponse('The server is ready.', readyResponse),
+      503: jsonResponse('The server is not ready, and `checks` says why.', readyResponse),
+    },
+  },
+  {
+    method: 'get',
+    path: '/metrics',
+    operationId: 'metrics',
+    summary: 'Get Prometheus metrics',
+    tags: ['server'],
+    responses: {
+      200: {
+        description: 'Metrics in the Prometheus text format.',
+        content: { 'text/plain': { schema: z.string() } },
+      },
+    },
+  },
+  {
+    method: 'get',
+    path: '/openapi.json',
+    operationId: 'openapi',
+    summary: 'Get this OpenAPI document',
+    tags: ['server'],
+    responses: { 200: jsonResponse('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
+  },
+]
+
+const DRAIN = {
+  roles: ['operator'],
+  tags: ['regions'],
+  requestParams: { path: regionParams },
+  responses: {
+    200: jsonResponse('The region’s drain state and its number of active sessions.', drainResponse),
+    400: problemResponse('The region name is invalid.'),
+    404: problemResponse('The region does not exist. `known_regions` lists the valid names.'),
+    503: UNAVAILABLE,
+  },
+} satisfies Partial<Operation>
+
+/** The routes that only the main server has. */
+export const MAIN_OPERATIONS: readonly Operation[] = [
+  {
+    method: 'post',
+    path: '/api/regions/register',
+    roles: ['region', 'operator'],
+    operationId: 'registerRegion',
+    summary: 'Register a regional server',
+    description: 'Repeat the request every `interval_seconds`. Each registration counts as a heartbeat.',
+    tags: ['regions'],
+    requestBody: jsonBody(registerRequest),
+    responses: {
+      200: jsonResponse('The server is registered.', registerResponse),
+      ...BODY_ERRORS,
+      400: problemResponse(
+        'The request is invalid, or the region name is reserved for the main server (`region_name_reserved`).',
+      ),
+      429: retryableResponse('The server registry is full.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/regions',
+    roles: ['region', 'operator'],
+    operationId: 'listRegions',
+    summary: 'List the registered regional servers',
+    tags: ['regions'],
+    responses: { 200: jsonResponse('One entry for each server.', regionList) },
+  },
+  {
+    method: 'post',
+    path: '/api/regions/{region}/drain',
+    operationId: 'drainRegion',
+    summary: 'Drain a region',
+    description: 'The region stops accepting sessions, and its active sessions move to other regions.',
+    ...DRAIN,
+  },
+  {
+    method: 'delete',
+    path: '/api/regions/{region}/drain',
+    operationId: 'releaseRegion',
+    summary: 'Let a drained region accept sessions again',
+    ...DRAIN,
+  },
+  {
+    method: 'delete',
+    path: '/api/regions/{region}',
+    operationId: 'removeRegion',
+    summary: 'Remove a retired region',
+    description:
+      'The console, the metrics and `gamemesh doctor` stop reporting the region as unavailable. The region is listed again if one of its servers starts.',
+    ...DRAIN,
+    responses: {
+      ...DRAIN.responses,
+      200: jsonResponse('The region was removed.', removalResponse),
+      409: problemResponse('The region still has a live server (`region_in_use`).'),
+    },
+  },
+  {
+    method: 'post',
+    path: '/api/placement/explain',
+    roles: ['operator'],
+    operationId: 'explainPlacement',
+    summary: 'Explain where a session would be placed',
+    description: 'This is a dry run: no session is started.',
+    tags: ['regions'],
+    requestBody: jsonBody(startRequest),
+    responses: {
+      200: jsonResponse(
+        'The servers that could host the session, in order of preference, and the servers that would be skipped.',
+        placementExplanation,
+      ),
+      ...BODY_ERRORS,
+      503: UNAVAILABLE,
+    },
+  },
+]

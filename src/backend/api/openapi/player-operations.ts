@@ -1,0 +1,80 @@
+import {
+  BODY_ERRORS,
+  jsonBody,
+  jsonResponse,
+  type Operation,
+  problemResponse,
+  UNAVAILABLE,
+} from './operation-helpers.ts'
+import { bestPlayers, bestPlayersQuery, playerParams, playerRequest, playerView } from '../schemas/player.ts'
+
+export const PLAYER_OPERATIONS: readonly Operation[] = [
+  {
+    method: 'put',
+    path: '/game/players/{player_id}',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'putPlayer',
+    summary: 'Set a player’s score and metadata',
+    description:
+      'A player gets 403 if the request sets `server_metadata`, or if `SCORE_WRITERS` is `servers`.',
+    tags: ['players'],
+    requestParams: { path: playerParams },
+    requestBody: jsonBody(playerRequest),
+    responses: {
+      200: jsonResponse(
+        'The updated player. It includes `server_metadata` only if the request set it.',
+        playerView,
+      ),
+      ...BODY_ERRORS,
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/game/players/{player_id}',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'getPlayer',
+    summary: 'Get a player’s score and metadata',
+    tags: ['players'],
+    requestParams: { path: playerParams },
+    responses: {
+      200: jsonResponse('The player.', playerView),
+      400: problemResponse('The player ID is invalid.'),
+      404: problemResponse('The player has no score, and no `server_metadata` that the caller can read.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'delete',
+    path: '/game/players/{player_id}',
+    roles: ['game-server', 'operator'],
+    operationId: 'deletePlayer',
+    summary: 'Delete a player’s score and public metadata',
+    description:
+      'The player keeps its sessions and `server_metadata`, and can save a new score. Safe to retry.',
+    tags: ['players'],
+    requestParams: { path: playerParams },
+    responses: {
+      204: { description: 'The score was deleted or did not exist.' },
+      400: problemResponse('The player ID is invalid.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/game/players',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'listBestPlayers',
+    summary: 'List the players with the highest scores',
+    tags: ['players'],
+    requestParams: { query: bestPlayersQuery },
+    responses: {
+      200: jsonResponse(
+        'The players, highest score first. In a tie, the player who set the score earlier comes first.',
+        bestPlayers,
+      ),
+      400: problemResponse('The query is invalid.'),
+      503: UNAVAILABLE,
+    },
+  },
+]

@@ -1,0 +1,322 @@
+import { assert, errorMessage } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { every, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
+import { parseAddress } from '../../../mesh/transport/addresses.ts'
+import type { RegionHealth } from '../failover/region-health.ts'
+import type { KnownServers } from './known-servers.ts'
+import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
+import { hasSignificantChange } from './descriptor-changes.ts'
+import { withReachableUrl } from './reachable-url.ts'
+import {
+  type RegistryContent,
+  toDrainRow,
+  type ServerRegistry,
+  type ServerDescriptor,
+  type ServerLease,
+} from './server-registry.ts'
+
+/**
+ * How often a server renews its lease and reads the registry. Even without mesh peers, a server detects another
+ * server's crash within four intervals.
+ */
+const REGISTRY_INTERVAL_MS = 2_000
+/** How long a lease stays in the registry after its last renewal. */
+const LEASE_TTL_MS = 20_000
+/** The TTL of the final lease renewal on shutdown. No shorter TTL works in every store. */
+const FINAL_LEASE_TTL_MS = 1_000
+const REGISTRY_TIMEOUT_MS = 4_000
+/** How often to advertise changes to this server's descriptor. */
+const ADVERTISE_INTERVAL_MS = 500
+/** The maximum time that a new server spends on peer discovery before it starts serving requests. */
+const DISCOVERY_TIMEOUT_MS = 2_000
+const MAX_JOIN_ADDRESSES = 16
+/** The minimum time between join attempts. It is long enough that attempts never overlap. */
+const JOIN_INTERVAL_MS = 5_000
+/**
+ * The number of consecutive failed joins before a warning. Occasional failures are normal, because a crashed
+ * server stays in the registry until its lease expires.
+ */
+const FAILED_JOINS_BEFORE_WARNING = 6
+
+export interface ServerDiscoveryDeps {
+  readonly registry: ServerRegistry
+  readonly servers: KnownServers
+  readonly regionHealth: RegionHealth
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** This server's part in the mesh: what it publishes, and how it handles the other servers' messages. */
+export interface MeshParticipant {
+  readonly handlers: Pick<MeshEvents, 'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery'>
+  readonly openMesh: OpenMesh
+  /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
+  readonly describe: (origin: string) => ServerDescriptor
+}
+
+/**
+ * Discovers the other servers that share the store. Each server renews its lease in the registry, reads the
+ * other leases to find its peers, and joins their mesh. The mesh then tracks membership.
+ *
+ * If the store or the mesh fails, the server relies on its last known state and on heartbeats.
+ */
+export class ServerDiscovery {
+  readonly #deps: ServerDiscoveryDeps
+  readonly #stop = new AbortController()
+  #loops: readonly Promise<void>[] = []
+  #participant: MeshParticipant | undefined
+  #mesh: Mesh | undefined
+  /** The descriptor that this server last advertised. */
+  #advertisedDescriptor: ServerDescriptor | undefined
+  #discoveryDeadlineMs = 0
+  /** Concurrent registry reads are numbered, so that an older result never overwrites a newer result. */
+  #lastStartedRead = 0
+  #lastAppliedRead = 0
+  /** The leases from the last registry read. */
+  #leases: readonly ServerLease[] | undefined
+  #hasFailed = false
+  #failedJoins = 0
+  #nextJoinAtMs = 0
+  readonly #peersWithSubscribers = new Set<string>()
+  /** When this server last started or canceled the drain of a region. */
+  #drainedAt: number | undefined
+  /** The last `drainedAt` seen from each peer, on that peer's clock. */
+  readonly #peerDrainedAt = new Map<string, number>()
+
+  constructor(deps: ServerDiscoveryDeps) {
+    this.#deps = deps
+  }
+
+  /**
+   * True from startup until this server receives its peers' descriptors, finds no peers in the registry, or reaches the
+   * discovery timeout.
+   */
+  get isDiscovering(): boolean {
+    if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryDeadlineMs) return false
+    if (!this.#leases) return true
+    const peers = this.members().filter(({ isSelf }) => !isSelf)
+    if (peers.length > 0) return peers.some(({ status, descriptor }) => status === 'alive' && !descriptor)
+    return this.#leases.some(({ name }) => name !== this.#mesh?.name)
+  }
+
+  members(): readonly MeshMember[] {
+    return this.#mesh?.members() ?? []
+  }
+
+  async queryViews(): Promise<readonly MeshView[]> {
+    return (await this.#mesh?.queryViews()) ?? []
+  }
+
+  async queryQueues(): Promise<ReadonlyMap<string, unknown>> {
+    return (await this.#mesh?.queryQueues()) ?? new Map()
+  }
+
+  async queryStats(name: string, request: object): Promise<unknown> {
+    return this.#mesh?.queryStats(name, request)
+  }
+
+  async ping(names: readonly string[]): Promise<boolean> {
+    return (await this.#mesh?.ping(names)) ?? false
+  }
+
+  start(participant: MeshParticipant): void {
+    const { runtime } = this.#deps
+    this.#participant = participant
+    this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
+    const repeat = (task: () => Promise<void>, intervalMs: number) =>
+      every(runtime, this.#stop.signal, task, () => intervalMs)
+    this.#loops = [
+      repeat(() => this.#syncRegistry(participant), REGISTRY_INTERVAL_MS),
+      repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
+      repeat(async () => this.#advertiseDescriptor(), ADVERTISE_INTERVAL_MS),
+    ]
+  }
+
+  /** Leaves the mesh and shortens the lease's TTL, so that the other servers notice the shutdown quickly. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all(this.#loops)
+    const mesh = this.#mesh
+    if (!mesh) return
+    const { registry } = this.#deps
+    const renewal = this.#withTimeout(
+      FINAL_LEASE_TTL_MS,
+      registry.renewLease(this.#buildLease(mesh), FINAL_LEASE_TTL_MS),
+    )
+    await Promise.all([mesh.close(), renewal.catch(() => {})])
+  }
+
+  /** Broadcasts a message. Unless `force` is set, does nothing if no peer has WebSocket clients. */
+  broadcast(message: string, force: boolean): void {
+    if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
+  }
+
+  send(name: string, message: string): void {
+    this.#mesh?.send(name, message)
+  }
+
+  /** Starts or cancels a region's drain and notifies all servers. A drained region gets no new sessions. */
+  async drain(region: string, isDrained: boolean): Promise<void> {
+    const { registry, runtime } = this.#deps
+    await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
+    this.#drainedAt = runtime.wallNowMs()
+    this.#advertiseDescriptor()
+    await this.readRegistry()
+  }
+
+  /** Reads the registry immediately, without waiting for the next poll. */
+  async readRegistry(): Promise<void> {
+    const { registry, regionHealth } = this.#deps
+    const mesh = this.#mesh
+    if (!mesh) return
+    const readNumber = ++this.#lastStartedRead
+    const content = await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.read())
+    // Discard the result if a later read has already finished.
+    if (readNumber < this.#lastAppliedRead) return
+    this.#lastAppliedRead = readNumber
+    this.#leases = content.servers
+    regionHealth.recordSnapshot(content, mesh.name)
+    this.#joinMesh(content, mesh)
+  }
+
+  async #syncRegistry(participant: MeshParticipant): Promise<void> {
+    const { registry, log } = this.#deps
+    try {
+      this.#mesh ??= await this.#openMesh(participant)
+      await this.#withTimeout(
+        REGISTRY_TIMEOUT_MS,
+        registry.renewLease(this.#buildLease(this.#mesh), LEASE_TTL_MS),
+      )
+      await this.readRegistry()
+      this.#hasFailed = false
+    } catch (error) {
+      if (this.#stop.signal.aborted) return
+      const fields = { error: errorMessage(error) }
+      if (this.#hasFailed) log.debug('server discovery failed again', fields)
+      else if (this.#mesh)
+        log.warn('server discovery failed; relying on heartbeats until a retry succeeds', fields)
+      else
+        log.error('failed to open the mesh node; until a retry succeeds, this server counts as unavailable', {
+          ...fields,
+          remedy: 'set MESH_ADDRESS to a port that no other program uses, or remove that variable',
+        })
+      this.#hasFailed = true
+    }
+  }
+
+  /** Saves the regions' state in a separate loop, so that a slow conditional write cannot delay lease renewals. */
+  async #saveRegionRows(): Promise<void> {
+    const { registry, regionHealth, log } = this.#deps
+    try {
+      await this.#withTimeout(
+        REGISTRY_TIMEOUT_MS,
+        Promise.all(regionHealth.unsavedRows().map((row) => registry.put(row))),
+      )
+    } catch (error) {
+      log.debug('failed to save the failover state; retrying', { error: errorMessage(error) })
+    }
+  }
+
+  async #openMesh({ openMesh, handlers }: MeshParticipant): Promise<Mesh> {
+    const { servers, regionHealth, log } = this.#deps
+    const mesh = await openMesh({
+      onMemberChange: (member) => this.#onMemberChange(member),
+      onProbeResponse: () => regionHealth.recordMeshResponse(),
+      ...handlers,
+      onStop: (reason) => {
+        servers.markMeshStopped()
+        log.error('this server is no longer in the mesh; restart it to rejoin', { reason })
+      },
+    })
+    log.info('mesh node started', { name: mesh.name, address: mesh.address })
+    this.#advertiseDescriptor(mesh)
+    return mesh
+  }
+
+  #onMemberChange({ name, address, status, isSelf, descriptor }: MeshMember): void {
+    if (isSelf) return
+    if (descriptor?.hasFeeds && (status === 'alive' || status === 'suspect'))
+      this.#peersWithSubscribers.add(name)
+    else this.#peersWithSubscribers.delete(name)
+    const { servers, log } = this.#deps
+    const fields = { server: name, region: descriptor?.region }
+    if (status === 'dead' || status === 'left') this.#peerDrainedAt.delete(name)
+    if (status === 'dead') {
+      log.warn('a server in the mesh stopped responding', fields)
+      return servers.markLost(name)
+    }
+    if (status === 'left') {
+      log.info('a server left the mesh', fields)
+      return servers.markLeft(name)
+    }
+    if (!descriptor) return
+    servers.updateMember(name, withReachableUrl(descriptor, parseAddress(address).host, this.#mesh?.address))
+    const { drainedAt } = descriptor
+    if (drainedAt === undefined || drainedAt === this.#peerDrainedAt.get(name)) return
+    this.#peerDrainedAt.set(name, drainedAt)
+    this.readRegistry().catch(() => {
+      // The next poll reads the registry again.
+    })
+  }
+
+  #currentDescriptor(mesh: Mesh): ServerDescriptor {
+    assert(this.#participant, 'the mesh opens only after discovery has started')
+    const descriptor = this.#participant.describe(mesh.origin)
+    return this.#drainedAt === undefined ? descriptor : { ...descriptor, drainedAt: this.#drainedAt }
+  }
+
+  #buildLease(mesh: Mesh): ServerLease {
+    const { name, address: meshAddress } = mesh
+    return {
+      name,
+      descriptor: this.#currentDescriptor(mesh),
+      meshAddress,
+      renewedAt: this.#deps.runtime.wallNowMs(),
+    }
+  }
+
+  #advertiseDescriptor(mesh = this.#mesh): void {
+    if (!mesh) return
+    const descriptor = this.#currentDescriptor(mesh)
+    if (this.#advertisedDescriptor && !hasSignificantChange(this.#advertisedDescriptor, descriptor)) return
+    this.#advertisedDescriptor = descriptor
+    mesh.describe(descriptor)
+    this.#deps.servers.updateMember(mesh.name, descriptor)
+  }
+
+  /**
+   * Joins servers that are in the registry but not yet in the mesh. The mesh reconnects to lost members automatically.
+   */
+  #joinMesh({ servers }: RegistryContent, mesh: Mesh): void {
+    const knownAddresses = new Set(mesh.members().map(({ address }) => address))
+    const addresses = servers
+      .map(({ meshAddress }) => meshAddress)
+      .filter((address) => !knownAddresses.has(address))
+      .slice(0, MAX_JOIN_ADDRESSES)
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (addresses.length === 0 || nowMs < this.#nextJoinAtMs) return
+    this.#nextJoinAtMs = nowMs + JOIN_INTERVAL_MS
+    mesh.join(addresses).then(
+      () => {
+        this.#failedJoins = 0
+      },
+      (error: unknown) => this.#onJoinFailure(mesh, errorMessage(error)),
+    )
+  }
+
+  #onJoinFailure(mesh: Mesh, reason: string): void {
+    const isAlone = mesh.members().every(({ isSelf, status }) => isSelf || status !== 'alive')
+    this.#failedJoins = isAlone ? this.#failedJoins + 1 : 0
+    if (this.#failedJoins !== FAILED_JOINS_BEFORE_WARNING) return
+    this.#deps.log.warn('cannot reach any other server in the mesh; relying on heartbeats', {
+      reason,
+      remedy: `make sure that the other servers can reach ${mesh.address}; behind a firewall, set MESH_ADDRESS to a fixed address`,
+    })
+  }
+
+  #withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, ms, (deadline) =>
+      within(deadline, 'the server registry request', work),
+    )
+  }
+}

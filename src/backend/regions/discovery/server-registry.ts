@@ -1,0 +1,167 @@
+import { isInteger, isObject, tryParseJson } from '../../../base/exact-json.ts'
+import { isValidLocation, type Location } from '../location.ts'
+import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.ts'
+
+/** What a server publishes about itself in the registry and the mesh. */
+export interface ServerDescriptor extends RegionRegistration {
+  readonly role: 'main' | 'regional'
+  /**
+   * True if this server needs change events from its peers, because its clients subscribe to session updates.
+   */
+  readonly hasFeeds?: boolean
+  /**
+   * When the server last started or canceled the drain of a region. Peers reread the registry as soon as this
+   * value changes.
+   */
+  readonly drainedAt?: number
+  /** A hash of the server's MATCH_QUEUES file. Absent if matchmaking is off. */
+  readonly queuesDigest?: string
+}
+
+/** A server's entry in the registry. Each server writes only its own lease. */
+export interface ServerLease {
+  /** The server's node name in the mesh. */
+  readonly name: string
+  readonly descriptor: ServerDescriptor
+  /** The address of the server's mesh node. */
+  readonly meshAddress: string
+  /** The time of the last renewal. Readers only check whether the value has changed, so clock skew does not matter. */
+  readonly renewedAt: number
+}
+
+export interface RegistryContent {
+  readonly servers: readonly ServerLease[]
+  /** The names of the regions that an operator has drained. */
+  readonly drainedRegions: readonly string[]
+  /** The regions that have ever had an authenticated server. */
+  readonly authenticatedRegions: readonly string[]
+  /** The regions that an operator has removed. These regions are not reported as unavailable. */
+  readonly removedRegions: readonly string[]
+  /**
+   * How long each region has had no lease. The registry stores a duration instead of the outage's start time, so that
+   * clock skew does not matter.
+   */
+  readonly outagesMs: ReadonlyMap<string, number>
+}
+
+/** The list of live servers. It is kept in the shared store, and servers use it to discover each other. */
+export interface ServerRegistry {
+  /** Creates or renews a server's lease, which expires after `ttlMs`. */
+  renewLease(server: ServerLease, ttlMs: number): Promise<void>
+  read(): Promise<RegistryContent>
+  /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
+  put(row: RegistryRow): Promise<void>
+}
+
+export interface HasServerRegistry {
+  readonly serverRegistry: ServerRegistry
+}
+
+/** Name prefixes for rows that describe a region. */
+const DRAINED = 'drained '
+const AUTHENTICATED = 'authenticated '
+const REMOVED = 'removed '
+const OUTAGE = 'outage '
+/**
+ * The values of a boolean row. Canceling a drain sets the region's row to `no` instead of deleting the row.
+ */
+const YES = 'yes'
+const NO = 'no'
+
+/** A registry row as the stores save it. */
+export interface RegistryRow {
+  readonly name: string
+  readonly entry: string
+}
+
+export function toLeaseRow({ name, ...lease }: ServerLease): RegistryRow {
+  return { name, entry: JSON.stringify(lease) }
+}
+
+export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
+  return { name: DRAINED + region, entry: isDrained ? YES : NO }
+}
+
+export function toAuthenticatedRow(region: string): RegistryRow {
+  return { name: AUTHENTICATED + region, entry: YES }
+}
+
+export function toRemovedRow(region: string, isRemoved: boolean): RegistryRow {
+  return { name: REMOVED + region, entry: isRemoved ? YES : NO }
+}
+
+export function toOutageRow(region: string, outageMs: number): RegistryRow {
+  return { name: OUTAGE + region, entry: String(outageMs) }
+}
+
+/** Parses the registry. Skips malformed rows. */
+export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent {
+  const sortedRows = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const byRegion = (prefix: string) =>
+    sortedRows
+      .filter(({ name }) => name.startsWith(prefix))
+      .map(({ name, entry }) => ({ region: name.slice(prefix.length), entry }))
+  const regionsWithFlag = (prefix: string) =>
+    byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
+  return {
+    servers: sortedRows.flatMap(parseLeaseRow),
+    drainedRegions: regionsWithFlag(DRAINED),
+    authenticatedRegions: regionsWithFlag(AUTHENTICATED),
+    removedRegions: regionsWithFlag(REMOVED),
+    outagesMs: new Map(byRegion(OUTAGE).map(({ region, entry }) => [region, Number(entry) || 0])),
+  }
+}
+
+function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
+  const lease = tryParseJson(entry)
+  return isStoredLease(lease) ? [{ ...lease, name }] : []
+}
+
+/** Parses another server's descriptor from JSON, or returns undefined if it is malformed. */
+export function parseServerDescriptor(json: unknown): ServerDescriptor | undefined {
+  const descriptor = typeof json === 'string' ? tryParseJson(json) : undefined
+  return isServerDescriptor(descriptor) ? descriptor : undefined
+}
+
+/** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
+function createTypeGuard<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
+  const fields = Object.entries<(value: unknown) => boolean>(checks)
+  return (value: unknown): value is T =>
+    isObject(value) && fields.every(([name, check]) => check(value[name]))
+}
+
+const optional = (check: (value: unknown) => boolean) => (value: unknown) =>
+  value === undefined || check(value)
+const isString = (value: unknown) => typeof value === 'string'
+const isBoolean = (value: unknown) => typeof value === 'boolean'
+const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
+const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
+const hasCoordinates = createTypeGuard<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
+/** Rejects extra fields, because a location is copied into API responses as is. */
+const isLocation = (value: unknown) =>
+  hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
+
+const isServerDescriptor = createTypeGuard<ServerDescriptor>({
+  role: (role) => role === 'main' || role === 'regional',
+  region: (region) => isString(region) && isRegionName(region),
+  instance: isString,
+  baseUrl: isUrl,
+  playerUrl: optional(isUrl),
+  intervalMs: Number.isFinite,
+  capacity: optional(isCount),
+  activeSessions: optional(isCount),
+  countedAt: optional(Number.isFinite),
+  draining: isBoolean,
+  location: optional(isLocation),
+  acceptsBatches: optional(isBoolean),
+  isAuthenticated: isBoolean,
+  hasFeeds: optional(isBoolean),
+  drainedAt: optional(Number.isFinite),
+  queuesDigest: optional(isString),
+})
+
+const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
+  descriptor: isServerDescriptor,
+  meshAddress: isString,
+  renewedAt: Number.isFinite,
+})

@@ -1,0 +1,278 @@
+import { errorMessage } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
+import { type CallOutcome, ConcurrencyLimit } from '../../sessions/concurrency-limit.ts'
+import type { ListPosition, SessionEvents, SessionStore } from '../../sessions/ports.ts'
+import type { Session } from '../../sessions/session.ts'
+import type { RegionHealth } from './region-health.ts'
+import { place, type RankedServer } from '../placement/place.ts'
+import { PLACEMENT_POLICIES } from '../placement/policies.ts'
+import { RecentStarts } from '../placement/recent-starts.ts'
+import type { ServerDescriptor } from '../discovery/server-registry.ts'
+
+const ROUND_MS = 1_000
+/**
+ * How often to query the store for regions that have sessions. The query can be infrequent, because by default an
+ * evacuation starts minutes into an outage.
+ */
+const POLL_INTERVAL_MS = 10_000
+/**
+ * During a drain, the evacuation waits this long so that the region's own servers can move their connected players
+ * first. Only those servers know the players' latencies.
+ */
+const CONNECTED_PLAYERS_HEAD_START_MS = 5_000
+const PAGE_SIZE = 200
+/**
+ * A round spends part of its time reading the session list. The move rate is multiplied by this factor, so that the
+ * average rate still reaches the target.
+ */
+const BURST_FACTOR = 2
+/**
+ * The timeout for reading one page or moving one session. It is longer than the request timeout, so that the evacuation
+ * makes progress even if the store is slow.
+ */
+const STORE_TIMEOUT_MS = 15_000
+
+interface EvacuationDeps {
+  readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
+  readonly regions: Pick<
+    RegionHealth,
+    'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers' | 'hasFeeds'
+  >
+  /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */
+  readonly failoverAfterMs: number
+  readonly movesPerSecond: number
+  readonly events: Pick<SessionEvents, 'sessionMoved'>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** The progress of one region's evacuation. */
+interface Progress {
+  readonly startedAtMs: number
+  moved: number
+  /** The pagination cursor. It is kept between rounds, so that failed moves cannot keep later pages from being read. */
+  after?: ListPosition | undefined
+  isStuck?: boolean
+}
+
+/**
+ * Moves sessions out of draining and unavailable regions.
+ *
+ * The region's list of active sessions serves as the work queue, so another server can take over after a crash. One
+ * server is responsible for each region. Even if two servers evacuate the same region, each session moves only once.
+ */
+export class Evacuation {
+  readonly #deps: EvacuationDeps
+  readonly #stop = new AbortController()
+  /**
+   * Tracks the moves since the last session count. These moves count as load, so that sessions are spread across the
+   * target regions.
+   */
+  readonly #starts = new RecentStarts()
+  readonly #progressByRegion = new Map<string, Progress>()
+  /**
+   * Session counts from the store, for regions that have a session limit. The counts in the registry are
+   * several seconds old and would miss the latest moves.
+   */
+  readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
+  readonly #concurrency: ConcurrencyLimit
+  readonly #movesInFlight = new Set<Promise<void>>()
+  #onMoveFinished: (() => void) | undefined
+  #countedAtMs = Number.NEGATIVE_INFINITY
+  #loop: Promise<void> | undefined
+  #regionsWithSessions: readonly string[] = []
+  #polledAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(deps: EvacuationDeps) {
+    this.#deps = deps
+    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
+  }
+
+  start(): void {
+    const { runtime } = this.#deps
+    const round = async () => {
+      const nextRoundAtMs = runtime.monotonicNowMs() + ROUND_MS
+      await this.#runRound()
+      return nextRoundAtMs
+    }
+    this.#loop = every(runtime, this.#stop.signal, round, (nextRoundAtMs) =>
+      Math.max(0, nextRoundAtMs - runtime.monotonicNowMs()),
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await this.#loop
+    await Promise.all(this.#movesInFlight)
+  }
+
+  async #runRound(): Promise<void> {
+    const regions = await this.#regionsToEvacuate()
+    for (const region of this.#progressByRegion.keys())
+      if (!regions.includes(region)) this.#progressByRegion.delete(region)
+    let remaining = this.#deps.movesPerSecond
+    for (const [index, region] of regions.entries()) {
+      const share = Math.ceil(remaining / (regions.length - index))
+      remaining -= await this.#withFallback(0, () => this.#evacuateRegion(region, share))
+    }
+  }
+
+  /** Returns `fallback` if `work` fails, so that a store error in one region does not block other regions. */
+  async #withFallback<T>(fallback: T, work: () => Promise<T>): Promise<T> {
+    try {
+      return await work()
+    } catch (error) {
+      // The next round retries. An unreachable store is already reported by /ready and by failing requests.
+      this.#deps.log.debug('evacuation round failed; retrying', { error: errorMessage(error) })
+      return fallback
+    }
+  }
+
+  async #regionsToEvacuate(): Promise<string[]> {
+    const { store, regions, failoverAfterMs, runtime } = this.#deps
+    const nowMs = runtime.monotonicNowMs()
+    if (failoverAfterMs > 0 && nowMs - this.#polledAtMs >= POLL_INTERVAL_MS) {
+      this.#polledAtMs = nowMs
+      this.#regionsWithSessions = await this.#withFallback(this.#regionsWithSessions, () =>
+        this.#withTimeout((deadline) => store.activeRegions(deadline)),
+      )
+      regions.watch(this.#regionsWithSessions)
+    }
+    const failedRegions = this.#regionsWithSessions.filter(
+      (region) => regions.outageMs(region) >= failoverAfterMs,
+    )
+    return [...new Set([...regions.drained, ...failedRegions])].filter((region) =>
+      regions.isAssignedHere(region),
+    )
+  }
+
+  /** Starts to move up to `limit` sessions out of the region, and returns the number of attempted moves. */
+  async #evacuateRegion(region: string, limit: number): Promise<number> {
+    const { store, regions, runtime, log } = this.#deps
+    const nowMs = runtime.monotonicNowMs()
+    const progress = this.#progressByRegion.get(region) ?? { startedAtMs: nowMs, moved: 0 }
+    this.#progressByRegion.set(region, progress)
+    if (nowMs - progress.startedAtMs < CONNECTED_PLAYERS_HEAD_START_MS && regions.hasFeeds(region)) return 0
+    let attemptCount = 0
+    while (attemptCount < limit && !this.#stop.signal.aborted) {
+      const { after } = progress
+      const page = { limit: Math.min(PAGE_SIZE, limit - attemptCount), ...(after && { after }) }
+      const query = { region, nowMs: runtime.wallNowMs(), ...page }
+      const { sessions, next } = await this.#withTimeout((deadline) => store.listActive(query, deadline))
+      if (sessions.length > 0) await this.#countTargets()
+      if (sessions.length > 0 && !this.#pickTarget(region)) {
+        this.#warnOnce(region, progress)
+        break
+      }
+      progress.after = next
+      await this.#startMoves(sessions, progress)
+      attemptCount += sessions.length
+      if (next) continue
+      // The next pass rereads the list from the beginning. Wait for the moves in flight first, so that their sessions
+      // are no longer in the list.
+      await Promise.all(this.#movesInFlight)
+      if (!after && sessions.length === 0 && progress.moved > 0) {
+        log.info('region evacuation complete', { of_region: region, sessions: progress.moved })
+        progress.moved = 0
+      }
+      break
+    }
+    return attemptCount
+  }
+
+  /**
+   * Refreshes the session counts of the target regions. It waits for the moves in flight, so that each
+   * move is counted exactly once: either by the store or by `#starts`.
+   */
+  async #countTargets(): Promise<void> {
+    const { store, regions, runtime } = this.#deps
+    if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
+    const serversWithCapacityLimit = regions
+      .availableServers()
+      .filter(({ descriptor }) => descriptor.capacity)
+    if (serversWithCapacityLimit.length > 0) await Promise.all(this.#movesInFlight)
+    const count = async (region: string) => {
+      const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
+      this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
+    }
+    await Promise.allSettled(
+      [...new Set(serversWithCapacityLimit.map(({ descriptor }) => descriptor.region))].map(count),
+    )
+    this.#countedAtMs = runtime.monotonicNowMs()
+  }
+
+  #warnOnce(region: string, progress: Progress): void {
+    if (progress.isStuck) return
+    progress.isStuck = true
+    this.#deps.log.warn('cannot evacuate a region because no other region accepts sessions', {
+      of_region: region,
+      remedy: 'start a server in another region, or undrain a region',
+    })
+  }
+
+  /**
+   * Starts moving the sessions. Resolves as soon as the last move has started, so that the caller can read the next
+   * page while the moves finish.
+   */
+  async #startMoves(sessions: readonly Session[], progress: Progress): Promise<void> {
+    for (const session of sessions) {
+      while (!this.#concurrency.hasCapacity(BURST_FACTOR * this.#deps.movesPerSecond))
+        await new Promise<void>((resolve) => (this.#onMoveFinished = resolve))
+      if (this.#stop.signal.aborted) return
+      const targetServer = this.#pickTarget(session.region)
+      if (!targetServer) return
+      const release = this.#concurrency.acquire()
+      const move: Promise<void> = this.#moveSession(session, targetServer).then((outcome) => {
+        if (outcome === 'succeeded') progress.moved += 1
+        release(outcome)
+        this.#movesInFlight.delete(move)
+        return this.#onMoveFinished?.()
+      })
+      this.#movesInFlight.add(move)
+    }
+  }
+
+  async #moveSession({ sessionId, region: from }: Session, targetServer: RankedServer): Promise<CallOutcome> {
+    const { store, events, runtime, log } = this.#deps
+    const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
+    const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
+    try {
+      const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
+      if (result?.hasMoved) events.sessionMoved(result.session)
+      else undo()
+      return result?.hasMoved ? 'succeeded' : 'skipped'
+    } catch (error) {
+      log.debug('failed to move a session; retrying later', {
+        session_id: sessionId,
+        error: errorMessage(error),
+      })
+      undo()
+      return 'failed'
+    }
+  }
+
+  /** Picks the least loaded region. Regional servers are tried before main servers. */
+  #pickTarget(from: string): RankedServer | undefined {
+    return this.#selectTargetServer(from, 'regional') ?? this.#selectTargetServer(from, 'main')
+  }
+
+  #selectTargetServer(from: string, role: ServerDescriptor['role']): RankedServer | undefined {
+    const servers = this.#deps.regions
+      .availableServers()
+      .filter(({ descriptor }) => descriptor.role === role && descriptor.region !== from)
+      .map(({ descriptor }) => ({
+        ...descriptor,
+        liveness: 'available' as const,
+        lastSeenAtMs: 0,
+        countedAtMs: descriptor.countedAt ?? 0,
+        ...(descriptor.capacity !== undefined && this.#counts.get(descriptor.region)),
+      }))
+    const { ranked } = place(servers, PLACEMENT_POLICIES.load, { turn: 0 }, this.#starts)
+    return ranked.find(({ freeSlots }) => freeSlots > 0)
+  }
+
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, work)
+  }
+}

@@ -1,0 +1,313 @@
+import { fnv1a } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { KnownServers } from '../discovery/known-servers.ts'
+import {
+  type RegistryContent,
+  type RegistryRow,
+  toAuthenticatedRow,
+  toDrainRow,
+  toOutageRow,
+  toRemovedRow,
+  type ServerLease,
+} from '../discovery/server-registry.ts'
+
+/** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
+const SNAPSHOT_TTL_MS = 15_000
+/**
+ * After this long without a mesh response, this server assumes that it may be partitioned from its peers. This timeout
+ * expires before the mesh would declare a member dead.
+ */
+const MESH_SILENCE_MS = 2_000
+/**
+ * A peer's lease is stale if it stays unchanged during this many renewals of this server's own lease.
+ *
+ * The limit counts renewals instead of seconds. A slow store or a pause in this process also delays this server's
+ * renewals, so healthy peers do not appear dead.
+ */
+const STALE_AFTER_RENEWALS = 3
+/** After this long without a successful registry read, this server assumes that its site may be partitioned. */
+const STORE_SILENCE_MS = 5_000
+/**
+ * A peer's failure is confirmed if its lease stays unchanged during this many renewals of this server's own lease. One
+ * missed renewal is normal, because the servers' timers drift.
+ */
+const CONFIRMED_AFTER_RENEWALS = 2
+
+interface Snapshot {
+  readonly content: RegistryContent
+  readonly localLease: ServerLease
+  readonly atMs: number
+  /**
+   * For each server, how many times this server has renewed its own lease since the other server's lease last changed.
+   */
+  readonly missedRenewals: ReadonlyMap<string, number>
+}
+
+/**
+ * Determines which regions are draining or unavailable, and how long each outage has lasted.
+ *
+ * A server reports outages only while it can read its own lease in the registry. Without this rule, a server would
+ * report healthy regions as unavailable right after startup, or whenever it cannot reach the store.
+ */
+export class RegionHealth {
+  readonly #servers: KnownServers
+  readonly #runtime: Runtime
+  #snapshot: Snapshot | undefined
+  #lastContent: RegistryContent | undefined
+  #meshResponseAtMs = Number.NEGATIVE_INFINITY
+  #storeRecoveredAtMs = Number.NEGATIVE_INFINITY
+  #watchedRegions: readonly string[] = []
+  /** When each watched region's outage started, on this server's monotonic clock. */
+  #outageStartsMs = new Map<string, number>()
+
+  constructor(servers: KnownServers, runtime: Runtime) {
+    this.#servers = servers
+    this.#runtime = runtime
+  }
+
+  recordSnapshot(content: RegistryContent, localName: string): void {
+    this.#servers.drainedRegions = content.drainedRegions
+    this.#lastContent = content
+    const previous = this.#freshSnapshot()
+    if (this.#isStoreSilent()) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
+    const localLease = content.servers.find(({ name }) => name === localName)
+    this.#snapshot = localLease && {
+      content,
+      localLease,
+      atMs: this.#runtime.monotonicNowMs(),
+      missedRenewals: countMissedRenewals(previous, content, localLease),
+    }
+    // Reset the outage timers after a gap between reads. The store may have been down, which would have kept
+    // healthy regions from renewing their leases.
+    if (!previous) this.#outageStartsMs.clear()
+    this.#updateOutages()
+  }
+
+  /** Records that a mesh member responded to this server. */
+  recordMeshResponse(): void {
+    this.#meshResponseAtMs = this.#runtime.monotonicNowMs()
+  }
+
+  /** Returns whether the region is draining or unavailable. */
+  isUnavailable(region: string): boolean {
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return false
+    if (this.drained.includes(region)) return true
+    const { content } = snapshot
+    const leases = content.servers.filter(({ descriptor }) => descriptor.region === region)
+    // If this server gets no mesh responses, detect failures from stale leases instead. A mesh node without peers can
+    // take tens of seconds to detect a crash.
+    if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
+      return true
+    if (this.#servers.hasAvailable(region, hasHadLease(content, region))) return false
+    return leases.every((server) => this.#isServerUnavailable(server))
+  }
+
+  /**
+   * Returns the availability of each region that has ever had an authenticated server. Drained and removed regions are
+   * omitted. The region names come from the registry, so restarting this server does not hide an outage. The result is
+   * empty while this server cannot reach the store.
+   */
+  availabilityByRegion(): ReadonlyMap<string, boolean> {
+    const regions = this.#freshSnapshot() ? this.expected : []
+    return new Map(
+      regions
+        .filter((region) => !this.drained.includes(region))
+        .map((region) => [region, !this.isUnavailable(region)]),
+    )
+  }
+
+  /** Sets the regions whose outages are tracked. */
+  watch(regions: readonly string[]): void {
+    this.#watchedRegions = regions
+    this.#updateOutages()
+  }
+
+  /**
+   * Returns the duration of a watched region's outage, as of the last registry read. An outage is a period in which the
+   * region has no lease. Time during which no server watched the region is not counted.
+   */
+  outageMs(region: string): number {
+    const snapshot = this.#freshSnapshot()
+    const startMs = this.#outageStartsMs.get(region)
+    return snapshot && startMs !== undefined ? snapshot.atMs - startMs : 0
+  }
+
+  /**
+   * Returns the failover state that is not in the registry yet. Saving these rows preserves the state across restarts.
+   * The list is usually empty.
+   */
+  unsavedRows(): RegistryRow[] {
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return []
+    const { content, localLease } = snapshot
+    const regions = new Set([
+      ...content.servers.map(({ descriptor }) => descriptor.region),
+      ...this.#watchedRegions,
+    ])
+    const rows: RegistryRow[] = []
+    for (const region of regions) {
+      if (region !== localLease.descriptor.region && !this.isAssignedHere(region)) continue
+      if (hasLease(content, region) && !content.authenticatedRegions.includes(region))
+        rows.push(toAuthenticatedRow(region))
+      const storedMs = content.outagesMs.get(region) ?? 0
+      const outageMs = Math.floor(this.outageMs(region))
+      const hasRecovered = storedMs > 0 && hasLease(content, region)
+      if (hasRecovered || outageMs > storedMs) rows.push(toOutageRow(region, outageMs))
+    }
+    // If a removed region comes back online, resume monitoring it and cancel its old drain. The main server also
+    // writes these rows, on behalf of third-party servers.
+    const { role, region: localRegion, draining: isStopping } = localLease.descriptor
+    for (const region of content.removedRegions) {
+      const isAvailable = this.#servers.hasAvailable(region, hasHadLease(content, region))
+      if (region === localRegion ? !isStopping : role === 'main' && isAvailable)
+        rows.push(toRemovedRow(region, false), toDrainRow(region, false))
+    }
+    return rows
+  }
+
+  /** The regions that an operator has drained. */
+  get drained(): readonly string[] {
+    return this.#servers.drainedRegions
+  }
+
+  /**
+   * The regions that have ever had an authenticated server, except for removed regions. While the store is unreachable,
+   * this is the last known list.
+   */
+  get expected(): readonly string[] {
+    return this.#lastContent?.authenticatedRegions.filter((region) => !this.removed.includes(region)) ?? []
+  }
+
+  /** The regions that an operator has removed. */
+  get removed(): readonly string[] {
+    return this.#lastContent?.removedRegions ?? []
+  }
+
+  /** Returns whether the region has a running server, according to the mesh, a heartbeat or a lease. */
+  hasLiveServer(region: string): boolean {
+    const content = this.#lastContent
+    if (!content) return this.#servers.hasAvailable(region, false)
+    return (
+      this.#servers.hasAvailable(region, hasHadLease(content, region)) ||
+      this.#runningServers().some(({ descriptor }) => descriptor.region === region)
+    )
+  }
+
+  /** Returns whether any running server in the region has connected players. */
+  hasFeeds(region: string): boolean {
+    return this.#runningServers().some(
+      ({ descriptor }) => descriptor.region === region && descriptor.hasFeeds,
+    )
+  }
+
+  /** Returns the servers that accept sessions and can reach the store. */
+  availableServers(): ServerLease[] {
+    return this.#runningServers().filter(({ descriptor }) => !this.drained.includes(descriptor.region))
+  }
+
+  /**
+   * Returns whether this server is responsible for evacuating the region. The choice uses rendezvous hashing, so all
+   * servers agree as long as they read the same registry.
+   */
+  isAssignedHere(region: string): boolean {
+    let [assignee, highest] = ['', -1]
+    for (const { name } of this.#runningServers()) {
+      const rank = fnv1a(`${region} ${name}`)
+      if (rank > highest) [assignee, highest] = [name, rank]
+    }
+    return assignee === this.#snapshot?.localLease.name
+  }
+
+  #updateOutages(): void {
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return
+    const { content, atMs } = snapshot
+    const startsMs = new Map<string, number>()
+    for (const region of this.#watchedRegions) {
+      if (hasLease(content, region)) continue
+      const storedStartMs = atMs - (content.outagesMs.get(region) ?? 0)
+      startsMs.set(region, Math.min(storedStartMs, this.#outageStartsMs.get(region) ?? atMs))
+    }
+    this.#outageStartsMs = startsMs
+  }
+
+  #runningServers(): ServerLease[] {
+    const leases = this.#freshSnapshot()?.content.servers ?? []
+    return leases.filter((server) => !server.descriptor.draining && !this.#isServerUnavailable(server))
+  }
+
+  /**
+   * Returns true if the server's lease is stale or the server is known to have failed. The mesh's failure reports are
+   * trusted only while this server gets mesh responses. Without responses, this server may be partitioned from a
+   * healthy member, so only the lease is reliable.
+   */
+  #isServerUnavailable(server: ServerLease): boolean {
+    if (this.#isStale(server)) return true
+    return (
+      this.#isMeshResponsive() &&
+      this.#servers.isKnownUnavailable(server.name, this.#trustMeshAfterMs(server))
+    )
+  }
+
+  /**
+   * Returns a cutoff time. If the mesh declared `server` dead before the cutoff, the declaration is ignored.
+   *
+   * During a network partition, an isolated site loses access to the store and declares all other sites dead. When the
+   * partition heals, the store can recover before the mesh has corrected those false declarations. A declaration that
+   * predates the store's recovery is therefore trusted only if the server has also stopped renewing its lease.
+   */
+  #trustMeshAfterMs(server: ServerLease): number {
+    if (this.#missedRenewals(server) >= CONFIRMED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
+    return this.#isStoreSilent() ? Number.POSITIVE_INFINITY : this.#storeRecoveredAtMs
+  }
+
+  #isStoreSilent(): boolean {
+    return !this.#snapshot || this.#runtime.monotonicNowMs() - this.#snapshot.atMs >= STORE_SILENCE_MS
+  }
+
+  #isStale(server: ServerLease): boolean {
+    return this.#missedRenewals(server) >= STALE_AFTER_RENEWALS
+  }
+
+  #missedRenewals({ name }: ServerLease): number {
+    return this.#snapshot?.missedRenewals.get(name) ?? 0
+  }
+
+  #isMeshResponsive(): boolean {
+    return this.#runtime.monotonicNowMs() - this.#meshResponseAtMs < MESH_SILENCE_MS
+  }
+
+  #freshSnapshot(): Snapshot | undefined {
+    const snapshot = this.#snapshot
+    return snapshot && this.#runtime.monotonicNowMs() - snapshot.atMs < SNAPSHOT_TTL_MS ? snapshot : undefined
+  }
+}
+
+/** Counts each server's missed lease renewals, by lease name. */
+function countMissedRenewals(
+  previous: Snapshot | undefined,
+  { servers }: RegistryContent,
+  localLease: ServerLease,
+): Map<string, number> {
+  const missedByServer = new Map<string, number>()
+  if (!previous) return missedByServer
+  const previousRenewals = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
+  const localRenewals = localLease.renewedAt === previous.localLease.renewedAt ? 0 : 1
+  for (const { name, renewedAt } of servers)
+    if (renewedAt === previousRenewals.get(name))
+      missedByServer.set(name, (previous.missedRenewals.get(name) ?? 0) + localRenewals)
+  return missedByServer
+}
+
+/**
+ * Whether the region has, or ever had, a lease. Heartbeats do not count toward the availability of such a region, so
+ * that neither a fake registration nor the last heartbeat of a crashed server can hide an outage.
+ */
+function hasHadLease(content: RegistryContent, region: string): boolean {
+  return content.authenticatedRegions.includes(region) || hasLease(content, region)
+}
+
+export function hasLease({ servers }: RegistryContent, region: string): boolean {
+  return servers.some(({ descriptor }) => descriptor.region === region)
+}

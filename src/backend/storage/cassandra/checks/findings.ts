@@ -1,0 +1,22 @@
+import type { CassandraNode } from './node-settings.ts'
+import type { CassandraOptions } from '../options.ts'
+
+/** One result of a check. Servers log findings at startup, and `gamemesh doctor` prints them. */
+export interface Finding {
+  /** Only an error makes `doctor` exit with status 1. Findings never prevent a server from starting. */
+  readonly severity: 'ok' | 'note' | 'warn' | 'error'
+  readonly message: string
+  readonly remedy?: string
+}
+
+export interface ClusterDescription {
+  /** The keyspace's replication, as `{ class, ...factors }`. */
+  readonly replication: Readonly<Record<string, string | number>>
+  readonly nodes: readonly CassandraNode[]
+  readonly options: Pick<CassandraOptions, 'consistency' | 'serialConsistency' | 'username'>
+}
+
+export function joinNames(names: readonly string[], conjunction: 'and' | 'or' = 'and'): string {
+  const type = conjunction === 'and' ? 'conjunction' : 'disjunction'
+  return new Intl.ListFormat('en-US', { type }).format(names)
+}

@@ -1,0 +1,179 @@
+import { type ClusterDescription, type Finding, joinNames } from './findings.ts'
+import { usesLocalQuorum } from '../connection/levels.ts'
+
+/** The nodes that share one replication factor: a data center, or the whole cluster with SimpleStrategy. */
+interface ReplicaGroup {
+  /** Undefined for the whole cluster. */
+  readonly site: string | undefined
+  readonly factor: number
+  readonly nodes: number
+}
+
+interface Layout {
+  readonly groups: readonly ReplicaGroup[]
+  readonly nodesBySite: ReadonlyMap<string, number>
+  /** The data centers that can hold replicas. */
+  readonly sites: readonly string[]
+  readonly options: ClusterDescription['options']
+}
+
+const GUIDE = 'see docs/multi-region.md'
+
+const quorum = (replicas: number) => Math.floor(replicas / 2) + 1
+const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
+const replicasOf = ({ factor, nodes }: ReplicaGroup) => Math.min(factor, nodes)
+const countNodes = (count: number) => (count === 1 ? '1 node' : `${count} nodes`)
+
+/**
+ * Reports whether the keyspace survives the loss of one node or one site. Also reports any mismatch between the
+ * replication settings and the cluster. The keyspace survives a loss if the remaining nodes can still read and write
+ * every session.
+ */
+export function checkReplication(cluster: ClusterDescription): Finding[] {
+  const layout = layoutOf(cluster)
+  return [describeSurvival(layout), ...findMismatches(layout)]
+}
+
+/** Returns whether a single site has enough replicas to acknowledge a write. */
+export function hasQuorumInOneSite(cluster: ClusterDescription): boolean {
+  const layout = layoutOf(cluster)
+  if (layout.options.serialConsistency === 'LOCAL_SERIAL') return true
+  const required = quorum(sum(layout.groups.map(({ factor }) => factor)))
+  return layout.sites.some((site) => sum(layout.groups.map(replicasIn(layout, site))) >= required)
+}
+
+export function spansSites(cluster: ClusterDescription): boolean {
+  return layoutOf(cluster).sites.length > 1
+}
+
+function layoutOf({ replication, nodes, options }: ClusterDescription): Layout {
+  const nodesBySite = new Map<string, number>()
+  for (const site of nodes.map(({ dataCenter }) => dataCenter).sort())
+    nodesBySite.set(site, (nodesBySite.get(site) ?? 0) + 1)
+  const { class: strategy, replication_factor: defaultFactor = 0, ...factors } = replication
+  const toFactor = (value: string | number) => Number.parseInt(String(value), 10)
+  if (!String(strategy).endsWith('NetworkTopologyStrategy')) {
+    const groups = [{ site: undefined, factor: toFactor(defaultFactor), nodes: nodes.length }]
+    return { groups, nodesBySite, sites: [...nodesBySite.keys()], options }
+  }
+  const groups = [...new Set([...nodesBySite.keys(), ...Object.keys(factors)])]
+    .map((site) => ({
+      site,
+      factor: toFactor(factors[site] ?? defaultFactor),
+      nodes: nodesBySite.get(site) ?? 0,
+    }))
+    .filter(({ factor }) => factor > 0)
+  const sites = groups.filter((group) => group.nodes > 0).map(({ site }) => site)
+  return { groups, nodesBySite, sites, options }
+}
+
+/** Returns a function that computes how many of a group's replicas can be in `site`. */
+function replicasIn({ nodesBySite }: Layout, site: string): (group: ReplicaGroup) => number {
+  return (group) =>
+    (group.site ?? site) === site ? Math.min(replicasOf(group), nodesBySite.get(site) ?? 0) : 0
+}
+
+/**
+ * Returns whether every statement can still meet its consistency level after each group loses `lost(group)` replicas.
+ * Cassandra computes a quorum from the replication factors, even if the cluster has fewer nodes than replicas.
+ */
+function isAvailable(
+  { groups, options }: Layout,
+  lost: (group: ReplicaGroup) => number,
+  lostSite?: string,
+): boolean {
+  const remaining = (group: ReplicaGroup) => replicasOf(group) - lost(group)
+  const hasQuorum = (group: ReplicaGroup) => remaining(group) >= quorum(group.factor)
+  // Some reads use QUORUM regardless of the configured level.
+  if (sum(groups.map(remaining)) < quorum(sum(groups.map(({ factor }) => factor)))) return false
+  if (options.consistency === 'ALL') return groups.every((group) => remaining(group) === group.factor)
+  if (options.consistency === 'EACH_QUORUM') return groups.every(hasQuorum)
+  if (!usesLocalQuorum(options) && options.serialConsistency === 'SERIAL') return true
+  // A data center that has lost all of its nodes needs no quorum, because its Gamemesh servers fail over to another
+  // data center.
+  const isGone = (group: ReplicaGroup) =>
+    lost(group) === group.nodes || (lostSite !== undefined && group.site === lostSite)
+  return groups.every((group) => hasQuorum(group) || isGone(group))
+}
+
+function describeSurvival(layout: Layout): Finding {
+  const { groups, nodesBySite, sites, options } = layout
+  const nodeCount = sum([...nodesBySite.values()])
+  const factors = groups.map(({ site, factor }) => (site ? `${site}=${factor}` : `SimpleStrategy:${factor}`))
+  const subject = `the keyspace (${factors.join(',')} on ${countNodes(nodeCount)}, ${options.consistency})`
+  const needsAllSites = options.consistency === 'ALL' || options.consistency === 'EACH_QUORUM'
+  const remedyOr = (remedy: string) =>
+    needsAllSites ? 'set CASSANDRA_CONSISTENCY to QUORUM or LOCAL_QUORUM' : `${remedy}; ${GUIDE}`
+
+  if (!isAvailable(layout, () => 0))
+    return {
+      severity: 'error',
+      message: `${subject} has too few replicas for its consistency level, even with every node up`,
+      remedy: `make the replication match the nodes; ${GUIDE}`,
+    }
+  if (nodeCount === 1)
+    return {
+      severity: 'note',
+      message: `${subject} does not survive the loss of its only node, which is expected on a single machine`,
+    }
+
+  const survivesNode = groups.every((failed) =>
+    isAvailable(layout, (group) => (group === failed ? Math.min(1, group.nodes) : 0)),
+  )
+  // With LOCAL_SERIAL, a single site acknowledges a conditional write. If that site fails, its latest writes are lost.
+  const isLocalSerial = options.serialConsistency === 'LOCAL_SERIAL'
+  const fatalSites = sites.filter(
+    (site) => isLocalSerial || !isAvailable(layout, replicasIn(layout, site), site),
+  )
+  const message = `${subject} ${describeLosses(survivesNode, sites, fatalSites)}`
+  if (sites.length > 1 && fatalSites.length > 0 && !isLocalSerial) {
+    const remedy =
+      'replicate to three sites, or to two and a witness (eu=3,us=3,witness=1), so that every site holds fewer than half of the replicas'
+    return { severity: 'error', message, remedy: remedyOr(remedy) }
+  }
+  if (survivesNode) return { severity: fatalSites.length > 1 ? 'note' : 'ok', message }
+  const remedy = 'keep three replicas on at least three nodes in each data center that runs servers'
+  return { severity: 'error', message, remedy: remedyOr(remedy) }
+}
+
+function describeLosses(survivesNode: boolean, sites: readonly string[], fatalSites: readonly string[]) {
+  const fatal = sites.length === 1 ? 'its only site' : `site ${joinNames(fatalSites, 'or')}`
+  if (fatalSites.length === 0)
+    return survivesNode
+      ? 'survives the loss of any one node or any one site'
+      : 'survives the loss of any one site, but losing one node can stop the servers at its site'
+  if (survivesNode) return `survives the loss of any one node, but not the loss of ${fatal}`
+  return `survives neither the loss of one node nor the loss of ${fatal}`
+}
+
+function findMismatches({ groups, nodesBySite, sites }: Layout): Finding[] {
+  const allSites = [...nodesBySite.keys()]
+  const findings: Finding[] = []
+  for (const { site, factor, nodes } of groups) {
+    if (nodes === 0)
+      findings.push({
+        severity: 'error',
+        message: `the replication names data center ${site}, which does not exist (found ${joinNames(allSites)})`,
+        remedy: `correct the name with ALTER KEYSPACE, or in CASSANDRA_REPLICATION for a new keyspace; ${GUIDE}`,
+      })
+    else if (factor > nodes)
+      findings.push({
+        severity: 'error',
+        message: `${site ? `data center ${site}` : 'the cluster'} has ${countNodes(nodes)} for a replication factor of ${factor}, so the missing replicas count as down`,
+        remedy: `add nodes, or lower the factor with ALTER KEYSPACE; ${GUIDE}`,
+      })
+    if (site === undefined && allSites.length > 1)
+      findings.push({
+        severity: 'error',
+        message: `SimpleStrategy ignores data centers, so a session may have no replica in ${joinNames(allSites, 'or')}`,
+        remedy: `switch to NetworkTopologyStrategy with ALTER KEYSPACE; ${GUIDE}`,
+      })
+  }
+  for (const site of allSites.filter((name) => !sites.includes(name)))
+    findings.push({
+      severity: 'warn',
+      message: `data center ${site} has no replicas, so it adds no redundancy and cannot serve LOCAL_QUORUM`,
+      remedy: `if Gamemesh should use it, add it to the replication with ALTER KEYSPACE; ${GUIDE}`,
+    })
+  return findings
+}

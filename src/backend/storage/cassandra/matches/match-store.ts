@@ -1,0 +1,158 @@
+import cassandra from 'cassandra-driver'
+import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
+import {
+  MATCH_TTL_MS,
+  type MatchReadLevel,
+  type MatchStore,
+  type MatchTable,
+  REPORT_TTL_MS,
+  type VersionedRow,
+} from '../../../matches/ports.ts'
+import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { Call } from '../connection/call.ts'
+import { WriteQueue } from '../connection/write-queue.ts'
+import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
+import type { ConsistencyLevels } from '../connection/levels.ts'
+import type { Statement } from '../connection/statement.ts'
+import type { DecisionOutcome } from '../sessions/table-port.ts'
+
+/**
+ * Each conditional write occupies one of a Cassandra node's 128 request threads, and a matcher can claim thousands of
+ * tickets at once. Writes over this limit wait in this process, so that they do not delay session requests in
+ * Cassandra.
+ */
+export const MAX_WRITES_IN_FLIGHT = 64
+const MAX_WAITING_WRITES = 10_000
+
+const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
+
+interface MatchStoreDeps {
+  readonly client: cassandra.Client
+  readonly keyspace: string
+  readonly levels: ConsistencyLevels
+  readonly runtime: Runtime
+}
+
+/** Stores tickets, matches and reports. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
+export class CassandraMatchStore implements MatchStore {
+  readonly #deps: MatchStoreDeps
+  readonly #cql: ReturnType<typeof statements>
+  /**
+   * Each table has its own queue. With a shared queue, a burst of ticket claims could delay a match insert. A ticket
+   * poll would then consider the match abandoned and void it.
+   */
+  readonly #queues = {
+    tickets: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),
+    matches: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),
+  }
+
+  constructor(deps: MatchStoreDeps) {
+    this.#deps = deps
+    this.#cql = statements(deps.keyspace)
+  }
+
+  async read(table: MatchTable, key: string, level: MatchReadLevel, deadline: Deadline) {
+    const statement = { query: this.#cql[table].read, params: [key] }
+    const consistency = this.#deps.levels.read(level === 'local' ? 'plain' : 'serial')
+    const [row] = await this.#runCall(`reading from ${table}`, deadline, (call) =>
+      call.read(() => this.#execute(statement, consistency)),
+    )
+    return row && { version: Number(row['version']), data: String(row['data']) }
+  }
+
+  compareAndSet(
+    table: MatchTable,
+    key: string,
+    expected: number | undefined,
+    { version, data }: VersionedRow,
+    deadline: Deadline,
+  ): Promise<boolean> {
+    // Cassandra treats the version of a missing row as null, so the same statement can create or update a row.
+    const params = [BigInt(version), data, key, expected === undefined ? null : BigInt(expected)]
+    return this.#writeIf(table, { query: this.#cql[table].write, params }, deadline)
+  }
+
+  deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean> {
+    const statement = { query: this.#cql.deleteTicket, params: [userId, BigInt(expected)] }
+    return this.#writeIf('tickets', statement, deadline)
+  }
+
+  addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void> {
+    const statement = { query: this.#cql.addReport, params: [matchId, epoch, userId] }
+    return this.#runCall('saving the report', deadline, (call) =>
+      call.write(async () => void (await this.#execute(statement, this.#deps.levels.global))),
+    )
+  }
+
+  async listReports(matchId: string, epoch: number, deadline: Deadline): Promise<string[]> {
+    const statement = { query: this.#cql.listReports, params: [matchId, epoch] }
+    const rows = await this.#runCall('reading the reports', deadline, (call) =>
+      call.read(() => this.#execute(statement, this.#deps.levels.read('quorum'))),
+    )
+    return rows.map((row) => String(row['user_id']))
+  }
+
+  /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */
+  #writeIf(table: MatchTable, statement: Statement, deadline: Deadline): Promise<boolean> {
+    return this.#runCall(`writing to ${table}`, deadline, (call) =>
+      this.#queues[table].run(async () => {
+        for (;;) {
+          const outcome = await call.decide(() => this.#executeConditional(statement))
+          // The write was sent, so `Call` converts this error into an `OutcomeUnknownError`.
+          if (outcome.kind === 'unknown') throw new StoreUnavailableError(outcome.reason)
+          if (outcome.kind !== 'not-sent') return outcome.kind === 'applied'
+        }
+      }),
+    )
+  }
+
+  async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+    const call = new Call(deadline, this.#deps.runtime)
+    try {
+      return await within(deadline, operationName, work(call))
+    } catch (error) {
+      throw call.translateError(error)
+    }
+  }
+
+  async #executeConditional({ query, params }: Statement): Promise<DecisionOutcome> {
+    const { client, levels } = this.#deps
+    try {
+      const result = await client.execute(query, params, {
+        prepare: true,
+        consistency: levels.commit(),
+        serialConsistency: levels.serial,
+        isIdempotent: false,
+        retry: NO_RETRIES,
+      })
+      return { kind: result.wasApplied() ? 'applied' : 'rejected' }
+    } catch (error) {
+      return classifyWriteFailure(error)
+    }
+  }
+
+  async #execute({ query, params }: Statement, consistency: cassandra.types.consistencies) {
+    const options = { prepare: true, consistency, isIdempotent: true }
+    try {
+      return (await this.#deps.client.execute(query, params, options)).rows
+    } catch (error) {
+      throw toUnavailableError(error)
+    }
+  }
+}
+
+function statements(keyspace: string) {
+  const versioned = (table: MatchTable, key: string, ttlMs: number) => ({
+    read: `SELECT version, data FROM ${keyspace}.${table} WHERE ${key} = ?`,
+    write: `UPDATE ${keyspace}.${table} USING TTL ${ttlMs / 1_000} SET version = ?, data = ? WHERE ${key} = ? IF version = ?`,
+  })
+  const reports = `${keyspace}.match_reports`
+  return {
+    // A TTL of 0 means that the row never expires.
+    tickets: versioned('tickets', 'user_id', 0),
+    matches: versioned('matches', 'match_id', MATCH_TTL_MS),
+    deleteTicket: `DELETE FROM ${keyspace}.tickets WHERE user_id = ? IF version = ?`,
+    addReport: `INSERT INTO ${reports} (match_id, epoch, user_id) VALUES (?, ?, ?) USING TTL ${REPORT_TTL_MS / 1_000}`,
+    listReports: `SELECT user_id FROM ${reports} WHERE match_id = ? AND epoch = ?`,
+  }
+}

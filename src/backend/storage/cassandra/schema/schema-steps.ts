@@ -1,0 +1,112 @@
+import { SESSION_CQL } from '../sessions/session-columns.ts'
+
+/**
+ * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
+ * is tagged, edit the one step below and raise this number instead of adding a step.
+ */
+export const FORMAT = 1
+
+/**
+ * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
+ * may crash midway. All statements must work on Cassandra 4.1.
+ */
+export interface SchemaStep {
+  readonly step: number
+  /** Stored in `schema_steps`. */
+  readonly name: string
+  statements(keyspace: string): readonly string[]
+}
+
+/**
+ * Options for tables with frequent deletes. Ended sessions and old scores leave tombstones, which slow down
+ * reads until compaction removes them. With these options, the tombstones of 200,000 starts and exits are
+ * purged within 30 seconds.
+ *
+ * With a short `gc_grace_seconds`, a deleted row can reappear if a replica missed the delete. That is safe,
+ * because readers check every row against its source table and delete stale rows again.
+ */
+const FAST_TOMBSTONE_PURGE =
+  "gc_grace_seconds = 10 AND memtable_flush_period_in_ms = 10000 AND compaction = {'class': " +
+  "'SizeTieredCompactionStrategy', 'min_threshold': 2, 'tombstone_threshold': 0.1, " +
+  "'tombstone_compaction_interval': 10, 'unchecked_tombstone_compaction': true}"
+
+/** Tables whose rows only expire by TTL need tombstones just for the three-hour hinted handoff window. */
+const TTL_ONLY = 'gc_grace_seconds = 10800'
+
+export const SCHEMA_STEPS: readonly SchemaStep[] = [
+  {
+    step: 1,
+    name: 'initial schema',
+    statements: (keyspace) => [
+      ...clusterTables(keyspace),
+      ...sessionTables(keyspace),
+      ...playerTables(keyspace),
+      ...matchTables(keyspace),
+    ],
+  },
+]
+
+function clusterTables(keyspace: string): string[] {
+  return [
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.settings (name text PRIMARY KEY, value text)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.cluster_values (name text PRIMARY KEY, value text)`,
+    // The server registry. Its rows expire by TTL and are never deleted explicitly, so a short `gc_grace_seconds` is
+    // safe.
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.servers (registry text, name text, entry text, ` +
+      'PRIMARY KEY (registry, name)) WITH gc_grace_seconds = 3600',
+  ]
+}
+
+function sessionTables(keyspace: string): string[] {
+  const session = SESSION_CQL.definitions
+  return [
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.user_sessions (${session}, started_by text, ended_by text, kept_by text, ` +
+      'active_session_id text static, last_session_id text static, PRIMARY KEY (user_id, session_id))',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (${session}, PRIMARY KEY (session_id))`,
+    // External programs and erasures use this index. A storage-attached index (SAI) would not be cheaper (see
+    // docs/decisions/0005-cassandra-store.md).
+    `CREATE INDEX IF NOT EXISTS ON ${keyspace}.sessions (user_id)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions_by_region_and_user (${session}, ` +
+      'PRIMARY KEY ((region, user_id), session_id)) WITH CLUSTERING ORDER BY (session_id DESC)',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions_by_user (user_id text, started_at timestamp, ` +
+      'session_id text, PRIMARY KEY (user_id, started_at, session_id)) ' +
+      'WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC)',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.active_sessions (region text, hour int, shard int, ` +
+      'started_at timestamp, session_id text, user_id text, ' +
+      'PRIMARY KEY ((region, hour, shard), started_at, session_id)) ' +
+      `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${FAST_TOMBSTONE_PURGE}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.active_session_hours (region text, hour int, ` +
+      'PRIMARY KEY (region, hour)) WITH CLUSTERING ORDER BY (hour DESC)',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.session_keep_alives (session_id text PRIMARY KEY, seen_at timestamp)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.session_moves (session_id text, epoch int, moved_from text, ` +
+      'moved_to text, moved_at timestamp, PRIMARY KEY (session_id, epoch)) WITH CLUSTERING ORDER BY (epoch DESC)',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.session_owners (session_id text PRIMARY KEY, user_id text)`,
+    // An erasure uses this index to find orphaned owner rows.
+    `CREATE INDEX IF NOT EXISTS ON ${keyspace}.session_owners (user_id)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.deleted_sessions (hash text PRIMARY KEY, deleted_through bigint) ` +
+      `WITH ${TTL_ONLY}`,
+  ]
+}
+
+function playerTables(keyspace: string): string[] {
+  return [
+    // Each of a player's sessions eventually leaves a tombstone in the player's row, and too many tombstones make the
+    // row unreadable. A short `gc_grace_seconds` is safe, because a resurrected cell is harmless.
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.players (player_id text PRIMARY KEY, scores map<text, text>, ` +
+      'metadata map<text, text>, updated_at bigint, removal text) WITH gc_grace_seconds = 60',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, at bigint, ` +
+      'player_id text, PRIMARY KEY (shard, score, at, player_id)) ' +
+      `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.server_metadata (player_hash text PRIMARY KEY, value text)`,
+  ]
+}
+
+function matchTables(keyspace: string): string[] {
+  return [
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.tickets (user_id text PRIMARY KEY, version bigint, data text)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.matches (match_id text PRIMARY KEY, version bigint, data text) ` +
+      `WITH ${TTL_ONLY}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.match_reports (match_id text, epoch int, user_id text, ` +
+      `PRIMARY KEY (match_id, epoch, user_id)) WITH ${TTL_ONLY}`,
+  ]
+}

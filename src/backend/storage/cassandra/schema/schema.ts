@@ -1,0 +1,278 @@
+import cassandra from 'cassandra-driver'
+import { errorMessage } from '../../../../base/errors.ts'
+import type { Logger } from '../../../../base/logger-port.ts'
+import { between } from '../../../../base/rng.ts'
+import type { Runtime } from '../../../../base/runtime-port.ts'
+import { RulesMismatchError } from '../../../sessions/errors.ts'
+import { describeError, responseCode } from '../connection/driver-errors.ts'
+import type { ConsistencyLevels } from '../connection/levels.ts'
+import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
+
+const { types } = cassandra
+const { unauthorized, configError, syntaxError } = types.responseErrorCodes
+
+/**
+ * The table comment of `schema_steps` is the keyspace's format. That table is created first, and its comment is part of
+ * the same statement, so even a half-created keyspace has a format.
+ */
+const FORMAT_COMMENT = /^Gamemesh format (\d+)$/
+
+function createStepsTable(keyspace: string): string {
+  return (
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp) ` +
+    `WITH comment = 'Gamemesh format ${FORMAT}'`
+  )
+}
+
+/** Startup fails if the migration takes longer than this. */
+export const SCHEMA_TIMEOUT_MS = 60_000
+/** The timeout for a schema change. Schema changes take longer than ordinary statements. */
+const CHANGE_TIMEOUT_MS = 20_000
+const RETRY_MS = 500
+const AGREEMENT_POLL_MS = 100
+const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
+
+/**
+ * Migrates the schema to the current version. Several servers can migrate at once: every statement is
+ * idempotent, all servers send their statements to the same node, and failed statements are retried. A
+ * server that finds the schema up to date sends no schema change, so it can start while a site is down. A keyspace
+ * in another format is rejected before anything is written.
+ */
+export class Schema {
+  readonly #client: cassandra.Client
+  readonly #options: CassandraOptions
+  readonly #levels: ConsistencyLevels
+  readonly #runtime: Runtime
+  readonly #log: Logger
+  readonly #keyspace: string
+  readonly #steps: readonly SchemaStep[]
+
+  constructor(
+    client: cassandra.Client,
+    options: CassandraOptions,
+    levels: ConsistencyLevels,
+    runtime: Runtime,
+    log: Logger,
+    steps = SCHEMA_STEPS,
+  ) {
+    this.#client = client
+    this.#options = options
+    this.#levels = levels
+    this.#runtime = runtime
+    this.#log = log
+    this.#keyspace = keyspaceName(options)
+    this.#steps = steps
+  }
+
+  /** Runs the migrations and then `afterMigration`. If either step fails, both steps are retried. */
+  async prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
+    const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
+    const random = this.#runtime.random('cassandra-schema')
+    try {
+      for (;;) {
+        try {
+          await this.#migrate()
+          return await afterMigration()
+        } catch (error) {
+          this.#throwIfFatal(error)
+          this.#log.info('retrying the Cassandra schema migration', { reason: describeError(error) })
+          await this.#runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
+          if (!deadline.expired) continue
+          throw new CassandraStartError(
+            `keyspace ${this.#keyspace} could not be opened within ${SCHEMA_TIMEOUT_MS / 1000} s ` +
+              `(${describeError(error)}); check nodetool status and the Cassandra log`,
+            { cause: error },
+          )
+        }
+      }
+    } finally {
+      deadline.dispose()
+    }
+  }
+
+  /**
+   * Returns the replication settings as `{ class, ...factors }`, or undefined if the keyspace does not exist.
+   */
+  async replication(): Promise<Record<string, string> | undefined> {
+    const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
+    const { rows } = await this.#client.execute(query, [this.#keyspace], { prepare: true })
+    const storedReplication: Record<string, string> | undefined = rows[0]?.['replication']
+    return storedReplication
+  }
+
+  async #migrate(): Promise<void> {
+    const format = await this.#readFormat()
+    if (format !== undefined) this.#checkFormat(format)
+    const done = format === undefined ? new Set<number>() : await this.#completedSteps()
+    const pending = this.#steps.filter(({ step }) => !done.has(step))
+    if (pending.length === 0) return
+    const keyspace = this.#keyspace
+    const node = this.#schemaNode()
+    if (done.size > 0) await this.#requireAllReplicas()
+    // An interrupted migration may have created tables through another node. Wait until this node has those tables,
+    // because creating a table twice would give it two different IDs.
+    await this.#waitForAgreement(node)
+    if (!(await this.replication())) await this.#createKeyspace(node)
+    await this.#client.execute(createStepsTable(keyspace), [], node)
+    // A server with another format may have created the table first.
+    this.#checkFormat((await this.#readFormat(node)) ?? FORMAT)
+    for (const statement of pending.flatMap((step) => step.statements(keyspace)))
+      await this.#client.execute(statement, [], node)
+    // Schema agreement takes seconds, so wait only once, after all steps have run. The steps are recorded as done only
+    // after the nodes agree.
+    await this.#waitForAgreement(node)
+    await Promise.all(pending.map((step) => this.#recordStep(step)))
+    this.#log.info('schema migration applied', {
+      steps: pending.map(({ step }) => step).join(', '),
+      keyspace,
+    })
+  }
+
+  /** Returns undefined if the keyspace has no schema yet, or 0 if its schema has no format number. */
+  async #readFormat(node: cassandra.QueryOptions = {}): Promise<number | undefined> {
+    const { rows } = await this.#client.execute(
+      "SELECT comment FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'schema_steps'",
+      [this.#keyspace],
+      node,
+    )
+    return rows[0] && Number(FORMAT_COMMENT.exec(rows[0]['comment'])?.[1] ?? 0)
+  }
+
+  #checkFormat(format: number): void {
+    if (format === FORMAT) return
+    const keyspace = this.#keyspace
+    const [age, remedy] =
+      format < FORMAT
+        ? ['an earlier', `delete its data with DROP KEYSPACE ${keyspace}`]
+        : ['a later', 'upgrade Gamemesh']
+    throw new CassandraStartError(
+      `keyspace ${keyspace} has ${age} format (${format}) than this version of Gamemesh supports (${FORMAT}), ` +
+        `and was not changed; set CASSANDRA_KEYSPACE to a new name, or ${remedy}`,
+    )
+  }
+
+  /** Rejects if a replica is down, because the nodes could not reach schema agreement after a change. */
+  async #requireAllReplicas(): Promise<void> {
+    const options = { consistency: cassandra.types.consistencies.all }
+    try {
+      await this.#client.execute(`SELECT step FROM ${this.#keyspace}.schema_steps`, [], options)
+    } catch (error) {
+      throw new Error(`an upgrade requires every node to be up: ${describeError(error)}`, { cause: error })
+    }
+  }
+
+  async #recordStep({ step, name }: SchemaStep): Promise<void> {
+    await this.#client.execute(
+      `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`,
+      [step, name],
+      { prepare: true, consistency: this.#levels.write },
+    )
+  }
+
+  async #createKeyspace(node: cassandra.QueryOptions): Promise<void> {
+    const replication = replicationCql(this.#options.replication ?? DEFAULT_REPLICATION)
+    try {
+      await this.#client.execute(
+        `CREATE KEYSPACE IF NOT EXISTS ${this.#keyspace} WITH replication = ${replication}`,
+        [],
+        node,
+      )
+    } catch (error) {
+      const code = responseCode(error)
+      if (code === unauthorized) {
+        throw this.#permissionError(
+          error,
+          `create the keyspace and ${GRANT_HINT}, or grant CREATE on all keyspaces`,
+        )
+      }
+      if (code !== configError) throw error
+      throw new CassandraStartError(
+        `Cassandra rejected the replication settings ${replication}: ${errorMessage(error)}; check CASSANDRA_REPLICATION`,
+        { cause: error },
+      )
+    }
+    this.#log.info('keyspace created', { keyspace: this.#keyspace, replication })
+  }
+
+  async #completedSteps(): Promise<Set<number>> {
+    // Select by key instead of scanning. Cassandra uses speculative retry to avoid a slow replica, but only for key
+    // lookups.
+    const { rows } = await this.#client.execute(
+      `SELECT step FROM ${this.#keyspace}.schema_steps WHERE step IN ?`,
+      [this.#steps.map(({ step }) => step)],
+      { prepare: true, consistency: this.#levels.read('plain') },
+    )
+    return new Set(rows.map((row): number => row['step']))
+  }
+
+  /**
+   * Returns query options that route a statement to the coordinator for schema changes. All servers choose the same
+   * node.
+   */
+  #schemaNode(): cassandra.QueryOptions {
+    const [host] = this.#client.hosts
+      .values()
+      .filter((candidate) => candidate.isUp())
+      .sort((a, b) => (a.address < b.address ? -1 : 1))
+    return { readTimeout: CHANGE_TIMEOUT_MS, ...(host && { host }) }
+  }
+
+  /**
+   * Resolves when all nodes have the same schema as `node`. The check runs on `node`, because a node that has not
+   * received the change yet could report agreement on the old schema.
+   */
+  async #waitForAgreement(node: cassandra.QueryOptions): Promise<void> {
+    const deadlineMs = this.#runtime.monotonicNowMs() + CHANGE_TIMEOUT_MS
+    const readVersions = async (table: string) => {
+      const { rows } = await this.#client.execute(`SELECT schema_version FROM system.${table}`, [], node)
+      return rows.flatMap((row): string | never[] => row['schema_version']?.toString() ?? [])
+    }
+    while (new Set((await Promise.all(['local', 'peers_v2'].map(readVersions))).flat()).size > 1) {
+      if (this.#runtime.monotonicNowMs() > deadlineMs)
+        throw new Error('timed out waiting for schema agreement, which requires every node to be up')
+      await this.#runtime.sleep(AGREEMENT_POLL_MS)
+    }
+  }
+
+  #throwIfFatal(error: unknown): void {
+    if (error instanceof CassandraStartError || error instanceof RulesMismatchError) throw error
+    const code = responseCode(error)
+    if (code === unauthorized) throw this.#permissionError(error, GRANT_HINT)
+    if (code === syntaxError) {
+      throw new CassandraStartError(
+        `Cassandra rejected a schema statement (${errorMessage(error)}); use Cassandra 4.1 or later`,
+        {
+          cause: error,
+        },
+      )
+    }
+  }
+
+  #permissionError(error: unknown, remedy: string): CassandraStartError {
+    const user = this.#options.username ?? 'anonymous'
+    return new CassandraStartError(
+      `the Cassandra user "${user}" lacks permissions on keyspace ${this.#keyspace} (${errorMessage(error)}); ${remedy}`,
+      { cause: error },
+    )
+  }
+}
+
+const REPLICATION_OPTION = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
+
+/**
+ * Builds a CQL map literal. The keys and values cannot be bound as parameters, so they are validated to prevent CQL
+ * injection.
+ */
+function replicationCql(replication: Readonly<Record<string, string | number>>): string {
+  const entries = Object.entries(replication).map(([name, value]) => {
+    for (const part of [name, String(value)]) {
+      if (REPLICATION_OPTION.test(part)) continue
+      throw new CassandraStartError(
+        `${JSON.stringify(part)} is not a valid replication option; check CASSANDRA_REPLICATION`,
+      )
+    }
+    return typeof value === 'number' ? `'${name}': ${value}` : `'${name}': '${value}'`
+  })
+  return `{${entries.join(', ')}}`
+}

@@ -1,0 +1,155 @@
+import type { Runtime } from '../../../../base/runtime-port.ts'
+import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
+import type { Session, SessionRules } from '../../../sessions/session.ts'
+import { boundedMap, type Call } from '../connection/call.ts'
+import type { AuthorityRow, TablePort } from './table-port.ts'
+
+/** The maximum clock skew allowed between two servers. */
+export const MAX_CLOCK_SKEW_MS = 10_000
+/**
+ * The minimum TTL of a keep-alive row. The row must outlive its session, so that the session's end time can
+ * still be computed if the sweep is late.
+ */
+const MIN_ROW_TTL_SECONDS = 24 * 3_600
+const MICROSECONDS_PER_MS = 1_000
+const KEYS_PER_READ = 100
+const READ_CONCURRENCY = 4
+/**
+ * The size of the cache of acknowledged keep-alives. Eviction is safe. At worst, it causes one unnecessary write of the
+ * `kept_by` marker.
+ */
+const MAX_CACHED_SESSIONS = 2 ** 17
+
+/**
+ * Stores players' keep-alives. A keep-alive is normally an unconditional write. Before a server expires a session, it
+ * reads the last keep-alive at QUORUM.
+ *
+ * That read can race with a keep-alive that arrives shortly before the expiry time. Such a keep-alive therefore also
+ * uses a conditional write to set a marker (`kept_by`) in `user_sessions`. Expiring a session requires an unchanged
+ * marker, so the expiry fails if its read missed the keep-alive.
+ *
+ * To decide whether a marker is needed, this class computes the expiry time from the last confirmed keep-alive. A
+ * keep-alive is confirmed if it set a marker or this server acknowledged it. Other keep-alives are ignored, because a
+ * concurrent expiry may have missed them. No marker is needed as long as a player sends regular keep-alives to the same
+ * server.
+ */
+export class KeepAlives {
+  readonly #tables: TablePort
+  readonly #rules: SessionRules
+  readonly #runtime: Runtime
+  /** The last keep-alive that this server acknowledged for each session, least recently renewed first. */
+  readonly #acknowledgedMs = new Map<string, number>()
+
+  constructor(tables: TablePort, rules: SessionRules, runtime: Runtime) {
+    this.#tables = tables
+    this.#rules = rules
+    this.#runtime = runtime
+  }
+
+  /** A keep-alive that arrives within this time of the session's expiry must also set the `kept_by` marker. */
+  get marginMs(): number {
+    return Math.min(MAX_CLOCK_SKEW_MS, this.#rules.ttlMs / 2)
+  }
+
+  /**
+   * Returns the session with its last keep-alive time. Skips the read if expiry is disabled, or if the session started
+   * too recently to have expired by `atMs`.
+   */
+  async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
+    if (!this.#needsKeepAlive(session, atMs)) return { session }
+    if (this.#tables.usesLocalQuorum) {
+      // Try a local read first. A recent keep-alive at this site shows that the session is alive, so the other sites
+      // need to be read only if the session appears expired.
+      const local = await call.read(() => this.#tables.readKeepAlives([session.sessionId], 'plain'))
+      const lastSeenMs = local.get(session.sessionId)
+      if (lastSeenMs !== undefined && !expireIfDue({ session, lastSeenMs }, atMs, this.#rules))
+        return { session, lastSeenMs }
+    }
+    const [tracked = { session }] = await this.lastSeenAll([session], atMs, call)
+    return tracked
+  }
+
+  /**
+   * Like `lastSeen`, but for several sessions. The results keep the order of `sessions`. The QUORUM read sees every
+   * acknowledged keep-alive from any data center (see `ConsistencyLevels`).
+   */
+  async lastSeenAll(sessions: readonly Session[], atMs: number, call: Call): Promise<TrackedSession[]> {
+    const ids = sessions
+      .filter((session) => this.#needsKeepAlive(session, atMs))
+      .map((session) => session.sessionId)
+    if (ids.length === 0) return sessions.map((session) => ({ session }))
+    const chunks = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, chunk) =>
+      ids.slice(chunk * KEYS_PER_READ, (chunk + 1) * KEYS_PER_READ),
+    )
+    const read = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+      call.read(() => this.#tables.readKeepAlives(chunk, 'quorum')),
+    )
+    return sessions.map((session) => {
+      const lastSeenMs = read.find((page) => page.has(session.sessionId))?.get(session.sessionId)
+      return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
+    })
+  }
+
+  #needsKeepAlive(session: Session, atMs: number): boolean {
+    return expireIfDue({ session }, atMs, this.#rules) !== undefined
+  }
+
+  /** Writes a keep-alive. Call `confirm` before responding to the client. */
+  async write(sessionId: string, seenAtMs: number, call: Call): Promise<void> {
+    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
+    const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
+    await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
+  }
+
+  /**
+   * Ensures that a concurrent attempt to expire the session cannot miss the new keep-alive. Returns false if the
+   * session has ended. `now` holds the same instant on the wall clock (`nowMs`) and on the monotonic clock
+   * (`startedMs`).
+   */
+  async confirm(
+    row: AuthorityRow,
+    seenAtMs: number,
+    now: { readonly nowMs: number; readonly startedMs: number },
+    call: Call,
+  ): Promise<boolean> {
+    const { sessionId, status } = row.session
+    if (status !== 'active') return false
+    const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
+    const confirmedMs = Math.max(markedAtMs(row), this.#acknowledgedMs.get(sessionId) ?? 0)
+    const isAlive =
+      writtenMs < confirmedMs + this.#rules.ttlMs - this.marginMs ||
+      (await this.#markKeptAlive(row, `${this.#runtime.newId()}@${seenAtMs}`, call))
+    if (isAlive) this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))
+    return isAlive
+  }
+
+  #remember(sessionId: string, seenAtMs: number): void {
+    this.#acknowledgedMs.delete(sessionId)
+    this.#acknowledgedMs.set(sessionId, seenAtMs)
+    if (this.#acknowledgedMs.size <= MAX_CACHED_SESSIONS) return
+    const [oldest = ''] = this.#acknowledgedMs.keys()
+    this.#acknowledgedMs.delete(oldest)
+  }
+
+  /**
+   * Sets the `kept_by` marker, so that a concurrent attempt to expire the session fails. Returns false if the
+   * session has already ended or was deleted.
+   */
+  async #markKeptAlive(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
+    const { userId, sessionId } = row.session
+    for (let current: AuthorityRow | undefined = row; ;) {
+      if (current?.session.status !== 'active') return false
+      if (current.keptBy === keptBy) return true
+      const markedRow: AuthorityRow = current
+      const outcome = await call.decide(() => this.#tables.markKept(markedRow, keptBy))
+      if (outcome.kind === 'applied') return true
+      const { rows } = await call.read(() => this.#tables.readUserSessions(userId, [sessionId], 'serial'))
+      current = rows[0]
+    }
+  }
+}
+
+/** Returns the keep-alive time in the row's marker, or the session's start time if there is no marker. */
+function markedAtMs({ keptBy, session }: AuthorityRow): number {
+  return Math.max(session.startedAtMs, Number(keptBy?.split('@')[1]) || 0)
+}

@@ -1,0 +1,97 @@
+import type cassandra from 'cassandra-driver'
+import type { EndedSession, Session, SessionStatus } from '../../../sessions/session.ts'
+
+/**
+ * Maps a session to the columns of `user_sessions`, `sessions` and `sessions_by_region_and_user`. The schema, the
+ * statements and the row parser all derive from `COLUMNS`. After you change it, raise `FORMAT` in `schema-steps.ts`.
+ */
+
+/** A session with one field per column. */
+interface FlatSession extends Omit<EndedSession, 'status' | 'exitedAtMs' | 'lastMove'> {
+  readonly status: SessionStatus
+  readonly exitedAtMs?: number
+  readonly movedFrom?: string | undefined
+  readonly movedAtMs?: number | undefined
+}
+
+interface Column {
+  readonly name: string
+  readonly type: 'text' | 'int' | 'bigint' | 'timestamp'
+  readonly isOptional?: true
+}
+
+const COLUMNS: Readonly<Record<keyof FlatSession, Column>> = {
+  sessionId: { name: 'session_id', type: 'text' },
+  userId: { name: 'user_id', type: 'text' },
+  region: { name: 'region', type: 'text' },
+  startedAtMs: { name: 'started_at', type: 'timestamp' },
+  status: { name: 'status', type: 'text' },
+  exitedAtMs: { name: 'exited_at', type: 'timestamp', isOptional: true },
+  epoch: { name: 'epoch', type: 'int' },
+  version: { name: 'version', type: 'bigint' },
+  movedFrom: { name: 'moved_from', type: 'text', isOptional: true },
+  movedAtMs: { name: 'moved_at', type: 'timestamp', isOptional: true },
+}
+
+type Field = keyof FlatSession
+
+const FIELDS = Object.keys(COLUMNS) as Field[]
+/** These fields identify a session, so an update names them in its conditions and never sets them. */
+const IDENTITY: readonly Field[] = ['sessionId', 'userId', 'startedAtMs']
+const UPDATED_FIELDS = FIELDS.filter((field) => !IDENTITY.includes(field))
+
+function list(fields: readonly Field[], format: (column: Column) => string): string {
+  return fields.map((field) => format(COLUMNS[field])).join(', ')
+}
+
+/** CQL fragments that list the session's columns. */
+export const SESSION_CQL = {
+  definitions: list(FIELDS, ({ name, type }) => `${name} ${type}`),
+  names: list(FIELDS, ({ name }) => name),
+  /** Bind these with `insertParams`. */
+  placeholders: list(FIELDS, () => '?'),
+  /** Bind these with `updateParams`. */
+  assignments: list(UPDATED_FIELDS, ({ name }) => `${name} = ?`),
+}
+
+export function insertParams(session: Session): unknown[] {
+  return toParams(session, FIELDS)
+}
+
+export function updateParams(session: Session): unknown[] {
+  return toParams(session, UPDATED_FIELDS)
+}
+
+/** A missing field is bound as undefined, which leaves its column unchanged. Binding null would write a tombstone. */
+function toParams(session: Session, fields: readonly Field[]): unknown[] {
+  const { lastMove } = session
+  const flat: FlatSession = { ...session, movedFrom: lastMove?.from, movedAtMs: lastMove?.atMs }
+  return fields.map((field) => {
+    const value = flat[field]
+    if (typeof value !== 'number') return value
+    const { type } = COLUMNS[field]
+    if (type === 'timestamp') return new Date(value)
+    return type === 'bigint' ? BigInt(value) : value
+  })
+}
+
+/**
+ * Returns undefined if a required column is missing. This happens if a replica received an update before the original
+ * insert, or if a partition has only static columns.
+ */
+export function parseSession(row: cassandra.types.Row): Session | undefined {
+  const fields: Partial<Record<Field, unknown>> = {}
+  for (const field of FIELDS) {
+    const { name, type, isOptional } = COLUMNS[field]
+    const value: unknown = row[name] ?? undefined
+    if (value !== undefined) fields[field] = type === 'text' ? value : Number(value)
+    else if (!isOptional) return undefined
+  }
+  const { status, exitedAtMs, movedFrom, movedAtMs, ...rest } = fields as FlatSession
+  const hasMoved = movedFrom !== undefined && movedAtMs !== undefined
+  const session = hasMoved
+    ? { ...rest, lastMove: { from: movedFrom, to: rest.region, atMs: movedAtMs } }
+    : rest
+  if (status === 'active') return { ...session, status }
+  return exitedAtMs === undefined ? undefined : { ...session, status, exitedAtMs }
+}

@@ -1,0 +1,36 @@
+import { OverloadedError } from '../../../../base/errors.ts'
+
+/** The maximum number of queued calls per user on this server. Additional calls are rejected. */
+export const MAX_QUEUED_CALLS_PER_USER = 1_000
+
+interface Queue {
+  last: Promise<unknown>
+  length: number
+}
+
+/**
+ * Runs each user's operations one at a time on this server, to avoid contention in Cassandra. A conditional
+ * write costs about 100 times as much under contention.
+ */
+export class UserQueue {
+  readonly #queues = new Map<string, Queue>()
+
+  async run<T>(userId: string, work: () => Promise<T>): Promise<T> {
+    const queue = this.#queues.get(userId) ?? { last: Promise.resolve(), length: 0 }
+    if (queue.length >= MAX_QUEUED_CALLS_PER_USER) {
+      throw new OverloadedError(
+        `this user already has ${MAX_QUEUED_CALLS_PER_USER} queued requests; retry later`,
+      )
+    }
+    this.#queues.set(userId, queue)
+    queue.length += 1
+    const result = queue.last.then(work)
+    queue.last = result.catch(() => {})
+    try {
+      return await result
+    } finally {
+      queue.length -= 1
+      if (queue.length === 0) this.#queues.delete(userId)
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import type cassandra from 'cassandra-driver'
+import { describe, expect, it } from '@jest/globals'
+import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
+import { silentLogger } from '../../../../../src/base/logger-port.ts'
+import { fnv1a } from '../../../../../src/base/rng.ts'
+import { UNNUMBERED } from '../../../../../src/backend/players/player-cells.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
+import { consistencyLevels } from '../../../../../src/backend/storage/cassandra/connection/levels.ts'
+import { serializeCell } from '../../../../../src/backend/storage/cassandra/players/player-rows.ts'
+import { CassandraPlayerStore } from '../../../../../src/backend/storage/cassandra/players/player-store.ts'
+import { manualRuntime } from '../../../../support/manual-runtime.ts'
+
+type Execute = (query: string, params: readonly unknown[]) => Promise<{ readonly rows: readonly object[] }>
+
+const NOW = 1_700_000_000_000_000_000n
+const FOREVER = new Promise<never>(() => {})
+const SHARDS = 16
+
+function openPlayers(execute: Execute) {
+  const time = manualRuntime()
+  const levels = consistencyLevels({
+    contactPoints: [],
+    keyspace: 'ks',
+    rules: { policy: 'resume', ttlMs: 0 },
+    consistency: 'QUORUM',
+    serialConsistency: 'SERIAL',
+  })
+  const client = { execute } as unknown as cassandra.Client
+  const { runtime } = time
+  const players = new CassandraPlayerStore({ client, keyspace: 'ks', levels, runtime, log: silentLogger })
+  return { ...time, players }
+}
+
+describe('players in Cassandra', () => {
+  it('[SES-19] calls fail by their deadline while Cassandra is unresponsive', async () => {
+    const { players, runtime, advance } = openPlayers((query) =>
+      query.startsWith('INSERT') ? FOREVER : Promise.resolve({ rows: [] }),
+    )
+    const write = () => players.write('ann', { score: 1n, metadata: 'keep' }, NOW, runtime.deadline(1_000))
+    const outcomes = Promise.allSettled([write(), write()])
+    const silent = openPlayers(() => FOREVER)
+    const { runtime: time } = silent
+    const reads = Promise.allSettled([
+      silent.players.read(['ann'], time.deadline(1_000)),
+      silent.players.best(10, time.deadline(1_000)),
+    ])
+    await advance(1_000)
+    await silent.advance(1_000)
+    const errors = [...(await outcomes), ...(await reads)].map((result) =>
+      result.status === 'rejected' ? result.reason.constructor : undefined,
+    )
+    // The second write waits for the first one, and is never sent.
+    const expected = [
+      OutcomeUnknownError,
+      DeadlineExceededError,
+      StoreUnavailableError,
+      StoreUnavailableError,
+    ]
+    expect(errors).toEqual(expected)
+  })
+
+  it('[PLAYER-5] the leaderboard is complete even if many ranking entries come from interrupted writes', async () => {
+    const stored = new Map(Array.from({ length: 5 }, (_, index) => [`player ${index}`, BigInt(index)]))
+    const entries = [...stored].map(([id, score]) => ({ player_id: id, score, at: NOW }))
+    for (let index = 0; index < 100; index++)
+      entries.push({ player_id: `gone ${index}`, score: 1_000n, at: NOW })
+    entries.sort((a, b) => Number(b.score - a.score))
+    const { players, runtime } = openPlayers(async (query, [first, second]) => {
+      if (query.includes('players_by_score')) {
+        const shardEntries = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
+        return { rows: shardEntries.slice(0, Number(second)) }
+      }
+      const rows = (first as string[]).flatMap((id) => {
+        const score = stored.get(id)
+        if (score === undefined) return []
+        const cell = serializeCell({
+          field: 'scores',
+          writer: UNNUMBERED,
+          number: 0,
+          state: { score, timestamp: NOW },
+        })
+        return [{ player_id: id, scores: { [UNNUMBERED]: cell } }]
+      })
+      return { rows }
+    })
+    const deadline = runtime.deadline(1_000)
+    const best = await players.best(3, deadline)
+    expect(best.map(({ id }) => id)).toEqual(['player 4', 'player 3', 'player 2'])
+  })
+})
