@@ -21,7 +21,7 @@ const USER_TABLES = [
   'active_sessions',
   'players',
   'players_by_score',
-  'server_metadata',
+  'protected_metadata',
   'session_keep_alives',
   'session_moves',
   'session_owners',

@@ -21,7 +21,7 @@ usePlayerKeyspace()
 /** Returns the live rows of the player tables that contain `text` in any column. */
 async function traces(text: string): Promise<string[]> {
   const tables = await Promise.all(
-    ['players', 'players_by_score', 'server_metadata'].map((table) =>
+    ['players', 'players_by_score', 'protected_metadata'].map((table) =>
       keyspace.cql(`SELECT * FROM KS.${table}`),
     ),
   )
@@ -53,7 +53,7 @@ function serverWithoutScans() {
 /** Saves a player with every kind of cell, and with a ranking entry from a write that crashed. */
 async function populate(id: string): Promise<void> {
   await server().write(id, 1n, { metadata: RED })
-  await server().writeServerMetadata(id, JSON.stringify({ name: id }))
+  await server().writeProtectedMetadata(id, JSON.stringify({ name: id }))
   await server().write(id, 2n, { metadata: BLUE, ...numbered(5, `session of ${id}`) })
   await expect(crashingServer(2).write(id, 3n, {}, HOUR_AHEAD)).rejects.toBeInstanceOf(OutcomeUnknownError)
 }
@@ -95,30 +95,30 @@ describe('erasing a player', () => {
   it.each([
     ['is the first and comes from a clock that is ahead', undefined],
     ['follows a write from a clock that is far ahead', HOUR_AHEAD + 86_400n * SECOND],
-  ])('[PLAYER-14] discards a delayed write of server metadata that %s', async (id, earlierAt) => {
-    if (earlierAt) await server().writeServerMetadata(id, RED.text, earlierAt)
+  ])('[PLAYER-14] discards a delayed write of protected metadata that %s', async (id, earlierAt) => {
+    if (earlierAt) await server().writeProtectedMetadata(id, RED.text, earlierAt)
     const [sent, erased] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const delayed = server(({ isRead }, send) => {
       if (isRead) return send()
       sent.resolve()
       return erased.promise.then(send)
     })
-    const write = delayed.writeServerMetadata(id, BLUE.text, NOW + 600n * SECOND)
+    const write = delayed.writeProtectedMetadata(id, BLUE.text, NOW + 600n * SECOND)
     await sent.promise
     await server().erase(id)
     erased.resolve()
     await write
-    expect(await server().readServerMetadata(id)).toBeUndefined()
+    expect(await server().readProtectedMetadata(id)).toBeUndefined()
   })
 
-  it('[PLAYER-14] leaves a marker that expires without affecting later server metadata', async () => {
+  it('[PLAYER-14] leaves a marker that expires without affecting later protected metadata', async () => {
     const readTtl = async () => {
-      const query = 'SELECT TTL(value) AS seconds FROM KS.server_metadata WHERE player_hash = ?'
+      const query = 'SELECT TTL(value) AS seconds FROM KS.protected_metadata WHERE player_hash = ?'
       return (await keyspace.cql(query, [hashId('returning')]))[0]?.['seconds']
     }
     await server().erase('returning')
     expect(await readTtl()).toBeGreaterThan(13 * 86_400)
-    await server().writeServerMetadata('returning', RED.text)
+    await server().writeProtectedMetadata('returning', RED.text)
     expect(await readTtl()).toBeNull()
   })
 })
@@ -138,11 +138,11 @@ describe('removing a score', () => {
     async (count) => {
       const id = `interrupted ${count}`
       await server().write(id, 9n, { metadata: RED, ...numbered(5) })
-      await server().writeServerMetadata(id, BLUE.text)
+      await server().writeProtectedMetadata(id, BLUE.text)
       await expect(crashingServer(count).remove(id)).rejects.toThrow()
       await server().remove(id)
       expect(await traces(id)).toEqual([])
-      expect(await server().readServerMetadata(id)).toBe(BLUE.text)
+      expect(await server().readProtectedMetadata(id)).toBe(BLUE.text)
     },
   )
 

@@ -71,10 +71,10 @@ export function server(intercept: Intercept = (_, send) => send(), forWrites = c
     remove: (id: string, endedSessions: SessionRef[] = [], now = NOW) =>
       inTime(DEADLINE_MS, (deadline) => store.removeScore(id, endedSessions, now, deadline)),
     erase: (id: string) => inTime(DEADLINE_MS, (deadline) => store.erase(id, [], NOW, deadline)),
-    writeServerMetadata: (id: string, json: string, now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.writeServerMetadata(id, json, now, deadline)),
-    readServerMetadata: (id: string) =>
-      inTime(DEADLINE_MS, (deadline) => store.readServerMetadata(id, deadline)),
+    writeProtectedMetadata: (id: string, json: string, now = NOW) =>
+      inTime(DEADLINE_MS, (deadline) => store.writeProtectedMetadata(id, json, now, deadline)),
+    readProtectedMetadata: (id: string) =>
+      inTime(DEADLINE_MS, (deadline) => store.readProtectedMetadata(id, deadline)),
     read: async (id: string) => (await inTime(DEADLINE_MS, (deadline) => store.read([id], deadline))).get(id),
     /** Returns the scores with which the ranking lists the player. */
     ranked: async (id: string) =>

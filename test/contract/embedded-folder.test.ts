@@ -63,7 +63,7 @@ describe('the embedded store and its data folder', () => {
     const write = { score: 1n, metadata: 'keep' } as const
     const readRows = async () => {
       const root = open({ path: join(folder, DATA_FILE), overlappingSync: false, readOnly: true })
-      const rows = ['players', 'ranking', 'server-metadata', 'player-removals'].flatMap((name) =>
+      const rows = ['players', 'ranking', 'protected-metadata', 'player-removals'].flatMap((name) =>
         [...root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' }).getRange()].map(
           ({ key, value }) => `${name} ${key.toString()} ${value.toString()}`,
         ),
@@ -72,7 +72,7 @@ describe('the embedded store and its data folder', () => {
       return rows
     }
     await store.players.write('ann', { ...write, order: { sessionId: 'ann 1', number: 1 } }, 0n, deadline())
-    await store.players.writeServerMetadata('ann', '{"coins":5}', 0n, deadline())
+    await store.players.writeProtectedMetadata('ann', '{"coins":5}', 0n, deadline())
     await store.players.erase('ann', [], 0n, deadline())
     await store.close()
     expect(await readRows()).toEqual([expect.stringMatching(/^player-removals [-\da-f :]+$/)])

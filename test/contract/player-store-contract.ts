@@ -45,10 +45,10 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       call((deadline) => opened.stores[at].removeScore(id, endedSessions, nowNanos, deadline))
     const erase = (at: 0 | 1, id: string, endedSessions: SessionRef[] = []) =>
       call((deadline) => opened.stores[at].erase(id, endedSessions, NOW, deadline))
-    const putServerMetadata = (at: 0 | 1, id: string, json: string | undefined, nowNanos = NOW) =>
-      call((deadline) => opened.stores[at].writeServerMetadata(id, json, nowNanos, deadline))
-    const readServerMetadata = (id: string) =>
-      call((deadline) => opened.stores[0].readServerMetadata(id, deadline))
+    const putProtectedMetadata = (at: 0 | 1, id: string, json: string | undefined, nowNanos = NOW) =>
+      call((deadline) => opened.stores[at].writeProtectedMetadata(id, json, nowNanos, deadline))
+    const readProtectedMetadata = (id: string) =>
+      call((deadline) => opened.stores[0].readProtectedMetadata(id, deadline))
     const readOne = async (id: string) => (await read(0, id)).get(id)
     const numbered = (sessionId: string, number: number) => ({ order: { sessionId, number } })
     const best = async (at: 0 | 1, limit: number) => {
@@ -198,41 +198,41 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       },
     )
 
-    it('[PLAYER-14] server metadata neither creates nor changes a score', async () => {
-      await putServerMetadata(1, 'flagged', BANNED)
-      expect([await readServerMetadata('flagged'), await readOne('flagged')]).toEqual([BANNED, undefined])
+    it('[PLAYER-14] protected metadata neither creates nor changes a score', async () => {
+      await putProtectedMetadata(1, 'flagged', BANNED)
+      expect([await readProtectedMetadata('flagged'), await readOne('flagged')]).toEqual([BANNED, undefined])
       expect((await best(0, 100)).join()).not.toContain('flagged')
       const state = await put(1, 'flagged', 7n, { metadata: RED })
-      await putServerMetadata(0, 'flagged', undefined)
-      expect([await readServerMetadata('flagged'), await readOne('flagged')]).toEqual([undefined, state])
+      await putProtectedMetadata(0, 'flagged', undefined)
+      expect([await readProtectedMetadata('flagged'), await readOne('flagged')]).toEqual([undefined, state])
     })
 
-    it('[PLAYER-14] server metadata survives concurrent and later score writes and removals', async () => {
+    it('[PLAYER-14] protected metadata survives concurrent and later score writes and removals', async () => {
       const changeScore = async () => {
         await put(1, 'kept', 7n, { metadata: RED }, NOW + HOUR)
         await remove(1, 'kept', [], NOW + HOUR)
       }
-      await Promise.all([putServerMetadata(0, 'kept', COINS), changeScore()])
+      await Promise.all([putProtectedMetadata(0, 'kept', COINS), changeScore()])
       await changeScore()
-      expect([await readServerMetadata('kept'), await readOne('kept')]).toEqual([COINS, undefined])
+      expect([await readProtectedMetadata('kept'), await readOne('kept')]).toEqual([COINS, undefined])
     })
 
-    it('[PLAYER-14] the last write of server metadata wins, even if earlier clocks were ahead', async () => {
+    it('[PLAYER-14] the last write of protected metadata wins, even if earlier clocks were ahead', async () => {
       for (const [index, json] of [COINS, BANNED, undefined, BANNED].entries()) {
-        await putServerMetadata(index % 2 === 0 ? 0 : 1, 'skewed', json, NOW - BigInt(index) * HOUR)
-        expect(await readServerMetadata('skewed')).toBe(json)
+        await putProtectedMetadata(index % 2 === 0 ? 0 : 1, 'skewed', json, NOW - BigInt(index) * HOUR)
+        expect(await readProtectedMetadata('skewed')).toBe(json)
       }
     })
 
-    it('[PLAYER-11, PLAYER-14] an erasure deletes the score and server metadata, and both can be written again', async () => {
+    it('[PLAYER-11, PLAYER-14] an erasure deletes the score and protected metadata, and both can be written again', async () => {
       const { timestamp } = await put(0, 'erased', 7n, { metadata: RED }, NOW + 9n * HOUR)
-      await putServerMetadata(0, 'erased', COINS, NOW + 9n * HOUR)
+      await putProtectedMetadata(0, 'erased', COINS, NOW + 9n * HOUR)
       expect(await erase(1, 'erased')).toBeGreaterThanOrEqual(timestamp)
-      expect([await readServerMetadata('erased'), await readOne('erased')]).toEqual([undefined, undefined])
+      expect([await readProtectedMetadata('erased'), await readOne('erased')]).toEqual([undefined, undefined])
       expect(await erase(1, 'erased')).toBeUndefined()
-      await putServerMetadata(0, 'erased', BANNED)
+      await putProtectedMetadata(0, 'erased', BANNED)
       const state = await put(0, 'erased', 1n)
-      expect([await readServerMetadata('erased'), await readOne('erased')]).toEqual([BANNED, state])
+      expect([await readProtectedMetadata('erased'), await readOne('erased')]).toEqual([BANNED, state])
     })
 
     it("[PLAYER-5] the ranking lists each player's latest score, highest first, with ties going to the earlier score", async () => {

@@ -212,11 +212,11 @@ export const backend: Suite<Backend> = {
     'GET /game/players': async ({ eu }, mutate) =>
       isAccepted(await eu(`GET /game/players?${toQuery(mutate({ limit: 2 }))}`)),
     async 'PUT /game/players/:player_id'({ main, eu }, mutate, id) {
-      const body = toJson(mutate({ ...PLAYER, server_metadata: { coins: [1] } }))
+      const body = toJson(mutate({ ...PLAYER, protected_metadata: { coins: [1] } }))
       if (!isAccepted(await main(`PUT /game/players/${id}`, body))) return false
       const [stored, sent] = [bodyOf(await eu(`GET /game/players/${id}`)), parseExactly(body)]
       assertSamePlayer(stored, 'score' in sent ? sent : { ...sent, score: stored.score })
-      assert.deepEqual(stored.server_metadata ?? {}, sent.server_metadata ?? {})
+      assert.deepEqual(stored.protected_metadata ?? {}, sent.protected_metadata ?? {})
       return true
     },
     async 'DELETE /game/players/:player_id'({ main, eu }, mutate, id) {

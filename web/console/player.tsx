@@ -17,7 +17,7 @@ const SESSIONS_PER_PAGE = '10'
 interface Profile {
   readonly score?: Score
   readonly metadata?: unknown
-  readonly server_metadata?: unknown
+  readonly protected_metadata?: unknown
 }
 
 interface Ticket {
@@ -34,7 +34,7 @@ export function Player({ argument: userId, query }: Route) {
     listSessions({ user_id: userId, limit: SESSIONS_PER_PAGE, cursor }),
   )
   const chosenId = query.get('session') ?? page?.sessions[0]?.session_id
-  const { metadata, server_metadata: serverMetadata } = player?.profile ?? {}
+  const { metadata, protected_metadata: protectedMetadata } = player?.profile ?? {}
   const match = player?.ticket?.match
   const { sessions: columns } = strings
   return (
@@ -85,7 +85,7 @@ export function Player({ argument: userId, query }: Route) {
         />
       )}
       <Metadata title={labels.metadata} value={metadata} />
-      <Metadata title={labels.serverMetadata} value={serverMetadata} />
+      <Metadata title={labels.protectedMetadata} value={protectedMetadata} />
     </>
   )
 }

@@ -5,7 +5,7 @@ import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
-import { canReadServerMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
+import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Middleware } from './middleware.ts'
 import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from './schemas/player.ts'
@@ -41,26 +41,26 @@ export function playersRouter(
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
       const update = parseUpdate(req.body, res.locals.caller, scoreWriters)
-      const { score, server_metadata: serverMetadata } = update
+      const { score, protected_metadata: protectedMetadata } = update
       const metadata = 'metadata' in update ? { text: update.metadata } : 'keep'
       const { context } = res.locals
-      if ('server_metadata' in update) await players.writeServerMetadata(id, serverMetadata, context)
+      if ('protected_metadata' in update) await players.writeProtectedMetadata(id, protectedMetadata, context)
       const state =
         score === undefined
           ? (await players.read([id], context)).get(id)
           : await players.write(id, { score, metadata }, context)
-      res.type('json').send(playerJson(id, state, serverMetadata))
+      res.type('json').send(playerJson(id, state, protectedMetadata))
     })
     .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       const { caller, context } = res.locals
-      const [states, serverMetadata] = await Promise.all([
+      const [states, protectedMetadata] = await Promise.all([
         players.read([id], context),
-        canReadServerMetadata(caller, id) ? players.readServerMetadata(id, context) : undefined,
+        canReadProtectedMetadata(caller, id) ? players.readProtectedMetadata(id, context) : undefined,
       ])
-      if (!states.has(id) && serverMetadata === undefined)
+      if (!states.has(id) && protectedMetadata === undefined)
         throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
-      res.type('json').send(playerJson(id, states.get(id), serverMetadata))
+      res.type('json').send(playerJson(id, states.get(id), protectedMetadata))
     })
     .delete(allow('game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)

@@ -15,11 +15,11 @@ export function scoreWriteError(
     return forbidden(
       'Players cannot write scores because SCORE_WRITERS=servers. Save the score from your game server.',
     )
-  if ('server_metadata' in body)
-    return forbidden('Only game servers and operators can write server_metadata. Use metadata instead.')
+  if ('protected_metadata' in body)
+    return forbidden('Only game servers and operators can write protected_metadata. Use metadata instead.')
   return undefined
 }
 
-export function canReadServerMetadata(caller: Caller, playerId: string): boolean {
+export function canReadProtectedMetadata(caller: Caller, playerId: string): boolean {
   return caller.kind !== 'player' || caller.userId === playerId
 }

@@ -60,9 +60,9 @@ const clientMessage = z.discriminatedUnion(
       type: z.literal('score'),
       write: writeNumber.optional(),
       /**
-       * Server metadata cannot be set over a WebSocket. The schema keeps the field, so that the server can reject it.
+       * Protected metadata cannot be set over a WebSocket. The schema keeps the field, so that the server can reject it.
        */
-      server_metadata: z.unknown().optional(),
+      protected_metadata: z.unknown().optional(),
     }),
     /** Replaces the list of players that the client watches. */
     z.strictObject({

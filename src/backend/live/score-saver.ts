@@ -12,7 +12,7 @@ import { CLOSE, rejectedMessage, savedMessage, type ScoreMessage, toPlayerWrite 
 
 const SAVE_TIMEOUT_MS = 5_000
 const RETRY_MS = 1_000
-const HTTP_ONLY = 'A socket cannot write server_metadata. Use PUT /game/players/{id}.'
+const HTTP_ONLY = 'A socket cannot write protected_metadata. Use PUT /game/players/{id}.'
 
 export interface ScoreSaverDeps {
   readonly players: Pick<PlayerService, 'write'>
@@ -36,7 +36,7 @@ export class ScoreSaver {
     if (isReadOnly(feed.caller)) return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
     const rejection =
       scoreWriteError(feed.caller, this.#deps.scoreWriters, message)?.message ??
-      ('server_metadata' in message ? HTTP_ONLY : undefined)
+      ('protected_metadata' in message ? HTTP_ONLY : undefined)
     if (rejection !== undefined) return feed.send('error', rejectedMessage(message.write, rejection))
     feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
     if (!feed.isStoring && session) return this.#saveAll(feed, session)

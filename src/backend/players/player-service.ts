@@ -28,7 +28,7 @@ export class PlayerService {
     return state
   }
 
-  /** Deletes the score and public metadata, but not the server metadata. Safe to retry. */
+  /** Deletes the score and public metadata, but not the protected metadata. Safe to retry. */
   async removeScore(id: string, { deadline }: RequestContext): Promise<void> {
     this.#notifyRemoved(id, await this.#store.removeScore(id, [], this.#nowNanos(), deadline))
   }
@@ -55,12 +55,12 @@ export class PlayerService {
     return this.#store.best(limit, deadline)
   }
 
-  readServerMetadata(id: string, { deadline }: RequestContext): Promise<string | undefined> {
-    return this.#store.readServerMetadata(id, deadline)
+  readProtectedMetadata(id: string, { deadline }: RequestContext): Promise<string | undefined> {
+    return this.#store.readProtectedMetadata(id, deadline)
   }
 
-  writeServerMetadata(id: string, json: string | undefined, { deadline }: RequestContext): Promise<void> {
-    return this.#store.writeServerMetadata(id, json, this.#nowNanos(), deadline)
+  writeProtectedMetadata(id: string, json: string | undefined, { deadline }: RequestContext): Promise<void> {
+    return this.#store.writeProtectedMetadata(id, json, this.#nowNanos(), deadline)
   }
 
   #notifyRemoved(id: string, timestamp: bigint | undefined): void {

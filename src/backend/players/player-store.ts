@@ -24,7 +24,7 @@ export interface PlayerStore {
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined>
-  /** Like `removeScore`, but also deletes the server metadata and every other row that contains the ID. */
+  /** Like `removeScore`, but also deletes the protected metadata and every other row that contains the ID. */
   erase(
     id: string,
     endedSessions: readonly SessionRef[],
@@ -35,10 +35,10 @@ export interface PlayerStore {
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
-  /** Returns the server metadata as canonical JSON. A player can have server metadata without a score. */
-  readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined>
-  /** Replaces the server metadata, or deletes it if `json` is undefined. */
-  writeServerMetadata(
+  /** Returns the protected metadata as canonical JSON. A player can have protected metadata without a score. */
+  readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined>
+  /** Replaces the protected metadata, or deletes it if `json` is undefined. */
+  writeProtectedMetadata(
     id: string,
     json: string | undefined,
     nowNanos: bigint,

@@ -153,11 +153,11 @@ export function instrumentPlayerStore(store: PlayerStore, runtime: Runtime, metr
       measure('erase_player', deadline, () => store.erase(id, endedSessions, nowNanos, deadline)),
     read: (ids, deadline) => measure('read_players', deadline, () => store.read(ids, deadline)),
     best: (limit, deadline) => measure('best_players', deadline, () => store.best(limit, deadline)),
-    readServerMetadata: (id, deadline) =>
-      measure('read_server_metadata', deadline, () => store.readServerMetadata(id, deadline)),
-    writeServerMetadata: (id, json, nowNanos, deadline) =>
-      measure('write_server_metadata', deadline, () =>
-        store.writeServerMetadata(id, json, nowNanos, deadline),
+    readProtectedMetadata: (id, deadline) =>
+      measure('read_protected_metadata', deadline, () => store.readProtectedMetadata(id, deadline)),
+    writeProtectedMetadata: (id, json, nowNanos, deadline) =>
+      measure('write_protected_metadata', deadline, () =>
+        store.writeProtectedMetadata(id, json, nowNanos, deadline),
       ),
   }
 }

@@ -97,14 +97,14 @@ describe('/game/players', () => {
   })
 })
 
-describe('server_metadata', () => {
+describe('protected_metadata', () => {
   const PATH = '/game/players/ann'
 
   it('[PLAYER-16] is visible only to its player, game servers and operators', async () => {
     const { app, lines } = newMain({}, KEY)
     await put(app, PATH, '{"score":7}', ANN)
-    const written = await put(app, PATH, '{"server_metadata":{"note":"suspect"}}', GAME_SERVER)
-    expect(written.body).toMatchObject({ score: 7, server_metadata: { note: 'suspect' } })
+    const written = await put(app, PATH, '{"protected_metadata":{"note":"suspect"}}', GAME_SERVER)
+    expect(written.body).toMatchObject({ score: 7, protected_metadata: { note: 'suspect' } })
     for (const headers of [ANN, GAME_SERVER, OPERATOR])
       expect((await get(app, PATH, headers)).body).toEqual(written.body)
     const visibleToBob = [await get(app, PATH, BOB), await get(app, '/game/players', BOB)]
@@ -114,45 +114,45 @@ describe('server_metadata', () => {
 
   it('[PLAYER-14] does not add a player to the leaderboard, and is hidden from other players', async () => {
     const { app } = newMain({}, KEY)
-    const player = { id: 'ann', server_metadata: { coins: 5 } }
-    await put(app, PATH, '{"server_metadata":{"coins":5}}', GAME_SERVER).expect(200, player)
+    const player = { id: 'ann', protected_metadata: { coins: 5 } }
+    await put(app, PATH, '{"protected_metadata":{"coins":5}}', GAME_SERVER).expect(200, player)
     for (const headers of [ANN, GAME_SERVER, OPERATOR]) await get(app, PATH, headers).expect(200, player)
     await get(app, PATH, BOB).expect(404)
     await get(app, '/game/players', OPERATOR).expect(200, { players: [] })
-    await put(app, PATH, '{"server_metadata":{}}', GAME_SERVER).expect(200, { id: 'ann' })
+    await put(app, PATH, '{"protected_metadata":{}}', GAME_SERVER).expect(200, { id: 'ann' })
     await get(app, PATH, OPERATOR).expect(404)
   })
 
   it('[PLAYER-11] survives the deletion of the score, but not an erasure', async () => {
     const { app } = newMain()
-    await put(app, PATH, '{"score":7,"metadata":{"team":"red"},"server_metadata":{"banned":true}}').expect(
+    await put(app, PATH, '{"score":7,"metadata":{"team":"red"},"protected_metadata":{"banned":true}}').expect(
       200,
     )
     await request(app).delete(PATH).expect(204)
-    await get(app, PATH).expect(200, { id: 'ann', server_metadata: { banned: true } })
+    await get(app, PATH).expect(200, { id: 'ann', protected_metadata: { banned: true } })
     await request(app).delete('/api/users/ann').expect(204)
     await get(app, PATH).expect(404)
   })
 
   it('[PLAYER-14] is not saved if the request also sets metadata without a score', async () => {
     const { app } = newMain()
-    const { body } = await put(app, PATH, '{"metadata":{"team":"red"},"server_metadata":{"coins":5}}')
-    expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('only server_metadata') })
+    const { body } = await put(app, PATH, '{"metadata":{"team":"red"},"protected_metadata":{"coins":5}}')
+    expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('only protected_metadata') })
     await get(app, PATH).expect(404)
   })
 
   it.each(['{"coins":999}', '{}', 'null'])('[PLAYER-16] cannot be set to %s by a player', async (value) => {
     const { app } = newMain({}, KEY)
-    const { body } = await put(app, PATH, '{"score":1,"server_metadata":{"coins":5}}', GAME_SERVER)
-    expect((await put(app, PATH, `{"score":2,"server_metadata":${value}}`, ANN)).status).toBe(403)
+    const { body } = await put(app, PATH, '{"score":1,"protected_metadata":{"coins":5}}', GAME_SERVER)
+    expect((await put(app, PATH, `{"score":2,"protected_metadata":${value}}`, ANN)).status).toBe(403)
     expect((await get(app, PATH, ANN)).body).toEqual(body)
   })
 
   it.each([7, null, [], { text: 'x'.repeat(4_096) }])(
     '[PLAYER-16] has the same limits as metadata (%#)',
     async (value) => {
-      const { body } = await put(newMain().app, PATH, JSON.stringify({ server_metadata: value }))
-      expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('server_metadata') })
+      const { body } = await put(newMain().app, PATH, JSON.stringify({ protected_metadata: value }))
+      expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('protected_metadata') })
     },
   )
 })

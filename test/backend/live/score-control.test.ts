@@ -37,7 +37,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
     ...local,
     mesh,
     put: (id: string, score: bigint) => remote.write(id, { score, metadata: 'keep' }, context()),
-    putServerMetadata: (id: string) => remote.writeServerMetadata(id, SECRET, context()),
+    putProtectedMetadata: (id: string) => remote.writeProtectedMetadata(id, SECRET, context()),
     remove: (id: string) => remote.removeScore(id, context()),
     storedScore: async () => (await store.read([USER])).get(USER)?.score,
   }
@@ -91,10 +91,10 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     expect(client.take('players')).toEqual(REMOVED)
   })
 
-  it('[PLAYER-16] never receives server metadata, or a player who has only server metadata', async () => {
-    const { client, mesh, put, putServerMetadata, advance } = await watching()
-    await putServerMetadata('bob')
-    await putServerMetadata('unranked')
+  it('[PLAYER-16] never receives protected metadata, or a player who has only protected metadata', async () => {
+    const { client, mesh, put, putProtectedMetadata, advance } = await watching()
+    await putProtectedMetadata('bob')
+    await putProtectedMetadata('unranked')
     await put('bob', 10n)
     await advance(200)
     client.say({ type: 'watch', players })
@@ -140,13 +140,13 @@ describe('a score on a socket', () => {
   })
 
   it.each([PLAYER, GAME_SERVER])(
-    '[PLAYER-16] is rejected if a $kind sends server metadata',
+    '[PLAYER-16] is rejected if a $kind sends protected metadata',
     async (caller) => {
       const { connect, advance, storedScore } = await twoServers()
       const client = await connect({ caller })
-      client.say({ type: 'score', score: 1, server_metadata: { coins: 999 } })
+      client.say({ type: 'score', score: 1, protected_metadata: { coins: 999 } })
       await advance(200)
-      expect(client.take('error')).toMatchObject([{ detail: expect.stringContaining('server_metadata') }])
+      expect(client.take('error')).toMatchObject([{ detail: expect.stringContaining('protected_metadata') }])
       expect([client.closed, await storedScore()]).toEqual([undefined, undefined])
     },
   )

@@ -78,7 +78,7 @@ it('[OPS-4] the documented commands back up sessions, scores and matches, and re
     const score = { score: 7n, metadata: { text: '{"level":3}' } }
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
     await inTime(DEADLINE_MS, (deadline) =>
-      store.players.writeServerMetadata('user123', '{"coins":5}', now, deadline),
+      store.players.writeProtectedMetadata('user123', '{"coins":5}', now, deadline),
     )
     const matches = matchStoreClient(store.matches, { runtime })
     await matches.write('tickets', 'user123', undefined, row(1))
@@ -105,10 +105,10 @@ it('[OPS-4] the documented commands back up sessions, scores and matches, and re
     expect(sessions.map(({ status }) => status)).toEqual(['active', 'exited'])
     const best = await inTime(DEADLINE_MS, (deadline) => store.players.best(10, deadline))
     expect(best).toMatchObject([{ id: 'user123', state: { score: 7n, metadata: '{"level":3}' } }])
-    const serverMetadata = await inTime(DEADLINE_MS, (deadline) =>
-      store.players.readServerMetadata('user123', deadline),
+    const protectedMetadata = await inTime(DEADLINE_MS, (deadline) =>
+      store.players.readProtectedMetadata('user123', deadline),
     )
-    expect(serverMetadata).toBe('{"coins":5}')
+    expect(protectedMetadata).toBe('{"coins":5}')
     const matches = matchStoreClient(store.matches, { runtime })
     expect(await matches.read('tickets', 'user123')).toEqual(row(1))
     expect(await matches.read('matches', 'match')).toEqual(row(2))

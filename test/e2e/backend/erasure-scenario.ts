@@ -69,7 +69,11 @@ export async function createUser({ main }: Cluster, userId: string): Promise<Tes
   const endedId = await play('first')
   await request(main).post('/game/exit').send({ session_id: endedId }).expect(200)
   const activeId = await play('second')
-  const player = { score: 1, metadata: { name: userId }, server_metadata: { email: `${userId}@example.com` } }
+  const player = {
+    score: 1,
+    metadata: { name: userId },
+    protected_metadata: { email: `${userId}@example.com` },
+  }
   await request(main).put(`/game/players/${userId}`).send(player).expect(200)
   const party = [userId, randomUUID()]
   const ticket = { queue: 'doubles', pool: randomUUID(), party }

@@ -16,13 +16,13 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     operationId: 'putPlayer',
     summary: 'Set a player’s score and metadata',
     description:
-      'A player gets 403 if the request sets `server_metadata`, or if `SCORE_WRITERS` is `servers`.',
+      'A player gets 403 if the request sets `protected_metadata`, or if `SCORE_WRITERS` is `servers`.',
     tags: ['players'],
     requestParams: { path: playerParams },
     requestBody: jsonBody(playerRequest),
     responses: {
       200: jsonResponse(
-        'The updated player. It includes `server_metadata` only if the request set it.',
+        'The updated player. It includes `protected_metadata` only if the request set it.',
         playerView,
       ),
       ...BODY_ERRORS,
@@ -40,7 +40,7 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     responses: {
       200: jsonResponse('The player.', playerView),
       400: problemResponse('The player ID is invalid.'),
-      404: problemResponse('The player has no score, and no `server_metadata` that the caller can read.'),
+      404: problemResponse('The player has no score, and no `protected_metadata` that the caller can read.'),
       503: UNAVAILABLE,
     },
   },
@@ -51,7 +51,7 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     operationId: 'deletePlayer',
     summary: 'Delete a player’s score and public metadata',
     description:
-      'The player keeps its sessions and `server_metadata`, and can save a new score. Safe to retry.',
+      'The player keeps its sessions and `protected_metadata`, and can save a new score. Safe to retry.',
     tags: ['players'],
     requestParams: { path: playerParams },
     responses: {

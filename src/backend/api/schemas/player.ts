@@ -44,7 +44,7 @@ const metadata = metadataText.meta({
   description: `Public data that every player can read. ${METADATA_LIMITS}`,
 })
 
-const serverMetadataField = metadataText.meta({
+const protectedMetadataField = metadataText.meta({
   override: { ...ANY_OBJECT, examples: [{ coins: 250 }] },
   description: `Data that only game servers and operators can write, and that other players cannot read. ${METADATA_LIMITS}`,
 })
@@ -54,15 +54,15 @@ export const playerParams = z.object({ player_id: userId })
 export const scoreUpdate = z.strictObject({ score, metadata: metadata.optional() })
 
 export const playerRequest = scoreUpdate
-  .extend({ score: score.optional(), server_metadata: serverMetadataField.optional() })
-  .refine((body) => body.score !== undefined || ('server_metadata' in body && !('metadata' in body)), {
+  .extend({ score: score.optional(), protected_metadata: protectedMetadataField.optional() })
+  .refine((body) => body.score !== undefined || ('protected_metadata' in body && !('metadata' in body)), {
     path: ['score'],
-    message: 'is required unless the request sets only server_metadata',
+    message: 'is required unless the request sets only protected_metadata',
   })
   .meta({
     id: 'PlayerRequest',
     description:
-      'Omitted fields keep their stored values. `score` is required unless the request sets only `server_metadata`.',
+      'Omitted fields keep their stored values. `score` is required unless the request sets only `protected_metadata`.',
   })
 
 const playerFields = {
@@ -82,7 +82,7 @@ const playerFields = {
 export const playerView = z
   .strictObject({
     ...playerFields,
-    server_metadata: z.unknown().optional().meta({
+    protected_metadata: z.unknown().optional().meta({
       override: ANY_OBJECT,
       description:
         'Data from game servers and operators. Absent if there is none, or if the caller is another player.',
@@ -104,10 +104,10 @@ export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).me
  * Serializes a player. The stored metadata JSON is copied into the output without being parsed, so that one player's
  * large metadata cannot slow down every leaderboard response.
  */
-export function playerJson(id: string, state: PlayerState | undefined, serverMetadata?: string): string {
+export function playerJson(id: string, state: PlayerState | undefined, protectedMetadata?: string): string {
   const fields = [`"id":${JSON.stringify(id)}`]
   if (state) fields.push(stateJsonFields(state))
-  if (serverMetadata !== undefined) fields.push(`"server_metadata":${serverMetadata}`)
+  if (protectedMetadata !== undefined) fields.push(`"protected_metadata":${protectedMetadata}`)
   return `{${fields.join(',')}}`
 }
 

@@ -47,8 +47,8 @@ interface Tables {
   readonly servers: Database<ServerRow, string>
   /** Maps a player ID to the player's serialized record. */
   readonly players: Database<string, string>
-  /** Maps a player ID to its server metadata, which exists independently of the player's score. */
-  readonly serverMetadata: Database<string, string>
+  /** Maps a player ID to its protected metadata, which exists independently of the player's score. */
+  readonly protectedMetadata: Database<string, string>
   /** Maps the hash of a removed player's ID to the player's tombstone (`Removal`). */
   readonly playerRemovals: Database<string, string>
   /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
@@ -242,7 +242,7 @@ function openDatabases(root: Tables['root']): Tables {
     clusterValues: root.openDB<string, string>('cluster', { encoding: 'string' }),
     servers: root.openDB<ServerRow, string>('servers', { encoding: 'json' }),
     players: root.openDB<string, string>('players', { encoding: 'string' }),
-    serverMetadata: root.openDB<string, string>('server-metadata', { encoding: 'string' }),
+    protectedMetadata: root.openDB<string, string>('protected-metadata', { encoding: 'string' }),
     playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
     tickets: root.openDB<MatchRow, string>('tickets', { encoding: 'json' }),

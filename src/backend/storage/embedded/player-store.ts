@@ -70,7 +70,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     deadline: Deadline,
   ): Promise<bigint | undefined> {
     const { removedAt } = await this.#commit('the player removal', deadline, () => {
-      const { players, ranking, serverMetadata } = this.#environment.tables
+      const { players, ranking, protectedMetadata } = this.#environment.tables
       const player = this.#readPlayer(id)
       const removal = decideRemoval(player, this.#removals.get(id), endedSessions, nowNanos)
       return {
@@ -78,7 +78,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         write: () => {
           if (player) ranking.removeSync(rankingKey(id, player.state))
           players.removeSync(id)
-          if (scope === 'everything') serverMetadata.removeSync(id)
+          if (scope === 'everything') protectedMetadata.removeSync(id)
           this.#removals.put(id, removal)
           this.#removals.prune(nowNanos)
         },
@@ -98,18 +98,18 @@ export class EmbeddedPlayerStore implements PlayerStore {
     })
   }
 
-  async readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
-    return this.#read('the server metadata lookup', deadline, () =>
-      this.#environment.tables.serverMetadata.get(id),
+  async readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
+    return this.#read('the protected metadata lookup', deadline, () =>
+      this.#environment.tables.protectedMetadata.get(id),
     )
   }
 
-  async writeServerMetadata(id: string, json: string | undefined, _nowNanos: bigint, deadline: Deadline) {
-    await this.#commit('the server metadata update', deadline, () => ({
+  async writeProtectedMetadata(id: string, json: string | undefined, _nowNanos: bigint, deadline: Deadline) {
+    await this.#commit('the protected metadata update', deadline, () => ({
       write: () => {
-        const { serverMetadata } = this.#environment.tables
-        if (json === undefined) serverMetadata.removeSync(id)
-        else serverMetadata.putSync(id, json)
+        const { protectedMetadata } = this.#environment.tables
+        if (json === undefined) protectedMetadata.removeSync(id)
+        else protectedMetadata.putSync(id, json)
       },
     }))
   }

@@ -24,7 +24,7 @@ import { UserQueue } from '../../../../src/backend/storage/cassandra/sessions/us
 /** Maps each player ID to the player's past states, oldest first. Removing a player clears that history. */
 export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {
   readonly removals = new Map<string, Removal>()
-  readonly serverMetadata = new Map<string, string>()
+  readonly protectedMetadata = new Map<string, string>()
 }
 
 /** Runs `execute` when a statement reaches the database. Rejects during an outage. */
@@ -72,7 +72,7 @@ export class SimPlayerStore implements PlayerStore {
 
   erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint) {
     return this.#statement(() => {
-      this.#table.serverMetadata.delete(id)
+      this.#table.protectedMetadata.delete(id)
       return this.#removeScore(id, endedSessions, nowNanos)
     })
   }
@@ -84,14 +84,14 @@ export class SimPlayerStore implements PlayerStore {
     return this.#table.delete(id) ? removal.at : undefined
   }
 
-  readServerMetadata(id: string): Promise<string | undefined> {
-    return this.#statement(() => this.#table.serverMetadata.get(id))
+  readProtectedMetadata(id: string): Promise<string | undefined> {
+    return this.#statement(() => this.#table.protectedMetadata.get(id))
   }
 
-  writeServerMetadata(id: string, json: string | undefined): Promise<void> {
+  writeProtectedMetadata(id: string, json: string | undefined): Promise<void> {
     return this.#statement(() => {
-      if (json === undefined) this.#table.serverMetadata.delete(id)
-      else this.#table.serverMetadata.set(id, json)
+      if (json === undefined) this.#table.protectedMetadata.delete(id)
+      else this.#table.protectedMetadata.set(id, json)
     })
   }
 

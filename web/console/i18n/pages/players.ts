@@ -9,7 +9,7 @@ export interface PlayersMessages {
   readonly lastMatch: string
   readonly noSessions: string
   readonly metadata: string
-  readonly serverMetadata: string
+  readonly protectedMetadata: string
   readonly history: string
   readonly startedIn: (region: string) => string
   readonly movedBetween: (from: string, to: string) => string
@@ -33,7 +33,7 @@ export const PLAYERS_EN: PlayersMessages = {
   lastMatch: 'Last match',
   noSessions: 'This player has no sessions.',
   metadata: 'Public metadata',
-  serverMetadata: 'Server metadata',
+  protectedMetadata: 'Protected metadata',
   history: 'Session history',
   startedIn: (region) => `started in ${region}`,
   movedBetween: (from, to) => `moved from ${from} to ${to}`,
@@ -57,7 +57,7 @@ export const PLAYERS_RU: PlayersMessages = {
   lastMatch: 'Последний матч',
   noSessions: 'У этого игрока нет сессий.',
   metadata: 'Публичные метаданные',
-  serverMetadata: 'Серверные метаданные',
+  protectedMetadata: 'Защищённые метаданные',
   history: 'История сессии',
   startedIn: (region) => `начата в ${region}`,
   movedBetween: (from, to) => `перенесена из ${from} в ${to}`,

@@ -31,7 +31,7 @@ import { entryFor, PlayerRanking } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow } from './player-rows.ts'
 import { type Entry, PlayerTables } from './player-tables.ts'
 import { erasePlayer, removeScore } from './remove-player.ts'
-import { writeServerMetadata } from './server-metadata.ts'
+import { writeProtectedMetadata } from './protected-metadata.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
 import { UserQueue } from '../sessions/user-queue.ts'
 
@@ -104,15 +104,15 @@ export class CassandraPlayerStore implements PlayerStore {
     return this.#runCall('reading the ranking', deadline, (call) => this.#ranking.best(limit, call))
   }
 
-  readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
-    return this.#runCall('reading the server metadata', deadline, (call) =>
-      call.read(async () => (await this.#tables.readServerMetadata(id)).json),
+  readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
+    return this.#runCall('reading the protected metadata', deadline, (call) =>
+      call.read(async () => (await this.#tables.readProtectedMetadata(id)).json),
     )
   }
 
-  writeServerMetadata(id: string, json: string | undefined, nowNanos: bigint, deadline: Deadline) {
-    return this.#runCall('saving the server metadata', deadline, (call) =>
-      writeServerMetadata(id, json, nowNanos, this.#tables, call),
+  writeProtectedMetadata(id: string, json: string | undefined, nowNanos: bigint, deadline: Deadline) {
+    return this.#runCall('saving the protected metadata', deadline, (call) =>
+      writeProtectedMetadata(id, json, nowNanos, this.#tables, call),
     )
   }
 

@@ -36,7 +36,7 @@ export interface RowChange {
   readonly updatedAt: bigint
 }
 
-/** Runs the statements on `players`, `players_by_score` and `server_metadata`. */
+/** Runs the statements on `players`, `players_by_score` and `protected_metadata`. */
 export class PlayerTables {
   readonly #client: cassandra.Client
   readonly #levels: ConsistencyLevels
@@ -148,8 +148,12 @@ export class PlayerTables {
   }
 
   /** Returns a `version` of 0 if there is no row. */
-  async readServerMetadata(id: string): Promise<{ json: string | undefined; version: bigint }> {
-    const [row] = await this.#execute(this.#cql.readServerMetadata, [hashId(id)], this.#levels.read('quorum'))
+  async readProtectedMetadata(id: string): Promise<{ json: string | undefined; version: bigint }> {
+    const [row] = await this.#execute(
+      this.#cql.readProtectedMetadata,
+      [hashId(id)],
+      this.#levels.read('quorum'),
+    )
     return { json: row?.['value'] || undefined, version: BigInt(row?.['version'] ?? 0) }
   }
 
@@ -157,9 +161,9 @@ export class PlayerTables {
    * A delete is written as an empty value with a TTL instead of a tombstone. The next write needs the current version,
    * and a tombstone's version cannot be read.
    */
-  async putServerMetadata(id: string, json: string | undefined, version: bigint): Promise<void> {
+  async putProtectedMetadata(id: string, json: string | undefined, version: bigint): Promise<void> {
     const params = [version, json === undefined ? REMOVAL_TTL_SECONDS : 0, json ?? '', hashId(id)]
-    await this.#execute(this.#cql.putServerMetadata, params, this.#levels.global)
+    await this.#execute(this.#cql.putProtectedMetadata, params, this.#levels.global)
   }
 
   async #execute(query: string, params: unknown[], consistency: cassandra.types.consistencies) {
@@ -175,7 +179,7 @@ export class PlayerTables {
 function statements(keyspace: string) {
   const players = `${keyspace}.players`
   const ranking = `${keyspace}.players_by_score`
-  const serverMetadata = `${keyspace}.server_metadata`
+  const protectedMetadata = `${keyspace}.protected_metadata`
   const columns = `player_id, ${FIELDS.join(', ')}, removal, updated_at`
   const unset = (column: string) => `DELETE ${column} FROM ${players} USING TIMESTAMP ? WHERE player_id = ?`
   const set = (column: string) => `UPDATE ${players} USING TIMESTAMP ? SET ${column} = ? WHERE player_id = ?`
@@ -192,8 +196,8 @@ function statements(keyspace: string) {
     readEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? LIMIT ?`,
     putEntry: `INSERT INTO ${ranking} (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`,
     removeEntry: `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND at = ? AND player_id = ?`,
-    readServerMetadata: `SELECT value, WRITETIME(value) AS version FROM ${serverMetadata} WHERE player_hash = ?`,
-    putServerMetadata: `UPDATE ${serverMetadata} USING TIMESTAMP ? AND TTL ? SET value = ? WHERE player_hash = ?`,
+    readProtectedMetadata: `SELECT value, WRITETIME(value) AS version FROM ${protectedMetadata} WHERE player_hash = ?`,
+    putProtectedMetadata: `UPDATE ${protectedMetadata} USING TIMESTAMP ? AND TTL ? SET value = ? WHERE player_hash = ?`,
   }
 }
 

@@ -11,7 +11,7 @@ import { boundedMap, type Call } from '../connection/call.ts'
 import { entryFor } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow } from './player-rows.ts'
 import type { Entry, PlayerTables } from './player-tables.ts'
-import { eraseServerMetadata } from './server-metadata.ts'
+import { eraseProtectedMetadata } from './protected-metadata.ts'
 
 const DELETE_CONCURRENCY = 8
 
@@ -34,7 +34,7 @@ export async function erasePlayer(
 ): Promise<bigint | undefined> {
   const { tables, call, clock } = deps
   const removedAt = await removeScore(id, endedSessions, deps)
-  await eraseServerMetadata(id, clock(), tables, call)
+  await eraseProtectedMetadata(id, clock(), tables, call)
 
   // Use a new `Call` to limit the retries. `call` has already written data, so it would retry a failed read until the
   // deadline.

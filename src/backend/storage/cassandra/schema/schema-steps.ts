@@ -97,7 +97,7 @@ function playerTables(keyspace: string): string[] {
     `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, at bigint, ` +
       'player_id text, PRIMARY KEY (shard, score, at, player_id)) ' +
       `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.server_metadata (player_hash text PRIMARY KEY, value text)`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.protected_metadata (player_hash text PRIMARY KEY, value text)`,
   ]
 }
 

@@ -7,28 +7,28 @@ import type { PlayerTables } from './player-tables.ts'
 const MAX_CLOCK_SKEW_US = 3_600_000_000n
 
 /**
- * Writes the server metadata with a higher version than the stored version, so that the write wins even if the previous
+ * Writes the protected metadata with a higher version than the stored version, so that the write wins even if the previous
  * writer's clock was ahead.
  */
-export async function writeServerMetadata(
+export async function writeProtectedMetadata(
   id: string,
   json: string | undefined,
   nowNanos: bigint,
   tables: PlayerTables,
   call: Call,
 ): Promise<void> {
-  const { version } = await call.read(() => tables.readServerMetadata(id))
-  await call.write(() => tables.putServerMetadata(id, json, latest(toMicros(nowNanos), version + 1n)))
+  const { version } = await call.read(() => tables.readProtectedMetadata(id))
+  await call.write(() => tables.putProtectedMetadata(id, json, latest(toMicros(nowNanos), version + 1n)))
 }
 
-export async function eraseServerMetadata(
+export async function eraseProtectedMetadata(
   id: string,
   nowNanos: bigint,
   tables: PlayerTables,
   call: Call,
 ): Promise<void> {
-  const { version } = await call.read(() => tables.readServerMetadata(id))
+  const { version } = await call.read(() => tables.readProtectedMetadata(id))
   // Use at least `version + 2`, because a write that is in flight may already have chosen `version + 1`.
   const erasedVersion = latest(toMicros(nowNanos) + MAX_CLOCK_SKEW_US, version + 2n)
-  await call.write(() => tables.putServerMetadata(id, undefined, erasedVersion))
+  await call.write(() => tables.putProtectedMetadata(id, undefined, erasedVersion))
 }
