@@ -33,6 +33,20 @@ async function play(options: ConnectOptions = {}): Promise<string[]> {
 const tokens = () => server.messages.filter(({ type }) => type === 'token').map(({ token }) => token)
 const feeds = (one: StubServer) => one.requests.filter((request) => request.startsWith('LIVE')).length
 
+/** Returns a function that counts the client's pending timers. Other test files can leave timers in this process. */
+function trackClientTimers(): () => number {
+  const timers: NodeJS.Timeout[] = []
+  for (const name of ['setTimeout', 'setInterval'] as const) {
+    const setTimer = globalThis[name]
+    jest.spyOn(globalThis, name).mockImplementation(((callback: () => void, ms?: number, ...args: []) => {
+      const timer = setTimer(callback, ms, ...args)
+      if (/src.client/.test(new Error().stack ?? '')) timers.push(timer)
+      return timer
+    }) as typeof setTimeout)
+  }
+  return () => timers.filter((timer) => timer.hasRef() && !Reflect.get(timer, '_destroyed')).length
+}
+
 /** The client does not verify signatures, so the token needs none. */
 function tokenExpiringIn(ms: number): string {
   return `header.${btoa(JSON.stringify({ exp: ms / 1000 }))}.signature`
@@ -155,14 +169,15 @@ describe('the client', () => {
   )
 
   it('[CLIENT-7] clears all timers after it gives up on an unreachable server', async () => {
-    const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+    const pendingTimers = trackClientTimers()
     const received = await play()
     await eventually('the connection', () => received.includes('live') || undefined)
     server.rejectsSockets = true
     server.closeSockets(1011)
     await eventually('some attempts', () => feeds(server) > 3 || undefined)
+    expect(pendingTimers()).toBeGreaterThan(0)
     session?.disconnect()
-    expect(timers()).toBe(0)
+    expect(pendingTimers()).toBe(0)
   })
 
   it("[CLIENT-3] returns to the server in its session's region when that server recovers", async () => {
