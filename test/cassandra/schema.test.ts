@@ -179,6 +179,15 @@ describe('a migration', () => {
     expect(await readTables()).toEqual(['other', 'schema_steps'])
     expect(await keyspace.cql('SELECT step FROM KS.schema_steps')).toMatchObject([{ step: 13 }])
   })
+
+  it('[CAS-42] rejects a keyspace whose sessions table was created by hand, and changes nothing', async () => {
+    await keyspace.cql(
+      "CREATE KEYSPACE IF NOT EXISTS KS WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+    )
+    await keyspace.cql('CREATE TABLE KS.sessions (session_id text PRIMARY KEY, user_id text)')
+    await expect(keyspace.open()).rejects.toThrow(/an earlier format.*CASSANDRA_KEYSPACE/)
+    expect(await readTables()).toEqual(['sessions'])
+  })
 })
 
 describe('replication', () => {

@@ -113,6 +113,7 @@ export class Schema {
     // An interrupted migration may have created tables through another node. Wait until this node has those tables,
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
+    if (format === undefined && (await this.#hasUnversionedSessions(node))) this.#checkFormat(0)
     if (!(await this.replication())) await this.#createKeyspace(node)
     await this.#client.execute(createStepsTable(keyspace), [], node)
     // A server with another format may have created the table first.
@@ -137,6 +138,15 @@ export class Schema {
       node,
     )
     return rows[0] && Number(FORMAT_COMMENT.exec(rows[0]['comment'])?.[1] ?? 0)
+  }
+
+  /** Returns true if another program created the `sessions` table, which would then lack most of our columns. */
+  async #hasUnversionedSessions(node: cassandra.QueryOptions): Promise<boolean> {
+    const query = 'SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?'
+    const tables = (await this.#client.execute(query, [this.#keyspace], node)).rows.map(
+      (row) => row['table_name'],
+    )
+    return tables.includes('sessions') && !tables.includes('schema_steps')
   }
 
   #checkFormat(format: number): void {
