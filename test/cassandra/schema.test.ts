@@ -182,7 +182,7 @@ describe('a migration', () => {
 
   it('[CAS-42] rejects a keyspace whose sessions table was created by hand, and changes nothing', async () => {
     await keyspace.cql(
-      "CREATE KEYSPACE IF NOT EXISTS KS WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+      `CREATE KEYSPACE IF NOT EXISTS ${keyspace.name} WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`,
     )
     await keyspace.cql('CREATE TABLE KS.sessions (session_id text PRIMARY KEY, user_id text)')
     await expect(keyspace.open()).rejects.toThrow(/an earlier format.*CASSANDRA_KEYSPACE/)
