@@ -185,7 +185,7 @@ describe('a migration', () => {
       `CREATE KEYSPACE IF NOT EXISTS ${keyspace.name} WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`,
     )
     await keyspace.cql('CREATE TABLE KS.sessions (session_id text PRIMARY KEY, user_id text)')
-    await expect(keyspace.open()).rejects.toThrow(/an earlier format.*CASSANDRA_KEYSPACE/)
+    await expect(keyspace.open()).rejects.toThrow(/Gamemesh did not create.*CASSANDRA_KEYSPACE/)
     expect(await readTables()).toEqual(['sessions'])
   })
 })

@@ -113,7 +113,7 @@ export class Schema {
     // An interrupted migration may have created tables through another node. Wait until this node has those tables,
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
-    if (format === undefined && (await this.#hasUnversionedSessions(node))) this.#checkFormat(0)
+    if (format === undefined) await this.#rejectForeignSessionsTable(node)
     if (!(await this.replication())) await this.#createKeyspace(node)
     await this.#client.execute(createStepsTable(keyspace), [], node)
     // A server with another format may have created the table first.
@@ -140,13 +140,17 @@ export class Schema {
     return rows[0] && Number(FORMAT_COMMENT.exec(rows[0]['comment'])?.[1] ?? 0)
   }
 
-  /** Returns true if another program created the `sessions` table, which would then lack most of our columns. */
-  async #hasUnversionedSessions(node: cassandra.QueryOptions): Promise<boolean> {
+  /** Rejects if another program created the `sessions` table, which would then lack most of our columns. */
+  async #rejectForeignSessionsTable(node: cassandra.QueryOptions): Promise<void> {
     const query = 'SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?'
     const tables = (await this.#client.execute(query, [this.#keyspace], node)).rows.map(
       (row) => row['table_name'],
     )
-    return tables.includes('sessions') && !tables.includes('schema_steps')
+    if (!tables.includes('sessions') || tables.includes('schema_steps')) return
+    throw new CassandraStartError(
+      `keyspace ${this.#keyspace} has a sessions table that Gamemesh did not create, and was not changed; ` +
+        'set CASSANDRA_KEYSPACE to a new name',
+    )
   }
 
   #checkFormat(format: number): void {
