@@ -128,7 +128,7 @@ function* checkSessionLimits({ rules, retentionMs }: ServerConfig): Generator<Fi
 
 /**
  * Finds regions that have no running server. Leases expire within seconds of a crash, so they cannot reveal such
- * regions. This check instead uses the registry, which lists every region that has ever had an authenticated server.
+ * regions. This check instead uses the registry, which lists every region that has ever had a lease.
  * Drained regions are skipped.
  */
 function findUnavailableRegions(

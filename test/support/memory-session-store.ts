@@ -22,7 +22,7 @@ export function memorySessionStore(runtime: Runtime, overrides: Partial<Reposito
   })
 }
 
-/** The database's clock stands still, so no row reaches its TTL. */
+/** The database's clock is frozen, so no row reaches its TTL. */
 const VIEW: ReadView = { replicas: ALL_REPLICAS, nowMs: 0 }
 const everywhere = () => ALL_REPLICAS.map(() => VIEW.nowMs)
 

@@ -33,7 +33,7 @@ export interface Middleware extends Auth {
   readonly json: RequestHandler
   /** Like `json`, but leaves the bytes in `req.body`. Use it if the body can contain arbitrary JSON. */
   readonly jsonBytes: RequestHandler
-  /** Like `jsonBytes`, with room for a match's state. */
+  /** Like `jsonBytes`, but with a higher size limit that fits a match's state. */
   readonly matchBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler

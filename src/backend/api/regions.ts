@@ -141,7 +141,7 @@ function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
     intervalMs: fields.interval_seconds * 1000,
     draining: fields.draining,
     isAuthenticated: caller.kind === 'region' || caller.kind === 'operator',
-    // Only Gamemesh servers have a region's credential.
+    // A caller with a region's credential is a Gamemesh server, and only Gamemesh servers accept batches.
     acceptsBatches: caller.kind === 'region',
     ...(fields.capacity !== undefined && { capacity: fields.capacity }),
     ...(fields.active_sessions !== undefined && { activeSessions: fields.active_sessions }),

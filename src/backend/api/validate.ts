@@ -10,7 +10,7 @@ export function validate<Schema extends z.ZodType>(schema: Schema, input: unknow
   throw invalidFields(fieldErrors(result.error))
 }
 
-/** Middleware for routes that take no query parameters. A parameter that is ignored could change the wrong data. */
+/** Rejects every query parameter. If a route ignored one, the request could change the wrong data. */
 export const noQuery: RequestHandler = (req, _res, next) => {
   if (req.url.includes('?')) validate(EMPTY_QUERY, req.query)
   next()

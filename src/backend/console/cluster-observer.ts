@@ -104,7 +104,7 @@ export class ClusterObserver {
   }
 
   /**
-   * Returns the regions, sorted by name. The registry remembers every region that has had an authenticated server, so
+   * Returns the regions, sorted by name. The registry remembers every region that has had a lease, so
    * an unavailable region stays in the list unless an operator removes it.
    */
   regions(): ConsoleRegion[] {

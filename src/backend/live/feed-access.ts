@@ -57,7 +57,7 @@ export class FeedAccess {
       if (caller.kind !== 'player' && !actsForAnyUser(caller))
         throw new RequestRejectedError('unauthorized', 'A player, game server or operator token is required.')
       const isFirstToken = this.needsToken(feed.caller)
-      // The feed's subscriptions and limits were set up for its first caller.
+      // The role cannot change, because the feed's subscriptions and limits depend on its first token.
       if (!isFirstToken && !hasSameAccess(caller, feed.caller))
         return feed.close(
           CLOSE.forbidden,

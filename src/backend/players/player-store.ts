@@ -177,7 +177,7 @@ export function writeResult({ state, writes }: StoredPlayer, { order }: PlayerWr
     : state
 }
 
-/** Serializes a player for storage. The format is JSON, so that other programs can read it. */
+/** Serializes a player as JSON, for the embedded store and for change events. */
 export function serializePlayer({ state, writes }: StoredPlayer): string {
   const pairs = writes.map(({ sessionId, number }) => [sessionId, number])
   return `{${stateJsonFields(state)}${pairs.length > 0 ? `,"writes":${JSON.stringify(pairs)}` : ''}}`

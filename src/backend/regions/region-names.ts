@@ -23,8 +23,8 @@ interface RegionNamesDeps {
 }
 
 /**
- * Validates the region names in operators' requests. A region is known if it has a server, has ever had an
- * authenticated server, has active sessions or is drained. A removed region is known only while it has a live server or
+ * Validates the region names in operators' requests. A region is known if it has a server, has ever had a
+ * lease, has active sessions or is drained. A removed region is known only while it has a live server or
  * active sessions.
  */
 export class RegionNames {

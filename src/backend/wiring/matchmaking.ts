@@ -33,7 +33,7 @@ export interface MatchmakingDeps extends MatchmakingPorts {
   readonly log: Logger
 }
 
-/** The other servers, as matchmaking uses them. */
+/** The parts of the cluster feature that matchmaking needs. */
 export interface MatchmakingCluster {
   readonly servers: Pick<KnownServers, 'list'>
   readonly discovery: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
@@ -46,7 +46,8 @@ export type MatchmakingFeature = ReturnType<typeof composeMatchmaking>
  * Creates the matchmaking services. If no queues are configured, no background work runs, but erasing a user still
  * deletes the user's ticket.
  *
- * The services form a loop: a stored ticket is followed, then offered to the matcher, which stores its match.
+ * Some callbacks refer to services that are created later, because the services form a cycle: a change to a ticket
+ * leads to an offer, and the matcher that receives the offer changes the ticket.
  */
 export function composeMatchmaking(
   deps: MatchmakingDeps,

@@ -14,7 +14,7 @@ export interface RequestLocals {
   context: RequestContext
   /** The sender of the request. It is anonymous until the `allow` middleware has run. */
   caller: Caller
-  /** True if the route checks who its caller is. */
+  /** True if the route authenticates its caller. */
   isProtectedRoute?: boolean
   /** The user and session IDs for the request's log line. Handlers set each ID as soon as it is known. */
   userId?: string

@@ -3,7 +3,7 @@ import type { LogFields, Logger } from '../../base/logger-port.ts'
 export const LINES_PER_MINUTE = 60
 const MINUTE_MS = 60_000
 
-/** Limits the log lines that anyone can cause, so that a stranger cannot fill the disk. */
+/** Limits the number of log lines per minute, so that an attacker cannot fill the disk. */
 export class LogBudget {
   readonly #log: Logger
   readonly #nowMs: () => number

@@ -1,4 +1,4 @@
-/** A seed that detects each planted bug, as printed by `gamemesh sim planted`. */
+/** A seed that detects each planted bug, as printed by `npm run test:simulation -- planted`. */
 export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'an acknowledged start is not written': 1,
   'an acknowledged end is not written': 4,

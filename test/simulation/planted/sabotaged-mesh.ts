@@ -14,8 +14,8 @@ export interface EngineSabotage {
 }
 
 /**
- * Runs a seed of `gamemesh sim mesh` with a planted bug. That command ships, so it has no hook for bugs, and this
- * function patches it instead. The run is synchronous, so no other code sees the patch.
+ * Runs a seed of `gamemesh sim mesh` with a planted bug. Production code has no hooks for bugs, so this
+ * function patches that code instead. The run is synchronous, so no other code sees the patch.
  */
 export function runSabotagedMesh(seed: number, sabotage: EngineSabotage): ChaosReport {
   const plan = drawExtendedPlan(seed)

@@ -46,7 +46,7 @@ export interface ServerDiscoveryDeps {
   readonly log: Logger
 }
 
-/** This server's part in the mesh: what it publishes, and how it handles the other servers' messages. */
+/** Defines what this server publishes to the mesh, and how it handles the other servers' messages. */
 export interface MeshParticipant {
   readonly handlers: Pick<MeshEvents, 'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery'>
   readonly openMesh: OpenMesh

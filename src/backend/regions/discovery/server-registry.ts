@@ -33,7 +33,7 @@ export interface RegistryContent {
   readonly servers: readonly ServerLease[]
   /** The names of the regions that an operator has drained. */
   readonly drainedRegions: readonly string[]
-  /** The regions that have ever had an authenticated server. */
+  /** The regions that have ever had a lease. A third-party server has no lease, even if it is authenticated. */
   readonly authenticatedRegions: readonly string[]
   /** The regions that an operator has removed. These regions are not reported as unavailable. */
   readonly removedRegions: readonly string[]

@@ -104,9 +104,9 @@ export class RegionHealth {
   }
 
   /**
-   * Returns the availability of each region that has ever had an authenticated server. Drained and removed regions are
-   * omitted. The region names come from the registry, so restarting this server does not hide an outage. The result is
-   * empty while this server cannot reach the store.
+   * Returns the availability of each region that has ever had a lease. Drained and removed regions are omitted. The
+   * region names come from the registry, so restarting this server does not hide an outage. The result is empty
+   * while this server cannot reach the store.
    */
   availabilityByRegion(): ReadonlyMap<string, boolean> {
     const regions = this.#freshSnapshot() ? this.expected : []
@@ -172,8 +172,8 @@ export class RegionHealth {
   }
 
   /**
-   * The regions that have ever had an authenticated server, except for removed regions. While the store is unreachable,
-   * this is the last known list.
+   * The regions that have ever had a lease, except for removed regions. While the store is unreachable, this is the
+   * last known list.
    */
   get expected(): readonly string[] {
     return this.#lastContent?.authenticatedRegions.filter((region) => !this.removed.includes(region)) ?? []
@@ -301,8 +301,8 @@ function countMissedRenewals(
 }
 
 /**
- * Whether the region has, or ever had, a lease. Heartbeats do not count toward the availability of such a region, so
- * that neither a fake registration nor the last heartbeat of a crashed server can hide an outage.
+ * Returns true if the region has ever had a lease. Heartbeats cannot make such a region available. Otherwise, a fake
+ * registration or the last heartbeat of a crashed server could hide an outage.
  */
 function hasHadLease(content: RegistryContent, region: string): boolean {
   return content.authenticatedRegions.includes(region) || hasLease(content, region)

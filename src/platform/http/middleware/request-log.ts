@@ -100,9 +100,8 @@ function startTiming(
 }
 
 /**
- * Returns true if a sender could repeat the request without a credential, or beyond its rate limit. Two kinds of
- * anonymous requests succeed on protected routes and are always logged: those in an open cluster, and those with a
- * match's server token.
+ * Returns true if the request was anonymous or exceeded a rate limit. A successful anonymous request on a protected
+ * route is an exception, because it means that authentication is off or that the caller has a match's server token.
  */
 function canBeFlooded({ caller, isProtectedRoute }: RequestLocals, status: number): boolean {
   if (caller.kind !== 'anonymous') return status === 429

@@ -36,7 +36,7 @@ const COLUMNS: Readonly<Record<keyof FlatSession, Column>> = {
 type Field = keyof FlatSession
 
 const FIELDS = Object.keys(COLUMNS) as Field[]
-/** These fields identify a session, so an update names them in its conditions and never sets them. */
+/** These fields identify a session, so an update never sets them. */
 const IDENTITY: readonly Field[] = ['sessionId', 'userId', 'startedAtMs']
 const UPDATED_FIELDS = FIELDS.filter((field) => !IDENTITY.includes(field))
 

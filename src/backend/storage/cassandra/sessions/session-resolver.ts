@@ -97,7 +97,7 @@ export class SessionResolver {
     const request = { userId, sessionId, minVersion, startedAtMs, checkExpiryAtMs, next, requireLatest }
     const resolved = await authority.resolve(request, call)
     if (!resolved) {
-      // The row has outlived its session. It comes from a stale replica or from a duplicate start request.
+      // The session no longer exists, so the row comes from a stale replica or from a duplicate start request.
       if ((await deleter.readMarker(row, call)) !== undefined) await deleter.deleteStrayRows(row, [row], call)
       return undefined
     }
