@@ -19,9 +19,13 @@ function deletionBug(name: string, createMethods: (tables: SimTables) => Partial
 }
 
 const ERASURE_BUGS: readonly PlantedBug[] = [
-  deletionBug('deletion markers are ignored', () => ({
-    readMarker: async () => undefined,
-  })),
+  {
+    ...deletionBug('deletion markers are ignored', () => ({ readMarker: async () => undefined })),
+    // Markers matter when a delayed start recreates a session after its erasure.
+    plan: {
+      database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 0.5 }, latestMs: 12_000 },
+    },
+  },
   {
     ...tableBug('tombstones do not hide delayed writes', (tables) => ({
       write: async (rows, timestampUs) => {

@@ -47,7 +47,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a keep-alive is written only locally': 6,
   'an expiry reads only the local keep-alives': 4,
   'the repair sweep does not check the session list tables': 1,
-  'deletion markers are ignored': 2,
+  'deletion markers are ignored': 10,
   'tombstones do not hide delayed writes': 2,
   'an erasure does not delete the pointer to the last session': 1,
   'a failed erasure is acknowledged': 9,
