@@ -74,7 +74,12 @@ describe.each([
     const eu = await serveRegion({ DATA_DIR: 'other' })
     await eventually('eu logs an error', () => errorsOf(eu)[0])
     await setTimeout(10 * HEARTBEAT_SECONDS * 1000)
-    expect(errorsOf(eu)).toEqual([expect.stringMatching(/does not share the main server's store.*DATA_DIR/)])
+    expect(errorsOf(eu).map((line) => JSON.parse(line))).toMatchObject([
+      {
+        message: expect.stringContaining("does not share the main server's store"),
+        remedy: expect.stringContaining('DATA_DIR'),
+      },
+    ])
   })
 
   it('[MATCH-48, HBT-1] a region accepts tickets before main starts, and then registers without an error', async () => {

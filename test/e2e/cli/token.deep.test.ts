@@ -54,7 +54,7 @@ describe('gamemesh token', () => {
     ['ann --role admin', 'not one of game-server, operator'],
     ['ann --expires 30', 'such as 12h or 30d'],
     ['ann --role game-server --read', 'cannot be combined'],
-    ['--region eu --expires 30d', 'cannot be combined'],
+    ['--list --expires 30d', 'cannot be combined'],
     ['ann --revoke bob', 'takes no other arguments'],
     ['--revoke ann --revoke bob', 'only once'],
     ['--revoke operator-ann.1.0.secret', 'a token name must have'],

@@ -13,12 +13,20 @@ const fieldError = z.strictObject({
 
 export const MAX_LISTED_REGIONS = 1_000
 
-const problemCode = z.enum(Object.keys(PROBLEM_KINDS)).meta({
-  id: 'ProblemCode',
-  description:
-    'A stable identifier for the error. Newer servers may add codes, so handle an unknown code by its HTTP status.',
-  example: 'session_not_found',
-})
+/**
+ * Accepts unknown error codes, so that the main server can relay a third-party server's rejections. The OpenAPI
+ * document lists only the known codes.
+ */
+const problemCode = z
+  .string()
+  .regex(/^[a-z_]{1,64}$/)
+  .meta({
+    id: 'ProblemCode',
+    enum: Object.keys(PROBLEM_KINDS),
+    description:
+      'A stable identifier for the error. Newer servers may add codes, so handle an unknown code by its HTTP status.',
+    example: 'session_not_found',
+  })
 
 /**
  * This schema is strict, because the main server also uses it to validate error responses from regional
