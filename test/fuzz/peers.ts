@@ -292,7 +292,7 @@ const targets: Record<string, Target<Main>> = {
   },
   async 'a row of the server registry'(main, mutate, id) {
     const row = {
-      metadata: { ...createDescriptor(id), region: 'asia' },
+      descriptor: { ...createDescriptor(id), region: 'asia' },
       meshAddress: PEER,
       renewedAt: Number(id.slice(2)),
     }
