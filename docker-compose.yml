@@ -195,7 +195,8 @@ services:
     <<: *service
     profiles: [public]
     image: caddy:2
-    mem_limit: 1g
+    # Each connected player takes about 120 KB.
+    mem_limit: 2g
     ports:
       - "80:80"
       - "443:443"
