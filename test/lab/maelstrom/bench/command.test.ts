@@ -72,7 +72,7 @@ describe('the glomers command line', () => {
     ['run', /requires -w WORKLOAD.*echo, unique-ids, broadcast/],
     ['run -w nonsense', /unknown workload: "nonsense"; choose from: echo, unique-ids, broadcast/],
     ['run -w broadcast --variant x', /unknown variant of broadcast: "x"; choose from: single/],
-    ['7z', /unknown challenge or command: "7z"; choose from: run, all, list, checkers, 1, 2, 3a/],
+    ['7z', /unknown challenge or command: "7z"; choose from: run, all, list, 1, 2, 3a/],
     ['run -w echo --nemesis storm', /--nemesis: "storm" is not one of partition, none/],
     ['run -w echo --latency-dist x', /is not one of constant, uniform, exponential/],
     ['run -w echo --concurrency 0', /--concurrency: "0" is not a number from 1/],
