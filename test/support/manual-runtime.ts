@@ -1,4 +1,5 @@
-import { Scheduler, SimClock } from '../../src/lab/simulator/world/scheduler.ts'
+import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
+import { SimClock } from '../simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../simulation/world/sim-process.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 

@@ -11,7 +11,8 @@ import type { DataCenter } from '../simulation/fleet/database/sites.ts'
 import { type RegistryTable, SimServerRegistry } from '../simulation/fleet/database/sim-registry.ts'
 import { MeshLinks } from '../simulation/fleet/mesh-links.ts'
 import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'
-import { Scheduler, SimClock } from '../../src/lab/simulator/world/scheduler.ts'
+import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
+import { SimClock } from '../simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../simulation/world/sim-process.ts'
 
 export const HEARTBEAT_MS = 30_000

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
 import { ALL_REPLICAS } from './database/sites.ts'
 import { derivedTimestampUs } from '../../../src/backend/storage/cassandra/sessions/derived-rows.ts'
-import { SimClock } from '../../../src/lab/simulator/world/scheduler.ts'
+import { SimClock } from '../world/sim-clock.ts'
 import { repositoryOnTables } from './database/repository-on-tables.ts'
 
 const LOCAL_ID = '11111111-1111-4111-8111-111111111111'

@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { Scheduler, SimClock } from '../../../src/lab/simulator/world/scheduler.ts'
+import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
+import { SimClock } from './sim-clock.ts'
 import { SimProcess, simRuntime } from './sim-process.ts'
 
 function world() {
