@@ -124,27 +124,60 @@ export type ReadState<V> =
 
 const MAX_QUOTED_ID_LENGTH = 40
 
+/** A state is parsed in parts of about this length, because parsed JSON can use 200 times as much memory as its source. */
+const PART_LENGTH = 16 * 1024
+/** Many times the length of any valid player. */
+const MAX_PART_LENGTH = 256 * 1024
+const NOT_A_MAP = 'the body must be a JSON object that maps player IDs to players'
+
 /** Parses a JSON map of players by ID. Fails if any player is invalid. */
 export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
-  const map = parseBigIntJson(text)
-  if (map === undefined) return { ok: false, code: 'json', detail: 'the body is not valid JSON' }
-  if (!isBigIntObject(map))
-    return {
-      ok: false,
-      code: 'player',
-      detail: 'the body must be a JSON object that maps player IDs to players',
-    }
   const players = new Map<string, V>()
-  for (const [id, value] of Object.entries(map)) {
-    const idError = playerIdError(id)
-    const player = idError === undefined ? readPlayer(value, form) : { ok: false as const, detail: idError }
-    if (!player.ok) {
-      const quotedId = JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))
-      return { ok: false, code: 'player', detail: `player ${quotedId} ${player.detail}` }
+  const parts = splitObject(text)
+  for (const part of parts) {
+    if (part.length > MAX_PART_LENGTH)
+      return {
+        ok: false,
+        code: 'player',
+        detail: `${NOT_A_MAP}, each shorter than ${MAX_PART_LENGTH - PART_LENGTH} characters`,
+      }
+    const map = parseBigIntJson(part)
+    // An empty part comes from a stray comma.
+    if (map === undefined || (parts.length > 1 && Object.keys(map ?? {}).length === 0))
+      return { ok: false, code: 'json', detail: 'the body is not valid JSON' }
+    if (!isBigIntObject(map)) return { ok: false, code: 'player', detail: NOT_A_MAP }
+    for (const [id, value] of Object.entries(map)) {
+      const idError = playerIdError(id)
+      const player = idError === undefined ? readPlayer(value, form) : { ok: false as const, detail: idError }
+      if (!player.ok) {
+        const quotedId = JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))
+        return { ok: false, code: 'player', detail: `player ${quotedId} ${player.detail}` }
+      }
+      players.set(id, player.value)
     }
-    players.set(id, player.value)
   }
   return { ok: true, players }
+}
+
+/** Splits a long JSON object into smaller objects, between its members. If the input is invalid, so is a part. */
+function splitObject(json: string): string[] {
+  const parts: string[] = []
+  let start = 0
+  let depth = 0
+  let isInString = false
+  const sliceTo = (end: number) => (start === 0 ? '' : '{') + json.slice(start, end)
+  for (let index = 0; index < json.length; index++) {
+    const character = json[index]
+    if (character === '"') isInString = !isInString
+    else if (isInString) index += character === '\\' ? 1 : 0
+    else if (character === '{' || character === '[') depth += 1
+    else if (character === '}' || character === ']') depth -= 1
+    else if (character === ',' && depth === 1 && index - start >= PART_LENGTH) {
+      parts.push(`${sliceTo(index)}}`)
+      start = index + 1
+    }
+  }
+  return [...parts, sliceTo(json.length)]
 }
 
 function readPlayer<V>(value: BigIntJson, form: PlayerForm<V>): Read<V> {

@@ -147,3 +147,34 @@ describe('a player board with vector clocks', () => {
     expect(board.update('a', keep(1n), NOON)).toMatchObject({ ok: true })
   })
 })
+
+describe('a large state', () => {
+  const entries = Array.from(
+    { length: 2_000 },
+    (_, index) => String.raw`"p\"${index},{":{"score":${index},"timestamp":1,"metadata":{"a":["\\",1]}}`,
+  ).join(',')
+
+  it('is read completely', () => {
+    const state = read(`{${entries}}`)
+    expect(state.ok && state.players.size).toBe(2_000)
+  })
+
+  it.each([
+    ['a trailing comma', `{"a":{"score":1,"timestamp":1}${' '.repeat(20_000)},}`],
+    ['no closing brace', `{${entries}`],
+    ['a second object', `{${entries}},{${entries}}`],
+  ])('[GSP-2] is rejected if it has %s', (_problem, json) => {
+    expect(read(json)).toMatchObject({ ok: false, code: 'json' })
+  })
+
+  it.each([
+    ['a list', '[', ']'],
+    ['one player', '{"a":[', ']}'],
+  ])('[HTTP-46] is rejected without being parsed if it is %s of 4 MB', (_shape, open, close) => {
+    const json = `${open}${'{"34":{"34":{}}},'.repeat(240_000)}0${close}`
+    const before = process.memoryUsage().heapUsed
+    expect(read(json).ok).toBe(false)
+    // Parsing the whole body would take over 200 MB.
+    expect(process.memoryUsage().heapUsed - before).toBeLessThan(50e6)
+  })
+})
