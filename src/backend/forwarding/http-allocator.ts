@@ -55,8 +55,8 @@ export class HttpAllocator implements Allocator {
  */
 async function post(url: URL, headers: Record<string, string>, body: string, signal: AbortSignal) {
   signal.throwIfAborted()
-  // The deadline limits the whole request. Destroying the client also cancels a connection attempt.
-  const client = new Client(url.origin, { connectTimeout: 0 })
+  // The deadline limits the whole request. Only the signal can cancel a connection attempt or a TLS handshake.
+  const client = new Client(url.origin, { connectTimeout: 0, connect: { signal } })
   const disconnect = () => void client.destroy()
   signal.addEventListener('abort', disconnect)
   try {

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, createServer as createTcpServer } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
@@ -91,6 +91,17 @@ describe('the request', () => {
     )
     await expect(allocate(url)).rejects.toThrow(`status ${status}, but redirects are not followed`)
     expect(received).toHaveLength(1)
+  })
+
+  it('[MATCH-62] closes its connection if the TLS handshake hangs', async () => {
+    const { deadline, expire } = manualDeadline()
+    const closed = Promise.withResolvers()
+    const silent = createTcpServer((socket) => socket.once('data', expire).on('close', closed.resolve))
+    await once(silent.listen(0, '127.0.0.1'), 'listening')
+    const url = `https://127.0.0.1:${(silent.address() as AddressInfo).port}/`
+    await expect(allocate(url, deadline)).rejects.toThrow('no response within 5000 ms')
+    await closed.promise
+    silent.close()
   })
 
   it('[MATCH-62] fails if nothing is listening', async () => {
