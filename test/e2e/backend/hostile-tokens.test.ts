@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
+import request from 'supertest'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
 import { LINES_PER_MINUTE } from '../../../src/platform/http/log-budget.ts'
@@ -70,6 +71,13 @@ describe('a request to a protected server', () => {
     const log = JSON.stringify(main.lines)
     for (const part of good.split('.')) expect(log).not.toContain(part)
   })
+})
+
+it("[TEL-4] a player's flood of forbidden requests writes few log lines", async () => {
+  const { app, lines } = newMain({}, KEY)
+  for (let sent = 0; sent < 2 * LINES_PER_MINUTE; sent++)
+    await request(app).get('/api/regions').set('authorization', `Bearer ${good}`).expect(403)
+  expect(lines.filter(({ level }) => level === 'info')).toHaveLength(LINES_PER_MINUTE)
 })
 
 it('[TEL-4] a flood of rejected tokens and malformed requests writes few log lines', async () => {

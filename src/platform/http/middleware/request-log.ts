@@ -104,6 +104,7 @@ function startTiming(
  * route is an exception, because it means that authentication is off or that the caller has a match's server token.
  */
 function canBeFlooded({ caller, isProtectedRoute }: RequestLocals, status: number): boolean {
-  if (caller.kind !== 'anonymous') return status === 429
+  // A player's request for a forbidden route is rejected before it counts against the rate limit.
+  if (caller.kind !== 'anonymous') return status === 429 || (caller.kind === 'player' && status === 403)
   return !isProtectedRoute || status < 200 || status >= 300
 }
