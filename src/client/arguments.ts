@@ -63,7 +63,7 @@ export function checkToken(token: unknown): string {
 }
 
 export function checkStart(userId: unknown, region: unknown): void {
-  check(checkUserId(userId, 'userId').trim() !== '', 'userId', 'not be blank')
+  checkUserId(userId, 'userId')
   check(region === undefined || isRegion(region), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
 }
 
@@ -135,6 +135,7 @@ function checkUserId(id: unknown, name: string): string {
     name,
     'be a string of 1 to 128 characters without control characters or lone surrogates',
   )
+  check(id.trim() !== '', name, 'not be blank')
   return id
 }
 
