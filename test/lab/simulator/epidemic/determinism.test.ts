@@ -22,7 +22,7 @@ const RUNS: ReadonlyArray<readonly [hash: string, options: EpidemicOptions]> = [
     { strategy: 'anti-entropy', nodes: 100, topology: 'random-regular', latency: { kind: 'regions' } },
   ],
   [
-    'e69cad15',
+    'fd692e0c',
     {
       strategy: 'rumor',
       nodes: 200,
@@ -31,7 +31,7 @@ const RUNS: ReadonlyArray<readonly [hash: string, options: EpidemicOptions]> = [
     },
   ],
   [
-    '49f8b5a6',
+    '4f091f6d',
     { strategy: 'rumor', nodes: 200, rumor: { feedback: 'feedback', stop: 'coin', k: 3 }, aligned: true },
   ],
   ['38e4b0b3', { strategy: 'infect-and-die', nodes: 300, topology: 'ring' }],
