@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import request from 'supertest'
+import supertest from 'supertest'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
 import { LINES_PER_MINUTE } from '../../../src/platform/http/log-budget.ts'
@@ -76,7 +76,7 @@ describe('a request to a protected server', () => {
 it("[TEL-4] a player's flood of forbidden requests writes few log lines", async () => {
   const { app, lines } = newMain({}, KEY)
   for (let sent = 0; sent < 2 * LINES_PER_MINUTE; sent++)
-    await request(app).get('/api/regions').set('authorization', `Bearer ${good}`).expect(403)
+    await supertest(app).get('/api/regions').set('authorization', `Bearer ${good}`).expect(403)
   expect(lines.filter(({ level }) => level === 'info')).toHaveLength(LINES_PER_MINUTE)
 })
 
