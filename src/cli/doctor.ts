@@ -102,7 +102,7 @@ function withoutRemovedRegions(registry: RegistryContent): RegistryContent {
   return {
     ...registry,
     servers: registry.servers.filter(({ descriptor }) => isKept(descriptor.region)),
-    authenticatedRegions: registry.authenticatedRegions.filter(isKept),
+    leasedRegions: registry.leasedRegions.filter(isKept),
   }
 }
 
@@ -135,7 +135,7 @@ function findUnavailableRegions(
   registry: RegistryContent,
   regionsWithSessions: readonly string[],
 ): Finding[] {
-  return [...new Set([...registry.authenticatedRegions, ...regionsWithSessions])]
+  return [...new Set([...registry.leasedRegions, ...regionsWithSessions])]
     .filter((region) => !registry.drainedRegions.includes(region))
     .filter((region) => !hasLease(registry, region))
     .map((region) =>

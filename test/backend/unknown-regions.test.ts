@@ -5,7 +5,7 @@ import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
 import {
   type RegistryRow,
   parseRegistryRows,
-  toAuthenticatedRow,
+  toLeasedRow,
   toDrainRow,
   toLeaseRow,
 } from '../../src/backend/regions/discovery/server-registry.ts'
@@ -77,7 +77,7 @@ describe('region name validation', () => {
 
   it('[DRAIN-8] allows draining a retired region that has neither servers nor sessions', async () => {
     const { registry, drain } = await cluster()
-    await registry.put(toAuthenticatedRow('retired'))
+    await registry.put(toLeasedRow('retired'))
     expect((await drain('retired')).body).toEqual({ region: 'retired', drained: true, active_sessions: 0 })
   })
 
@@ -91,7 +91,7 @@ describe('region name validation', () => {
     '[REG-9] allows removing a region named "%s"',
     async (region) => {
       const { app, registry } = await cluster()
-      await registry.put(toAuthenticatedRow(region))
+      await registry.put(toLeasedRow(region))
       const { status, body } = await request(app).delete(`/api/regions/${region}`)
       expect([status, body]).toEqual([200, { region, active_sessions: 0 }])
       expect((await registry.read()).removedRegions).toEqual([region])

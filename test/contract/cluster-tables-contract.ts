@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { HasClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import {
   type HasServerRegistry,
-  toAuthenticatedRow,
+  toLeasedRow,
   toDrainRow,
   toOutageRow,
   type ServerDescriptor,
@@ -97,10 +97,10 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
 
     it("[DRAIN-6] all servers read a region's latest outage and whether the region was authenticated", async () => {
       const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
-      await a.put(toAuthenticatedRow('eu'))
+      await a.put(toLeasedRow('eu'))
       await a.put(toOutageRow('eu', 12_000))
       const content = await b.read()
-      expect([content.authenticatedRegions, [...content.outagesMs]]).toEqual([['eu'], [['eu', 12_000]]])
+      expect([content.leasedRegions, [...content.outagesMs]]).toEqual([['eu'], [['eu', 12_000]]])
       await b.put(toOutageRow('eu', 0))
       expect((await a.read()).outagesMs.get('eu')).toBe(0)
     })

@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import {
   parseRegistryRows,
-  toAuthenticatedRow,
+  toLeasedRow,
   type ServerLease,
   toLeaseRow,
 } from '../../src/backend/regions/discovery/server-registry.ts'
@@ -64,7 +64,7 @@ const queries = [
 
 /** The metrics of a main server after every kind of failure. */
 async function metricsAfterFailures(): Promise<Series[]> {
-  const rows = [toAuthenticatedRow('eu')]
+  const rows = [toLeasedRow('eu')]
   const registry = {
     renewLease: async (lease: ServerLease) => void rows.push(toLeaseRow(lease)),
     read: async () => parseRegistryRows(rows),

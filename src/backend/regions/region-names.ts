@@ -50,7 +50,7 @@ export class RegionNames {
     const content = registry.read().catch((cause: unknown) => {
       throw new StoreUnavailableError('the server registry could not be read', { cause })
     })
-    const [{ servers, drainedRegions, authenticatedRegions, removedRegions }, regionsWithSessions] =
+    const [{ servers, drainedRegions, leasedRegions, removedRegions }, regionsWithSessions] =
       await Promise.all([
         within(deadline, 'reading the server registry', content),
         store.activeRegions(deadline),
@@ -58,7 +58,7 @@ export class RegionNames {
     const registered = [
       ...servers.map(({ descriptor }) => descriptor.region),
       ...drainedRegions,
-      ...authenticatedRegions,
+      ...leasedRegions,
     ]
     const names = new Set([
       ...this.#namesInMemory(removedRegions),

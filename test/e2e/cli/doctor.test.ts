@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { toAuthenticatedRow } from '../../../src/backend/regions/discovery/server-registry.ts'
+import { toLeasedRow } from '../../../src/backend/regions/discovery/server-registry.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
@@ -71,8 +71,8 @@ it('[CLI-21] doctor fails while a region has no server, until the region is drai
   // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
   const options = { dataDir: join(cluster.folder, 'data'), rules: DEFAULT_RULES }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
-  await store.serverRegistry.put(toAuthenticatedRow('asia'))
-  await store.serverRegistry.put(toAuthenticatedRow('oceania'))
+  await store.serverRegistry.put(toLeasedRow('asia'))
+  await store.serverRegistry.put(toLeasedRow('oceania'))
   await store.close()
   const dead = await run(cluster.folder, 'doctor')
   expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)

@@ -34,7 +34,7 @@ export interface RegistryContent {
   /** The names of the regions that an operator has drained. */
   readonly drainedRegions: readonly string[]
   /** The regions that have ever had a lease. A third-party server has no lease, even if it is authenticated. */
-  readonly authenticatedRegions: readonly string[]
+  readonly leasedRegions: readonly string[]
   /** The regions that an operator has removed. These regions are not reported as unavailable. */
   readonly removedRegions: readonly string[]
   /**
@@ -59,7 +59,7 @@ export interface HasServerRegistry {
 
 /** Name prefixes for rows that describe a region. */
 const DRAINED = 'drained '
-const AUTHENTICATED = 'authenticated '
+const LEASED = 'leased '
 const REMOVED = 'removed '
 const OUTAGE = 'outage '
 /**
@@ -82,8 +82,8 @@ export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
   return { name: DRAINED + region, entry: isDrained ? YES : NO }
 }
 
-export function toAuthenticatedRow(region: string): RegistryRow {
-  return { name: AUTHENTICATED + region, entry: YES }
+export function toLeasedRow(region: string): RegistryRow {
+  return { name: LEASED + region, entry: YES }
 }
 
 export function toRemovedRow(region: string, isRemoved: boolean): RegistryRow {
@@ -106,7 +106,7 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
   return {
     servers: sortedRows.flatMap(parseLeaseRow),
     drainedRegions: regionsWithFlag(DRAINED),
-    authenticatedRegions: regionsWithFlag(AUTHENTICATED),
+    leasedRegions: regionsWithFlag(LEASED),
     removedRegions: regionsWithFlag(REMOVED),
     outagesMs: new Map(byRegion(OUTAGE).map(({ region, entry }) => [region, Number(entry) || 0])),
   }

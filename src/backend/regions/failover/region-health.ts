@@ -4,7 +4,7 @@ import type { KnownServers } from '../discovery/known-servers.ts'
 import {
   type RegistryContent,
   type RegistryRow,
-  toAuthenticatedRow,
+  toLeasedRow,
   toDrainRow,
   toOutageRow,
   toRemovedRow,
@@ -148,8 +148,7 @@ export class RegionHealth {
     const rows: RegistryRow[] = []
     for (const region of regions) {
       if (region !== localLease.descriptor.region && !this.isAssignedHere(region)) continue
-      if (hasLease(content, region) && !content.authenticatedRegions.includes(region))
-        rows.push(toAuthenticatedRow(region))
+      if (hasLease(content, region) && !content.leasedRegions.includes(region)) rows.push(toLeasedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
       const outageMs = Math.floor(this.outageMs(region))
       const hasRecovered = storedMs > 0 && hasLease(content, region)
@@ -176,7 +175,7 @@ export class RegionHealth {
    * last known list.
    */
   get expected(): readonly string[] {
-    return this.#lastContent?.authenticatedRegions.filter((region) => !this.removed.includes(region)) ?? []
+    return this.#lastContent?.leasedRegions.filter((region) => !this.removed.includes(region)) ?? []
   }
 
   /** The regions that an operator has removed. */
@@ -305,7 +304,7 @@ function countMissedRenewals(
  * registration or the last heartbeat of a crashed server could hide an outage.
  */
 function hasHadLease(content: RegistryContent, region: string): boolean {
-  return content.authenticatedRegions.includes(region) || hasLease(content, region)
+  return content.leasedRegions.includes(region) || hasLease(content, region)
 }
 
 export function hasLease({ servers }: RegistryContent, region: string): boolean {
