@@ -133,7 +133,7 @@ const NOT_A_MAP = 'the body must be a JSON object that maps player IDs to player
 /** Parses a JSON map of players by ID. Fails if any player is invalid. */
 export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
   const players = new Map<string, V>()
-  const parts = splitObject(text)
+  const parts = splitObject(text.trimEnd())
   for (const part of parts) {
     if (part.length > MAX_PART_LENGTH)
       return {
