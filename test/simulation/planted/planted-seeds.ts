@@ -7,7 +7,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a retried start reactivates an ended session': 8,
   'a repeated exit overwrites the first one': 16,
   "an ended session does not release the user's slot": 2,
-  'a delayed start is applied after a newer session': 14,
+  'a delayed start is applied after a newer session': 49,
   'writes do not record their operation ID': 4,
   "an expired session's end time is the time of detection": 4,
   'a replaced session is not ended': 4,
