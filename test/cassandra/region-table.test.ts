@@ -32,6 +32,22 @@ describe('sessions_by_region_and_user', () => {
     )
   })
 
+  it('[CAS-41] gets no tombstones from moves and deletions by default', async () => {
+    const store = await keyspace.open()
+    const start = newStart()
+    const { sessionId, userId, region, nowMs } = start
+    await inTime(DEADLINE_MS, async (deadline) => {
+      await store.start(start, deadline)
+      await store.move(sessionId, { to: 'elsewhere', nowMs }, deadline)
+      await store.eraseUser(userId, deadline)
+    })
+    // A tombstone would hide a row with such a low timestamp.
+    const insert =
+      'INSERT INTO KS.sessions_by_region_and_user (region, user_id, session_id) VALUES (?, ?, ?) USING TIMESTAMP 1'
+    for (const one of [region, 'elsewhere']) await keyspace.cql(insert, [one, userId, sessionId])
+    expect(await keyspace.cql('SELECT region FROM KS.sessions_by_region_and_user')).toHaveLength(2)
+  })
+
   it('[CAS-41] is written if the first server enables it, and a server that would not write it does not start', async () => {
     expect(await play({ regionTable: true })).toMatchObject([{ status: 'exited' }])
     await expect(keyspace.open()).rejects.toThrow('was created with CASSANDRA_REGION_TABLE=true')

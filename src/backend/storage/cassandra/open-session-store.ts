@@ -71,13 +71,12 @@ export async function openCassandraSessionStore(
     throw error
   }
   const repository = new SessionRepository({
-    tables: new DriverTables(connection, keyspace, levels),
+    tables: new DriverTables(connection, keyspace, levels, options.regionTable ?? false),
     rules,
     runtime,
     events,
     log,
     readRules: () => readRules(settings),
-    regionTable: options.regionTable ?? false,
     sweep: SLOW_SWEEP,
   })
   repository.run()

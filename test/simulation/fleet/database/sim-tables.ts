@@ -36,6 +36,7 @@ export type StatementRunner = Pick<Coordinator, 'read' | 'write' | 'decide'>
 /** Implements `TablePort` on the simulated database, at the consistency levels that `DriverTables` uses. */
 export class SimTables implements TablePort {
   readonly usesLocalQuorum: boolean
+  readonly hasRegionTable = true
   readonly deletions: DeletionPort = {
     readSessionIds: (userId, limit, afterId = '') =>
       this.#readUser('read session IDs', userId, 'serial', (user, { replicas, nowMs }) =>

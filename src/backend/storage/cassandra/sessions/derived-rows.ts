@@ -35,16 +35,14 @@ export function derivedTimestampUs(session: Session): number {
 export class DerivedRows {
   readonly #tables: TablePort
   readonly #active: ActiveList
-  readonly #hasRegionTable: boolean
   readonly #runtime: Runtime
   readonly #random: RandomStream
   readonly #log: Logger
   readonly #inFlight = new Map<string, Promise<void>>()
 
-  constructor(tables: TablePort, active: ActiveList, hasRegionTable: boolean, runtime: Runtime, log: Logger) {
+  constructor(tables: TablePort, active: ActiveList, runtime: Runtime, log: Logger) {
     this.#tables = tables
     this.#active = active
-    this.#hasRegionTable = hasRegionTable
     this.#runtime = runtime
     this.#random = runtime.random('cassandra-derived')
     this.#log = log
@@ -89,7 +87,7 @@ export class DerivedRows {
     return (
       rows.isInUserList &&
       rows.isInActiveList === (session.status === 'active') &&
-      (!this.#hasRegionTable || (rows.regionRowVersion ?? 0) >= session.version)
+      (!this.#tables.hasRegionTable || (rows.regionRowVersion ?? 0) >= session.version)
     )
   }
 
@@ -122,9 +120,9 @@ export class DerivedRows {
       const rows: PlainWrite[] = [
         { table: 'sessions_by_user', session },
         await this.#active.buildWrite(session),
+        { table: 'sessions_by_region_and_user', session },
+        ...moveWrites(session),
       ]
-      if (this.#hasRegionTable) rows.push({ table: 'sessions_by_region_and_user', session })
-      rows.push(...moveWrites(session))
       await this.#tables.write(rows, timestampUs)
     }, session)
     await this.#writeWithRetry(

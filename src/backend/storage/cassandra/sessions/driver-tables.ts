@@ -67,6 +67,7 @@ const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
  */
 export class DriverTables implements TablePort {
   readonly usesLocalQuorum: boolean
+  readonly hasRegionTable: boolean
   readonly deletions: DeletionPort
   readonly #client: cassandra.Client
   readonly #connection: Connection
@@ -76,12 +77,13 @@ export class DriverTables implements TablePort {
   readonly #writes: WriteBatcher
   readonly #globalWrites: WriteBatcher
 
-  constructor(connection: Connection, keyspace: string, levels: ConsistencyLevels) {
+  constructor(connection: Connection, keyspace: string, levels: ConsistencyLevels, hasRegionTable = true) {
     this.#client = connection.client
     this.#connection = connection
     this.#levels = levels
     this.#cql = statements(keyspace)
     this.usesLocalQuorum = levels.write !== levels.global
+    this.hasRegionTable = hasRegionTable
     this.deletions = this.#createDeletionPort(keyspace)
     this.#writes = this.#createBatcher(levels.write)
     this.#globalWrites = this.usesLocalQuorum ? this.#createBatcher(levels.global) : this.#writes
@@ -132,7 +134,10 @@ export class DriverTables implements TablePort {
   }
 
   async write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
-    const writeStatements = rows.map((row) => plainWriteStatement(this.#cql, row, timestampUs))
+    const writeStatements = rows
+      .filter(({ table }) => this.hasRegionTable || table !== 'sessions_by_region_and_user')
+      .map((row) => plainWriteStatement(this.#cql, row, timestampUs))
+    if (writeStatements.length === 0) return
     await (rows.some(needsGlobalWrite) ? this.#globalWrites : this.#writes).write(writeStatements)
   }
 
@@ -169,7 +174,7 @@ export class DriverTables implements TablePort {
     const [userEntries, activeEntries, [regionRow]] = await Promise.all([
       this.#readRows(this.#cql.readUserEntry, [userId, ...position], level),
       this.#readRows(this.#cql.readActiveEntry, [region, hour, shard, ...position], level),
-      this.#readRows(this.#cql.readRegionRow, [region, userId, sessionId], level),
+      this.hasRegionTable ? this.#readRows(this.#cql.readRegionRow, [region, userId, sessionId], level) : [],
     ])
     return {
       isInUserList: userEntries.length > 0,

@@ -64,8 +64,6 @@ export interface RepositoryDeps {
   readonly log: Logger
   /** Reads the keyspace's current rules. If this function is omitted, the rules are assumed never to change. */
   readonly readRules?: ReadRules
-  /** Whether to write `sessions_by_region_and_user`. The default is true. */
-  readonly regionTable?: boolean
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepOptions
 }
@@ -98,7 +96,7 @@ export class SessionRepository implements SessionStore {
   #closing: Promise<void> | undefined
 
   constructor(deps: RepositoryDeps) {
-    const { tables, rules, runtime, events, log, readRules, regionTable = true, sweep } = deps
+    const { tables, rules, runtime, events, log, readRules, sweep } = deps
     this.#log = log
     this.#tables = tables
     this.#rules = rules
@@ -106,7 +104,7 @@ export class SessionRepository implements SessionStore {
     this.#keepAlives = new KeepAlives(tables, rules, runtime)
     this.#authority = new UserAuthority(tables, this.#keepAlives, rules, runtime)
     this.#active = new ActiveList(tables, runtime, log)
-    this.#derived = new DerivedRows(tables, this.#active, regionTable, runtime, log)
+    this.#derived = new DerivedRows(tables, this.#active, runtime, log)
     this.#deleter = new SessionDeleter(tables, runtime)
     const shared = {
       tables,

@@ -14,6 +14,8 @@ export interface TablePort {
    * read can then miss any change that another site has acknowledged.
    */
   readonly usesLocalQuorum: boolean
+  /** If false, `write` skips all rows and tombstones for `sessions_by_region_and_user`. */
+  readonly hasRegionTable: boolean
   readonly deletions: DeletionPort
 
   readSlot(userId: string, level: ReadLevel): Promise<Slot>
