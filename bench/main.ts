@@ -4,15 +4,15 @@ import { availableParallelism, cpus, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { errorMessage } from '../src/base/errors.ts'
 import { embedded } from './embedded/part.ts'
+import { load } from './load/part.ts'
 import { matches } from './matches/part.ts'
 import { type BenchOptions, HELP, parseOptions, type PartName, STANDALONE } from './options.ts'
 import type { Part } from './part.ts'
-import { players } from './players/part.ts'
 import { sites } from './sites/part.ts'
 
-const PARTS: Readonly<Record<PartName, Part>> = { players, embedded, sites, matches }
+const PARTS: Readonly<Record<PartName, Part>> = { load, embedded, sites, matches }
 
-async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void> {
+async function run({ parts, json, ...settings }: BenchOptions): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
   // By default, Ctrl-C would skip the `exit` handler.
@@ -22,7 +22,7 @@ async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void
   console.log(`${machine.cpu}, ${machine.cores} cores, Node ${machine.node}`)
   const results: Record<string, object> = { machine }
   for (const name of parts) {
-    const result = await PARTS[name]({ directory, rounds, seconds })
+    const result = await PARTS[name]({ directory, ...settings })
     console.log(`\n${result.markdown}`)
     Object.assign(results, { [name]: result.json }, result.topLevelJson)
     if (!result.meetsTargets) process.exitCode = 1

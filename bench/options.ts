@@ -1,7 +1,24 @@
 import { parseArgs } from 'node:util'
 
-export const PART_NAMES = ['players', 'embedded', 'sites', 'matches'] as const
+export const PART_NAMES = ['load', 'embedded', 'sites', 'matches'] as const
 export type PartName = (typeof PART_NAMES)[number]
+
+const SCENARIO_NAMES = [
+  'stall',
+  'surge',
+  'kill-25',
+  'kill-75',
+  'freeze-75',
+  'long-stall',
+  'statements',
+  'round-trips',
+  'many-servers',
+  'abandoned',
+  'leaderboard',
+  'full-embedded',
+  'full-cassandra',
+] as const
+export type ScenarioName = (typeof SCENARIO_NAMES)[number]
 
 const DEFAULT_ROUNDS = 5
 const DEFAULT_SECONDS = 5
@@ -17,11 +34,15 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
 export const HELP = `npm run bench -- [options]
 npm run bench -- <${[...STANDALONE.keys()].join('|')}> [arguments]
 
-  --only <parts>  comma-separated parts to run: ${PART_NAMES.join(', ')} (default: all)
-  --rounds <n>    number of times each load is measured (default: ${DEFAULT_ROUNDS})
-  --seconds <n>   duration of each measurement (default: ${DEFAULT_SECONDS})
-  --json <file>   also write the results to a file
+  --only <parts>      comma-separated parts to run: ${PART_NAMES.join(', ')} (default: all)
+  --rounds <n>        number of times each load is measured (default: ${DEFAULT_ROUNDS})
+  --seconds <n>       duration of each measurement (default: ${DEFAULT_SECONDS})
+  --json <file>       also write the results to a file
+  --scenario <names>  comma-separated scenarios of the load part (default: all)
+  --chart <file>      draw the load part's faults as an SVG file
   --help
+
+Scenarios: ${SCENARIO_NAMES.join(', ')}
 `
 
 export interface BenchOptions {
@@ -29,6 +50,8 @@ export interface BenchOptions {
   readonly rounds: number
   readonly seconds: number
   readonly json: string | undefined
+  readonly scenarios: readonly ScenarioName[]
+  readonly chart: string | undefined
 }
 
 export function parseOptions(args: readonly string[]): BenchOptions | 'help' {
@@ -39,22 +62,34 @@ export function parseOptions(args: readonly string[]): BenchOptions | 'help' {
       rounds: { type: 'string', default: String(DEFAULT_ROUNDS) },
       seconds: { type: 'string', default: String(DEFAULT_SECONDS) },
       json: { type: 'string' },
+      scenario: { type: 'string' },
+      chart: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
   return {
-    parts: values.only?.split(',').map(parsePartName) ?? PART_NAMES,
+    parts: parseNames('--only', values.only, PART_NAMES),
     rounds: parsePositiveInteger('--rounds', values.rounds),
     seconds: parsePositiveInteger('--seconds', values.seconds),
     json: values.json,
+    scenarios: parseNames('--scenario', values.scenario, SCENARIO_NAMES),
+    chart: values.chart,
   }
 }
 
-function parsePartName(value: string): PartName {
-  const name = PART_NAMES.find((known) => known === value)
-  if (!name) throw new Error(`--only: unknown part "${value}"; choose from ${PART_NAMES.join(', ')}`)
-  return name
+/** Returns all names if the flag is absent. */
+function parseNames<Name extends string>(
+  flag: string,
+  list: string | undefined,
+  names: readonly Name[],
+): readonly Name[] {
+  if (list === undefined) return names
+  return list.split(',').map((value) => {
+    const name = names.find((known) => known === value)
+    if (!name) throw new Error(`${flag}: unknown name "${value}"; choose from ${names.join(', ')}`)
+    return name
+  })
 }
 
 function parsePositiveInteger(flag: string, value: string): number {

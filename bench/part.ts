@@ -1,8 +1,8 @@
-export interface PartContext {
+import type { BenchOptions } from './options.ts'
+
+export interface PartContext extends Omit<BenchOptions, 'parts' | 'json'> {
   /** A temporary directory for data and logs. */
   readonly directory: string
-  readonly rounds: number
-  readonly seconds: number
 }
 
 export interface PartResult {

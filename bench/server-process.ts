@@ -22,6 +22,8 @@ export interface ServerProcess {
   /** The CPU time of all threads since the process started. */
   cpuMicros(): Promise<number>
   peakMemoryMiB(): Promise<number>
+  /** Suspends the process. Its connections stay open, as they do when a machine loses power. */
+  freeze(): void
   stop(): Promise<void>
 }
 
@@ -63,6 +65,7 @@ export async function startServer({ name, directory, args, env }: ServerOptions)
     url,
     cpuMicros: () => readUsage().then((usage) => usage.userCPUTime + usage.systemCPUTime),
     peakMemoryMiB: () => readUsage().then((usage) => usage.maxRSS / 1024),
+    freeze: () => child.kill('SIGSTOP'),
     stop,
   }
 }

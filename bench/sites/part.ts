@@ -5,21 +5,23 @@ import { Players } from '../../test/support/sites/players.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import type { Part } from '../part.ts'
 import { Client } from './client.ts'
-import { createReport, ROUND_TRIP_MS, type Sample } from './report.ts'
+import { createReport, ROUND_TRIP_MS, roundTrips, type Sample } from './report.ts'
 
 const TTL_SECONDS = 30
 const CLIENTS_PER_SITE = 2
 const WARM_UP_ROUNDS = 25
+
+export const SITE_SETTINGS = {
+  CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
+  SESSION_TTL_SECONDS: String(TTL_SECONDS),
+}
 
 /** Counts the round trips between sites that each operation takes, and measures its latency with realistic delays. */
 export const sites: Part = async ({ rounds }) => {
   console.log('\nStarting three sites, each with a Cassandra data center.')
   const rig = await Rig.start()
   try {
-    await rig.startServers({
-      CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
-      SESSION_TTL_SECONDS: String(TTL_SECONDS),
-    })
+    await rig.startServers(SITE_SETTINGS)
     await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
 
     console.log('Measuring with realistic delays.')
@@ -37,6 +39,14 @@ export const sites: Part = async ({ rounds }) => {
   } finally {
     await rig.stop()
   }
+}
+
+/** A shorter measurement, with new sessions only. Returns a function that gives an operation's round trips. */
+export async function measureRoundTrips(rig: Rig): Promise<(operation: Sample['operation']) => number> {
+  await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
+  rig.network.roundTrips = uniformRoundTrips(ROUND_TRIP_MS)
+  const samples = await measure(rig, (client) => client.playNewSessions(4))
+  return (operation) => roundTrips(samples, operation)
 }
 
 async function measure(rig: Rig, play: (client: Client) => Promise<void>): Promise<Sample[]> {

@@ -6,7 +6,14 @@ import { median } from '../statistics.ts'
 export const ROUND_TRIP_MS = 320
 
 /** The maximum number of round trips per operation. */
-const TARGETS = { start: 2.5, exit: 2.5, resume: 1.5, lookup: 1.5, heartbeat: 1.5, score: 1.5 } as const
+export const TARGETS = {
+  start: 2.5,
+  exit: 2.5,
+  resume: 1.5,
+  lookup: 1.5,
+  heartbeat: 1.5,
+  score: 1.5,
+} as const
 const OPERATIONS = Object.keys(TARGETS) as (keyof typeof TARGETS)[]
 
 export interface Sample {
@@ -71,7 +78,7 @@ export function createReport({ fresh, aged, realistic }: Samples): PartResult {
   }
 }
 
-function roundTrips(samples: readonly Sample[], operation: Sample['operation']): number {
+export function roundTrips(samples: readonly Sample[], operation: Sample['operation']): number {
   return Math.round((100 * medianMs(samples, operation)) / ROUND_TRIP_MS) / 100
 }
 

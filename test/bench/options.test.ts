@@ -4,11 +4,12 @@ import { parseOptions } from '../../bench/options.ts'
 describe('the benchmark options', () => {
   it('select the parts, the rounds, their duration and the output file', () => {
     const args = ['--only', 'embedded', '--rounds', '3', '--seconds', '2', '--json', 'out.json']
-    expect(parseOptions(args)).toEqual({ parts: ['embedded'], rounds: 3, seconds: 2, json: 'out.json' })
+    expect(parseOptions(args)).toMatchObject({ parts: ['embedded'], rounds: 3, seconds: 2, json: 'out.json' })
   })
 
   it.each([
-    [['--only', 'embedded,other'], 'unknown part "other"'],
+    [['--only', 'embedded,other'], '--only: unknown name "other"'],
+    [['--scenario', 'stall,flood'], '--scenario: unknown name "flood"'],
     [['--rounds', '0'], '--rounds: "0" is not a positive integer'],
     [['--seconds', '1.5'], '--seconds: "1.5" is not a positive integer'],
   ])('reject %j', (args, message) => {

@@ -1,0 +1,105 @@
+// Scenarios that fill one server with players. They use raw sockets, because thousands of real clients would take more
+// CPU than the server does.
+import { once } from 'node:events'
+import { cpus } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { WebSocket } from 'ws'
+import { createApi } from '../../test/support/sites/api.ts'
+import { startCassandraStore } from '../cassandra-store.ts'
+import { Cluster, type Env, inParallel } from '../server-cluster.ts'
+import type { ServerProcess } from '../server-process.ts'
+import { percentile } from '../statistics.ts'
+import { Pacer } from './pacer.ts'
+import { SCORE_INTERVAL_MS } from './population.ts'
+import { promptShare } from './recovery.ts'
+import { atLeast, report, type Scenario } from './scenario.ts'
+
+/** The real client pings after this long without a message. */
+const PING_INTERVAL_MS = 1_500
+/** A server reads each connected session every 30 s, so a shorter measurement would miss some of the work. */
+const MEASURE_MS = 30_000
+const CONNECT_TIMEOUT_MS = 10_000
+
+interface Score {
+  readonly sentAtMs: number
+  savedAtMs: number
+}
+
+interface Player {
+  readonly socket: WebSocket
+  readonly unsaved: Score[]
+}
+
+export const fullEmbedded: Scenario = (directory) =>
+  fillServer(directory, { STORAGE: 'embedded' }, 19_000, 'the embedded store')
+
+export const fullCassandra: Scenario = async (directory) => {
+  await using store = await startCassandraStore()
+  return await fillServer(directory, store.env, 5_000, 'Cassandra')
+}
+
+async function fillServer(directory: string, env: Env, size: number, storeName: string) {
+  await using cluster = new Cluster(directory, { ...env, SESSION_TTL_SECONDS: '300' })
+  const server = await cluster.addServer('main')
+  const players: Player[] = []
+  const scores: Score[] = []
+  const join = async (index: number) => {
+    const player = await connectPlayer(server.url, index).catch(() => undefined)
+    if (player) players.push(player)
+  }
+  await inParallel([...Array(size).keys()], join, 16)
+  using pacers = new DisposableStack()
+  pacers.use(new Pacer(players, PING_INTERVAL_MS, ({ socket }) => socket.send('{"type":"ping"}')))
+  pacers.use(
+    new Pacer(players, SCORE_INTERVAL_MS, ({ socket, unsaved }) => {
+      const score = { sentAtMs: performance.now(), savedAtMs: Infinity }
+      unsaved.push(score)
+      socket.send(JSON.stringify({ type: 'score', score: scores.push(score), write: scores.length }))
+    }),
+  )
+  await sleep(SCORE_INTERVAL_MS)
+  const before = await readCpuMs(server)
+  const fromMs = performance.now()
+  await sleep(MEASURE_MS)
+  const after = await readCpuMs(server)
+  await sleep(1_000)
+  const toMs = fromMs + MEASURE_MS
+  const latenciesMs = scores
+    .filter(({ sentAtMs }) => sentAtMs >= fromMs && sentAtMs < toMs)
+    .map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs)
+  const connected = players.filter(({ socket }) => socket.readyState === WebSocket.OPEN).length
+  const title = `One server on ${storeName}`
+  return {
+    checks: [
+      atLeast(`${title}: connected players`, connected, size),
+      atLeast(`${title}: scores saved within 1 s`, 100 * promptShare(scores, fromMs, toMs), 99, '%'),
+      report(`${title}: score p99`, percentile(latenciesMs, 0.99), ' ms'),
+      report(`${title}: server CPU`, (after.server - before.server) / MEASURE_MS, ' cores'),
+      report(`${title}: other CPU`, Math.max(0, after.other - before.other) / MEASURE_MS, ' cores'),
+      report(`${title}: server memory`, await server.peakMemoryMiB(), ' MiB'),
+    ],
+  }
+}
+
+/** Connects a player who watches one other player. */
+async function connectPlayer(url: string, index: number): Promise<Player> {
+  const { body } = await createApi(url).start(`player-${index}`)
+  const socket = new WebSocket(`${url.replace('http', 'ws')}/game/sessions/${body.session_id}/live`)
+  socket.on('error', () => {})
+  await once(socket, 'message', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
+  const unsaved: Score[] = []
+  socket.on('message', (data: Buffer) => {
+    if (!data.includes('"saved"')) return
+    for (const score of unsaved.splice(0)) score.savedAtMs = performance.now()
+  })
+  socket.send(JSON.stringify({ type: 'watch', players: [`player-${index ^ 1}`] }))
+  return { socket, unsaved }
+}
+
+/** `other` excludes the server and this process. On an idle machine, it is Cassandra and the kernel. */
+async function readCpuMs(serverProcess: ServerProcess): Promise<{ server: number; other: number }> {
+  const server = (await serverProcess.cpuMicros()) / 1_000
+  const { user, system } = process.cpuUsage()
+  const machine = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0)
+  return { server, other: machine - server - (user + system) / 1_000 }
+}

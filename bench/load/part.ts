@@ -1,0 +1,51 @@
+import { writeFileSync } from 'node:fs'
+import { startCassandraStore } from '../cassandra-store.ts'
+import type { ScenarioName } from '../options.ts'
+import type { Part } from '../part.ts'
+import { drawChart } from './chart.ts'
+import { abandonedSessions, leaderboard, manyServers, roundTrips, statements } from './costs.ts'
+import { longStall, regionLoss, stall, surge } from './faults.ts'
+import { fullCassandra, fullEmbedded } from './full-server.ts'
+import type { Check, Outcome, Scenario } from './scenario.ts'
+
+const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
+  stall,
+  surge,
+  'kill-25': regionLoss('killed', 0.25),
+  'kill-75': regionLoss('killed', 0.75),
+  'freeze-75': regionLoss('frozen', 0.75),
+  'long-stall': longStall,
+  statements,
+  'round-trips': roundTrips,
+  'many-servers': manyServers,
+  abandoned: abandonedSessions,
+  leaderboard,
+  'full-embedded': fullEmbedded,
+  'full-cassandra': fullCassandra,
+}
+
+/** Runs each scenario on a new cluster, and compares the results with their targets. */
+export const load: Part = async ({ directory, scenarios, chart }) => {
+  // Keeps one Cassandra node running for all scenarios.
+  await using stack = new AsyncDisposableStack()
+  stack.use(await startCassandraStore())
+  const outcomes: Outcome[] = []
+  for (const name of scenarios) {
+    console.error(`\n${name}`)
+    const outcome = await SCENARIOS[name](directory)
+    for (const check of outcome.checks) console.error(`  ${formatRow(check)}`)
+    outcomes.push(outcome)
+  }
+  const checks = outcomes.flatMap((outcome) => outcome.checks)
+  const timelines = outcomes.flatMap(({ timeline }) => timeline ?? [])
+  if (chart !== undefined) writeFileSync(chart, drawChart(timelines))
+  return {
+    markdown: ['| Measure | Result | Target |', '|---|---|---|', ...checks.map(formatRow)].join('\n'),
+    json: { checks, timelines },
+    meetsTargets: checks.every(({ target }) => target?.isMet ?? true),
+  }
+}
+
+function formatRow({ name, result, target }: Check): string {
+  return `| ${name} | ${result} | ${target?.description ?? ''}${target?.isMet === false ? ': **missed**' : ''} |`
+}

@@ -1,0 +1,44 @@
+/** One row of the benchmark's table. */
+export interface Check {
+  readonly name: string
+  readonly result: string
+  /** Omitted for a figure that is only reported. */
+  readonly target?: { readonly description: string; readonly isMet: boolean }
+}
+
+/** Scores per second through a fault. Both arrays start at the same second. */
+export interface Timeline {
+  readonly title: string
+  readonly sent: readonly number[]
+  readonly saved: readonly number[]
+  /** The seconds at which the fault starts and ends. */
+  readonly fault: readonly [number, number]
+}
+
+export interface Outcome {
+  readonly checks: readonly Check[]
+  readonly timeline?: Timeline
+}
+
+/** `directory` is a temporary directory for data and logs. */
+export type Scenario = (directory: string) => Promise<Outcome>
+
+export function report(name: string, value: number, unit = ''): Check {
+  return { name, result: format(value, unit) }
+}
+
+export function atMost(name: string, value: number, limit: number, unit = ''): Check {
+  const description = limit === 0 ? 'None' : `At most ${format(limit, unit)}`
+  return { ...report(name, value, unit), target: { description, isMet: value <= limit } }
+}
+
+export function atLeast(name: string, value: number, limit: number, unit = ''): Check {
+  const description = `At least ${format(limit, unit)}`
+  return { ...report(name, value, unit), target: { description, isMet: value >= limit } }
+}
+
+function format(value: number, unit: string): string {
+  if (value === Infinity) return 'never'
+  const maximumFractionDigits = value < 10 ? 2 : value < 100 ? 1 : 0
+  return value.toLocaleString('en-US', { maximumFractionDigits }) + unit
+}
