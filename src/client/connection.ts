@@ -1,32 +1,15 @@
-import { ATTEMPT_TIMEOUT_MS, retryDelayMs } from './http.ts'
-import { markFailed, type Server, type Servers, silenceMs } from './servers.ts'
+import { type Event, nextState, type State } from './connection-state.ts'
+import { Dialer } from './dialer.ts'
+import { ABNORMAL, Link, type LinkListener, TIMED_OUT } from './link.ts'
+import { markFailed, type Server, type Servers } from './servers.ts'
 
 const TICK_MS = 500
 /**
- * The client pings the server after this many ticks without a message. The client counts ticks instead of elapsed time,
- * so that time in sleep mode does not count.
- */
-const PING_AFTER_TICKS = 3
-const HIDDEN_PING_AFTER_TICKS = 10
-/**
- * A grace period at the end of the wait for a pong. If the page was blocked or its timers were throttled, the pong may
- * have arrived but still be unread. The grace period has its own timer, which lets the client read the pong before
- * marking the server as failed.
- */
-const PONG_GRACE_MS = 250
-/** How long an unresponsive socket stays open while the client tries to connect to another server. */
-const SILENT_SOCKET_MS = 3_000
-/**
- * A server that cannot reach its store still responds to pings, but cannot save scores. If a score stays unsaved for
- * this many ticks, the client also sends it to other servers. Jitter keeps a server's players from all switching at
+ * A score is overdue if it stays unsaved for this many ticks. Jitter keeps a server's players from all switching at
  * once.
  */
 const MIN_UNSAVED_TICKS = 4
 const UNSAVED_JITTER_TICKS = 3
-/** If a connection attempt takes this long, the client also tries the next server. */
-const NEXT_SERVER_AFTER_MS = 1_500
-/** The minimum time between token renewals. It also applies to retries of a failed renewal. */
-const MIN_RENEWAL_INTERVAL_MS = 5_000
 /**
  * The probability, per tick, that a client on a fallback server tries to reconnect to the session's region. On average,
  * the client tries twice per minute.
@@ -46,27 +29,6 @@ const RATE_LIMITED = 4429
 const UNAUTHORIZED = 4401
 /** The server is shutting down or full. */
 const RESTART = 1012
-/** The connection failed or closed without a closing handshake. */
-const ABNORMAL = 1006
-
-type Timer = ReturnType<typeof setTimeout>
-
-interface Link {
-  readonly socket: WebSocket
-  readonly server: Server
-  /** The region list that the client last sent to this server, sorted by latency. */
-  nearest: string
-  /**
-   * True if the client is using this socket to retry a score that the current server has failed to save. The trial
-   * socket replaces the current socket only if it saves the score first. As a result, the client does not switch
-   * servers when the store is stalled for all of them.
-   */
-  isTrial?: boolean
-  /** The messages that arrived before this socket became the current socket. */
-  readonly inbox: string[]
-  /** The timer for the connection attempt's timeout, or for the timeout of the ping in flight. */
-  timer?: Timer | undefined
-}
 
 interface ConnectionHooks {
   /** Returns the region that hosts the session. */
@@ -89,35 +51,20 @@ interface ConnectionHooks {
 
 /**
  * A WebSocket that reconnects automatically. It prefers the session's region, and falls back to the nearest healthy
- * server. An unresponsive socket stays open until its replacement is ready, so the player stays connected if the server
- * was only slow.
+ * server. This class turns what happens to sockets and timers into events, and acts on the resulting state. The states
+ * and transitions are in connection-state.ts.
  */
 export class Connection {
   readonly #servers: Servers
   readonly #hooks: ConnectionHooks
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS)
-  #link: Link | undefined
-  /**
-   * The sockets that are still connecting or are trying to save a score (see `isTrial`). The first socket that is ready
-   * replaces the current socket.
-   */
-  readonly #pending = new Set<Link>()
-  /** The servers that the client has tried since it last had a working connection. */
-  readonly #tried = new Set<Server>()
-  /** The timer that starts the next connection attempt. */
-  #timer: Timer | undefined
-  #attempt = 0
-  /**
-   * True once a new connection has survived until the next tick. If the connection drops sooner, the client backs off
-   * before reconnecting.
-   */
-  #isStable = false
-  #idleTicks = 0
+  readonly #dialer = new Dialer({
+    candidates: () => this.#candidates(),
+    open: (server) => this.#open(server),
+  })
+  readonly #maxUnsavedTicks = MIN_UNSAVED_TICKS + Math.floor(Math.random() * UNSAVED_JITTER_TICKS)
+  #state: State = { name: 'offline' }
   #unsavedTicks = 0
-  readonly #stalledAfterTicks = MIN_UNSAVED_TICKS + Math.floor(Math.random() * UNSAVED_JITTER_TICKS)
-  /** When the client sent the ping that is now overdue, or undefined if no ping is overdue. */
-  #silentSinceMs: number | undefined
-  #renewTokenAtMs = Infinity
   #wasTokenRejected = false
 
   constructor(servers: Servers, hooks: ConnectionHooks) {
@@ -125,264 +72,156 @@ export class Connection {
     this.#hooks = hooks
     globalThis.addEventListener?.('online', this.#checkConnection)
     globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
-    this.#connectToNext()
+    this.#dialer.search()
   }
 
   /** Returns false without sending if there is no connection. */
   send(message: object): boolean {
-    this.#link?.socket.send(JSON.stringify(message))
-    return this.#link !== undefined
+    this.#state.link?.send(message)
+    return this.#state.link !== undefined
   }
 
   scoreSaved(): void {
-    if (this.#isStalled) this.#cancelAttempts()
     this.#unsavedTicks = 0
+    this.#dispatch({ type: 'scoreHandled' })
   }
 
   /** Switches to a server in the session's region. The current socket stays open until the new socket is ready. */
   moveToRegion(): void {
+    const state = this.#state
+    const { attempts } = this.#dialer
     const server = this.#regionServer()
-    const links = [this.#link, ...this.#pending]
-    if (server && !links.some((link) => link?.server.region === server.region)) this.#connectTo(server)
+    if (state.name !== 'live' || !server) return
+    if ([state.link, ...attempts].every((link) => link.server.region !== server.region))
+      attempts.add(this.#open(server))
   }
 
   close(): void {
-    clearInterval(this.#ticker)
-    globalThis.removeEventListener?.('online', this.#checkConnection)
-    globalThis.document?.removeEventListener('visibilitychange', this.#checkConnection)
-    this.#cancelAttempts()
-    const link = this.#link
-    this.#link = undefined
-    closeLink(link)
+    this.#dispatch({ type: 'ended' })
   }
 
-  get #isResponsive(): boolean {
-    return !!this.#link && this.#silentSinceMs === undefined
+  /** The only method that changes the state. It calls the hooks last, because a hook can dispatch another event. */
+  #dispatch(event: Event): void {
+    const from = this.#state
+    const to = (this.#state = nextState(from, event))
+    if (to === from) return
+    if (to.link !== from.link) from.link?.close()
+    switch (to.name) {
+      case 'live':
+        to.link.server.failedAtMs = undefined
+        this.#dialer.stop()
+        break
+      case 'silent':
+        markFailed(to.link.server)
+        this.#dialer.search()
+        break
+      case 'stalled':
+        this.#dialer.search()
+        break
+      case 'offline':
+        if (event.type === 'lost') this.#reconnect(from, event.code)
+        break
+      case 'closed':
+        this.#dialer.stop()
+        clearInterval(this.#ticker)
+        globalThis.removeEventListener?.('online', this.#checkConnection)
+        globalThis.document?.removeEventListener('visibilitychange', this.#checkConnection)
+        return
+    }
+    if (to.link === from.link) return
+    if ('sinceMs' in from) this.#hooks.dropped(from.sinceMs)
+    else if (!to.link) this.#hooks.dropped(Date.now())
+    if (to.link && this.#state === to) this.#hooks.opened()
   }
 
-  get #isStalled(): boolean {
-    return this.#isResponsive && this.#unsavedTicks >= this.#stalledAfterTicks
+  #reconnect(from: State, code: number): void {
+    // A search that began while the socket was silent or stalled simply continues.
+    if (from.name !== 'live' && this.#dialer.attempts.size > 0) return
+    if (from.link?.isStable) this.#dialer.search(pauseMs(code))
+    else this.#dialer.retry(pauseMs(code))
   }
 
-  get #needsServer(): boolean {
-    return !this.#isResponsive || this.#isStalled
+  #candidates(): Server[] {
+    const { name, link } = this.#state
+    const servers = this.#servers.ranked(this.#hooks.region())
+    return name === 'stalled' ? servers.filter((server) => server !== link.server) : servers
   }
 
   #regionServer(): Server | undefined {
     return this.#servers.ranked().find(({ region }) => region === this.#hooks.region())
   }
 
-  #nearestRegions(): string {
-    return this.#servers.latencies.map(([region]) => region).join()
-  }
-
-  #connectToNext(): void {
-    const inUse = [...this.#pending, this.#isStalled ? this.#link : undefined]
-    const servers = this.#servers
-      .ranked(this.#hooks.region())
-      .filter((server) => !inUse.some((link) => link?.server === server))
-    if (servers.every((server) => this.#tried.has(server))) this.#tried.clear()
-    const server = servers.find((candidate) => !this.#tried.has(candidate))
-    if (!server) return
-    this.#tried.add(server)
-    if (!this.#connectTo(server)) return this.#connectAfter(retryDelayMs(this.#attempt++))
-    this.#connectAfter(NEXT_SERVER_AFTER_MS + 2 * (server.latencyMs ?? 0))
-  }
-
-  #connectAfter(ms: number): void {
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#needsServer && this.#connectToNext(), ms)
-  }
-
-  /** Returns false if the runtime forbids the server's URL. */
-  #connectTo(server: Server): boolean {
+  #open(server: Server): Link {
     const region = this.#hooks.region()
-    const nearest = this.#nearestRegions()
     // Report the session's region as unreachable. The new server moves the session only if that server also cannot
     // reach the region.
-    const report = server.region !== region && this.#regionServer() ? `&unreachable=${region}` : ''
-    const query = (nearest && `&nearest=${nearest}`) + report
-    const socket = createSocket(server.url.replace(/^http/, 'ws') + this.#hooks.path() + query)
-    if (!socket) return false
-    const link: Link = { socket, server, nearest, inbox: [] }
-    link.timer = setTimeout(() => this.#handleClose(link), ATTEMPT_TIMEOUT_MS)
-    this.#pending.add(link)
-    socket.addEventListener('open', () => {
-      this.#sendToken(socket).then(
-        () => {
-          link.isTrial = this.#isStalled
-          socket.send(JSON.stringify(link.isTrial ? this.#hooks.unsavedScore() : { type: 'ping' }))
-        },
-        () => this.#handleClose(link, 0),
-      )
-    })
-    socket.addEventListener('message', ({ data }) => {
-      link.inbox.push(data)
-      if (this.#pending.has(link) && (!link.isTrial || !this.#isStalled || JSON.parse(data).type === 'saved'))
-        this.#switchTo(link)
-      if (link !== this.#link) return
-      const wasSilent = !this.#isResponsive
-      clearTimeout(link.timer)
-      link.timer = this.#silentSinceMs = undefined
-      this.#idleTicks = 0
-      if (wasSilent) {
-        server.failedAtMs = undefined
-        if (!this.#isStalled) this.#cancelAttempts()
-      }
-      for (const text of link.inbox.splice(0)) this.#hooks.message(text)
-    })
-    // Node 20 fires no `close` event if the connection is refused.
-    socket.addEventListener('error', () => this.#pending.has(link) && this.#handleClose(link, ABNORMAL))
-    socket.addEventListener('close', ({ code }) => this.#handleClose(link, code))
-    return true
+    const unreachable = server.region !== region && this.#regionServer() ? region : undefined
+    return new Link(this.#servers, server, this.#hooks.path(), unreachable, this.#listener)
   }
 
-  #switchTo(link: Link): void {
-    // This attempt succeeded before attempts that started earlier, so mark the servers of those attempts as failed.
-    for (const other of this.#pending) {
-      if (other === link) break
-      markFailed(other.server)
+  readonly #listener: LinkListener = {
+    opened: (link) =>
+      link.send((this.#state.name === 'stalled' && this.#hooks.unsavedScore()) || { type: 'ping' }),
+    message: (link, text) => this.#handleMessage(link, text),
+    pingOverdue: (sinceMs) => this.#dispatch({ type: 'pingOverdue', sinceMs }),
+    closed: (link, code) => this.#handleClose(link, code),
+  }
+
+  /** An attempt succeeds with its first message. A trial succeeds only when it saves the score. */
+  #handleMessage(link: Link, text: string): void {
+    const state = this.#state
+    const isAttempt = link !== state.link
+    if (isAttempt && state.name === 'stalled') {
+      if (JSON.parse(text).type !== 'saved') return
+      markFailed(state.link.server)
     }
-    this.#pending.delete(link)
-    this.#cancelAttempts()
-    const previous = this.#link
-    if (previous && link.isTrial) markFailed(previous.server)
-    if (previous && this.#needsServer)
-      this.#hooks.dropped(this.#silentSinceMs ?? Date.now() - this.#unsavedTicks * TICK_MS)
-    this.#link = link
-    closeLink(previous)
-    link.server.failedAtMs = this.#silentSinceMs = undefined
-    this.#isStable = this.#wasTokenRejected = false
-    this.#unsavedTicks = 0
-    this.#hooks.opened()
+    link.confirm()
+    if (isAttempt) {
+      this.#dialer.accept(link)
+      this.#unsavedTicks = 0
+      this.#wasTokenRejected = false
+    }
+    this.#dispatch(isAttempt ? { type: 'connected', link } : { type: 'received' })
+    for (const message of link.inbox.splice(0)) this.#hooks.message(message)
   }
 
-  #cancelAttempts(): void {
-    clearTimeout(this.#timer)
-    const links = [...this.#pending]
-    this.#pending.clear()
-    links.forEach(closeLink)
-  }
-
-  /**
-   * Handles a closed or failed socket. `code` is undefined after a timeout. Sockets that the client has already replaced
-   * or closed are ignored.
-   */
-  #handleClose(link: Link, code?: number): void {
-    const wasOpen = link === this.#link
-    if (wasOpen) this.#link = undefined
-    else if (!this.#pending.delete(link)) return
-    closeLink(link)
+  #handleClose(link: Link, code: number): void {
     // Stop after a final close code, or if the token is rejected twice in a row. After the first rejection, the client
     // retries with a fresh token.
-    if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
+    if (FINAL_CODES.includes(code) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
       this.close()
-      return this.#hooks.ended(code ?? 0)
+      return this.#hooks.ended(code)
     }
     this.#wasTokenRejected = code === UNAUTHORIZED
+    const { name } = this.#state
+    const isAttempt = this.#dialer.attempts.delete(link)
     // Do not mark the server as failed if an open connection breaks, because the player's network may be the cause.
-    // Do not mark any server as failed while scores are stalled, because the store may be stalled for all servers.
-    if (!this.#isStalled && (code === undefined || code === RESTART || (code === ABNORMAL && !wasOpen)))
-      markFailed(link.server)
-    const wasStable = wasOpen && this.#isStable
-    if (wasOpen) {
-      this.#hooks.dropped(this.#silentSinceMs ?? Date.now())
-      this.#silentSinceMs = undefined
-    }
-    if (wasStable) this.#resetBackoff()
-    if (!this.#needsServer || (wasOpen && this.#pending.size > 0))
-      return this.#connectAfter(NEXT_SERVER_AFTER_MS)
-    const backoffMs = wasStable ? 0 : retryDelayMs(this.#attempt++)
-    this.#connectAfter(backoffMs + (code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0))
-    if (!wasOpen && this.#attempt % 8 === 4) this.#hooks.failing()
-  }
-
-  #resetBackoff(): void {
-    this.#attempt = 0
-    this.#tried.clear()
+    // Do not mark a server as failed after a trial, because the store may be stalled for all servers.
+    const isServerAtFault = code === TIMED_OUT || code === RESTART || (code === ABNORMAL && isAttempt)
+    if (isServerAtFault && !(isAttempt && name === 'stalled')) markFailed(link.server)
+    if (!isAttempt) return this.#dispatch({ type: 'lost', code })
+    if (name === 'live') return
+    this.#dialer.retry(pauseMs(code))
+    if (this.#dialer.failures % 8 === 4) this.#hooks.failing()
   }
 
   /** Runs when the device comes online or the page's visibility changes. */
   readonly #checkConnection = () => {
-    this.#resetBackoff()
-    if (this.#link) this.#ping(this.#link)
-    else if (this.#pending.size === 0) this.#connectToNext()
-  }
-
-  /**
-   * Sends a ping unless a ping is already in flight. If the latency ranking of the regions has changed, the ping
-   * includes the new ranking.
-   */
-  #ping(link: Link): void {
-    if (link.timer) return
-    const nearest = this.#nearestRegions()
-    this.send({ type: 'ping', ...(nearest !== link.nearest && { nearest }) })
-    link.nearest = nearest
-    const sentAtMs = Date.now()
-    const handleSilence = () => {
-      this.#silentSinceMs = sentAtMs
-      link.timer = setTimeout(() => this.#handleClose(link), SILENT_SOCKET_MS)
-      markFailed(link.server)
-      this.#resetBackoff()
-      this.#connectToNext()
-    }
-    link.timer = setTimeout(
-      () => (link.timer = setTimeout(handleSilence, PONG_GRACE_MS)),
-      silenceMs(link.server) - PONG_GRACE_MS,
-    )
+    if (this.#state.link) this.#state.link.ping()
+    else if (this.#dialer.attempts.size === 0) this.#dialer.search()
   }
 
   #tick(): void {
-    const link = this.#link
+    const { link } = this.#state
     if (!link) return
-    this.#isStable = true
-    const pingAfterTicks = globalThis.document?.hidden ? HIDDEN_PING_AFTER_TICKS : PING_AFTER_TICKS
-    if (++this.#idleTicks >= pingAfterTicks || this.#nearestRegions() !== link.nearest) this.#ping(link)
-    if (Date.now() > this.#renewTokenAtMs) this.#sendToken(link.socket).catch(() => {})
-    if (
-      this.#hooks.unsavedScore() &&
-      ++this.#unsavedTicks === this.#stalledAfterTicks &&
-      this.#isResponsive
-    ) {
-      this.#resetBackoff()
-      this.#connectToNext()
-    }
-    if (this.#pending.size === 0 && !this.#needsServer && Math.random() < RETURN_PROBABILITY)
-      this.moveToRegion()
-  }
-
-  async #sendToken(socket: WebSocket): Promise<void> {
-    const earliestRenewalMs = Date.now() + MIN_RENEWAL_INTERVAL_MS
-    this.#renewTokenAtMs = earliestRenewalMs
-    const token = await this.#servers.token()
-    this.#renewTokenAtMs = Math.max(earliestRenewalMs, tokenExpiryMs(token))
-    if (token !== undefined) socket.send(JSON.stringify({ type: 'token', token }))
+    link.tick()
+    if (this.#hooks.unsavedScore() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
+      this.#dispatch({ type: 'scoreOverdue', sinceMs: Date.now() - this.#unsavedTicks * TICK_MS })
+    if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
   }
 }
 
-/** Returns undefined if the runtime forbids the URL, as browsers do with `ws:` on an HTTPS page. */
-function createSocket(url: string): WebSocket | undefined {
-  try {
-    return new WebSocket(url)
-  } catch {
-    return undefined
-  }
-}
-
-function closeLink(link: Link | undefined): void {
-  clearTimeout(link?.timer)
-  link?.socket.close()
-}
-
-/**
- * Returns the token's expiration time, or Infinity if it is unknown. The client does not need to renew the token early,
- * because the server accepts a token for one minute after it expires.
- */
-function tokenExpiryMs(token = ''): number {
-  try {
-    const [, claims = ''] = token.split('.')
-    return JSON.parse(atob(claims.replaceAll('-', '+').replaceAll('_', '/'))).exp * 1000 || Infinity
-  } catch {
-    return Infinity
-  }
+/** Returns the extra time to wait before reconnecting after a close code. */
+function pauseMs(code: number): number {
+  return code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0
 }

@@ -43,15 +43,18 @@ export class FakeSocket extends EventTarget {
   }
 }
 
-/** Replaces the global WebSocket during each test of the calling file. */
+/** Replaces the global WebSocket during each test of the calling file. HTTP requests fail without using the network. */
 export function useFakeSockets(): void {
-  const { WebSocket } = globalThis
+  const { WebSocket, fetch } = globalThis
   beforeEach(() => {
     FakeSocket.all.length = 0
-    Object.assign(globalThis, { WebSocket: FakeSocket })
+    Object.assign(globalThis, {
+      WebSocket: FakeSocket,
+      fetch: () => Promise.reject(new TypeError('no network')),
+    })
   })
   afterEach(() => {
-    Object.assign(globalThis, { WebSocket })
+    Object.assign(globalThis, { WebSocket, fetch })
   })
 }
 

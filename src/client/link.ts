@@ -1,0 +1,178 @@
+import { ATTEMPT_TIMEOUT_MS } from './http.ts'
+import { type Server, type Servers, silenceMs } from './servers.ts'
+
+/**
+ * The client pings the server after this many ticks without a message. The client counts ticks instead of elapsed time,
+ * so that time in sleep mode does not count.
+ */
+const PING_AFTER_TICKS = 3
+const HIDDEN_PING_AFTER_TICKS = 10
+/**
+ * A grace period at the end of the wait for a pong. If the page was blocked or its timers were throttled, the pong may
+ * have arrived but still be unread. The grace period has its own timer, which lets the client read the pong before
+ * marking the server as failed.
+ */
+const PONG_GRACE_MS = 250
+/** How long an unresponsive socket stays open while the client tries to connect to another server. */
+const SILENT_SOCKET_MS = 3_000
+/** The minimum time between token renewals. It also applies to retries of a failed renewal. */
+const MIN_RENEWAL_INTERVAL_MS = 5_000
+
+/** The close code of a connection that failed or closed without a closing handshake. */
+export const ABNORMAL = 1006
+/** Stands in for a close code if the server did not respond in time. */
+export const TIMED_OUT = -1
+/** Stands in for a close code if the failure is the client's own, and says nothing about the server. */
+const LOCAL_FAILURE = 0
+
+/** A link does not call its listener from its constructor, or after it has closed. */
+export interface LinkListener {
+  /** The socket has opened and sent the player's token. */
+  opened(link: Link): void
+  message(link: Link, text: string): void
+  pingOverdue(sentAtMs: number): void
+  closed(link: Link, code: number): void
+}
+
+/** One WebSocket, with its timeouts, pings and token renewals. A link never reconnects. */
+export class Link {
+  readonly server: Server
+  /** The messages that the game has not received yet. They wait here until this link becomes the current socket. */
+  readonly inbox: string[] = []
+  /** True once the link has been the current socket during a tick. If it drops sooner, the client backs off. */
+  isStable = false
+  readonly #servers: Servers
+  readonly #socket: WebSocket | undefined
+  #listener: LinkListener | undefined
+  #isConfirmed = false
+  /** The timeout of the connection attempt, or of the ping in flight. */
+  #timer: ReturnType<typeof setTimeout> | undefined
+  #idleTicks = 0
+  /** The region list that the client last sent to this server, sorted by latency. */
+  #nearest: string
+  #renewTokenAtMs = Infinity
+
+  /** `unreachable` is the region to report as unreachable, if any. */
+  constructor(
+    servers: Servers,
+    server: Server,
+    path: string,
+    unreachable: string | undefined,
+    listener: LinkListener,
+  ) {
+    this.server = server
+    this.#servers = servers
+    this.#listener = listener
+    this.#nearest = this.#nearestRegions()
+    const query =
+      (this.#nearest && `&nearest=${this.#nearest}`) + (unreachable ? `&unreachable=${unreachable}` : '')
+    const socket = (this.#socket = createSocket(server.url.replace(/^http/, 'ws') + path + query))
+    if (!socket) {
+      this.#after(0, () => this.#fail(LOCAL_FAILURE))
+      return
+    }
+    this.#after(ATTEMPT_TIMEOUT_MS, () => this.#fail(TIMED_OUT))
+    socket.addEventListener('open', () => {
+      this.#sendToken().then(
+        () => this.#listener?.opened(this),
+        () => this.#fail(LOCAL_FAILURE),
+      )
+    })
+    socket.addEventListener('message', ({ data }) => {
+      this.inbox.push(data)
+      this.#listener?.message(this, data)
+    })
+    // Node 20 fires no `close` event if the connection is refused.
+    socket.addEventListener('error', () => this.#isConfirmed || this.#fail(ABNORMAL))
+    socket.addEventListener('close', ({ code }) => this.#fail(code))
+  }
+
+  send(message: object): void {
+    this.#socket?.send(JSON.stringify(message))
+  }
+
+  /** Records that the link works, which cancels the timeout of the connection attempt or the ping. */
+  confirm(): void {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    this.#idleTicks = 0
+    this.#isConfirmed = true
+  }
+
+  /** Call this twice per second while the link is the current socket. */
+  tick(): void {
+    this.isStable = true
+    const pingAfterTicks = globalThis.document?.hidden ? HIDDEN_PING_AFTER_TICKS : PING_AFTER_TICKS
+    if (++this.#idleTicks >= pingAfterTicks || this.#nearestRegions() !== this.#nearest) this.ping()
+    if (Date.now() > this.#renewTokenAtMs) this.#sendToken().catch(() => {})
+  }
+
+  /**
+   * Sends a ping unless a ping is already in flight. If the latency ranking of the regions has changed, the ping
+   * includes the new ranking.
+   */
+  ping(): void {
+    if (this.#timer) return
+    const nearest = this.#nearestRegions()
+    this.send({ type: 'ping', ...(nearest !== this.#nearest && { nearest }) })
+    this.#nearest = nearest
+    const sentAtMs = Date.now()
+    const handleSilence = () => {
+      this.#after(SILENT_SOCKET_MS, () => this.#fail(TIMED_OUT))
+      this.#listener?.pingOverdue(sentAtMs)
+    }
+    this.#after(silenceMs(this.server) - PONG_GRACE_MS, () => this.#after(PONG_GRACE_MS, handleSilence))
+  }
+
+  close(): void {
+    this.#listener = undefined
+    clearTimeout(this.#timer)
+    this.#socket?.close()
+  }
+
+  #fail(code: number): void {
+    const listener = this.#listener
+    if (!listener) return
+    this.close()
+    listener.closed(this, code)
+  }
+
+  #after(ms: number, fire: () => void): void {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(fire, ms)
+  }
+
+  #nearestRegions(): string {
+    return this.#servers.latencies.map(([region]) => region).join()
+  }
+
+  async #sendToken(): Promise<void> {
+    const earliestRenewalMs = Date.now() + MIN_RENEWAL_INTERVAL_MS
+    this.#renewTokenAtMs = earliestRenewalMs
+    const token = await this.#servers.token()
+    this.#renewTokenAtMs = Math.max(earliestRenewalMs, tokenExpiryMs(token))
+    if (token !== undefined) this.send({ type: 'token', token })
+  }
+}
+
+/** Returns undefined if the runtime forbids the URL, as browsers do with `ws:` on an HTTPS page. */
+function createSocket(url: string): WebSocket | undefined {
+  try {
+    return new WebSocket(url)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Returns the token's expiration time, or Infinity if it is unknown. The client does not need to renew the token early,
+ * because the server accepts a token for one minute after it expires.
+ */
+function tokenExpiryMs(token = ''): number {
+  try {
+    const [, claims = ''] = token.split('.')
+    return JSON.parse(atob(claims.replaceAll('-', '+').replaceAll('_', '/'))).exp * 1000 || Infinity
+  } catch {
+    return Infinity
+  }
+}
