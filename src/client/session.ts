@@ -290,6 +290,7 @@ export class GameSession {
   #handleMessage(message: Message): void {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
     else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
+    else if (message.type === 'busy') this.#connection.scoreSaved()
     else if (message.type === 'players') {
       for (const player of message.players ?? []) this.#events.emit('player', player)
       for (const id of message.removed ?? []) this.#events.emit('removed', { id })

@@ -49,7 +49,8 @@ export class Feed {
    * score.
    */
   score: ScoreMessage | undefined
-  isStoring = false
+  /** When the server began to save the waiting score, or undefined if no save is in progress. */
+  savingSinceMs: number | undefined
   #pingedAtMs: number
   #windowStartMs = 0
   #messageCount = 0
@@ -82,7 +83,7 @@ export class Feed {
     this.send('pong', PONG_MESSAGE)
   }
 
-  send(kind: 'session' | 'ticket' | 'saved' | 'error' | 'pong', text: string): void {
+  send(kind: 'session' | 'ticket' | 'saved' | 'error' | 'pong' | 'busy', text: string): void {
     if (!this.isOpen) return
     if (this.#isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)

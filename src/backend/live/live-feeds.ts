@@ -225,7 +225,11 @@ export class LiveFeeds {
     for (const feed of this.#feeds) {
       if (hasTokenExpired(feed.caller, wallMs))
         feed.close(CLOSE.unauthorized, 'the token expired or was revoked; use a new one')
-      if (feed.isOpen) guardSocket(this.#deps.runtime, feed, () => feed.tick(nowMs))
+      if (!feed.isOpen) continue
+      guardSocket(this.#deps.runtime, feed, () => {
+        feed.tick(nowMs)
+        this.#scores.notifyIfBusy(feed, nowMs)
+      })
     }
     this.#sessions.tick(nowMs)
   }

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
+import { between } from '../../base/rng.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { problemCode } from '../../platform/http/problems.ts'
@@ -8,15 +9,33 @@ import { PlayerRemovedError } from '../players/player-removal.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
-import { CLOSE, rejectedMessage, savedMessage, type ScoreMessage, toPlayerWrite } from './protocol.ts'
+import {
+  BUSY_MESSAGE,
+  CLOSE,
+  rejectedMessage,
+  savedMessage,
+  type ScoreMessage,
+  toPlayerWrite,
+} from './protocol.ts'
 
 const SAVE_TIMEOUT_MS = 5_000
-const RETRY_MS = 1_000
+const FIRST_RETRY_MS = 1_000
+/** Low enough that every waiting score is saved soon after an outage of the store. */
+const MAX_RETRY_MS = 4_000
+/** A completed write shows for this long that the server can reach the store. */
+const WRITE_EVIDENCE_MS = 3_000
+/**
+ * Only a write that completes this long after a score began to wait counts as evidence. Writes from just before the
+ * server was cut off would otherwise delay its players' switch to another server.
+ */
+const MIN_BUSY_WAIT_MS = 250
 const HTTP_ONLY = 'A socket cannot write protected_metadata. Use PUT /game/players/{id}.'
 
 export interface ScoreSaverDeps {
   readonly players: Pick<PlayerService, 'write'>
   readonly scoreWriters: ScoreWriters
+  /** Returns when this server last renewed its lease, which takes a write at QUORUM. */
+  readonly leaseRenewedAtMs: () => number
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -25,6 +44,7 @@ export interface ScoreSaverDeps {
 export class ScoreSaver {
   readonly #deps: ScoreSaverDeps
   readonly #stopped: AbortSignal
+  #savedAtMs = -Infinity
 
   constructor(deps: ScoreSaverDeps, stopped: AbortSignal) {
     this.#deps = deps
@@ -39,20 +59,34 @@ export class ScoreSaver {
       ('protected_metadata' in message ? HTTP_ONLY : undefined)
     if (rejection !== undefined) return feed.send('error', rejectedMessage(message.write, rejection))
     feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
-    if (!feed.isStoring && session) return this.#saveAll(feed, session)
+    if (feed.savingSinceMs === undefined && session) return this.#saveAll(feed, session)
   }
 
   /**
-   * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried as long
-   * as the client stays connected.
+   * Sends `busy` if the feed's score is waiting while other writes complete. The store is then merely slow, and another
+   * server would not be faster. Reads are no evidence, because a site that is cut off can still read its own replicas.
+   */
+  notifyIfBusy(feed: Feed, nowMs: number): void {
+    if (feed.savingSinceMs === undefined) return
+    const writtenAtMs = Math.max(this.#savedAtMs, this.#deps.leaseRenewedAtMs())
+    if (writtenAtMs >= Math.max(feed.savingSinceMs + MIN_BUSY_WAIT_MS, nowMs - WRITE_EVIDENCE_MS))
+      feed.send('busy', BUSY_MESSAGE)
+  }
+
+  /**
+   * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried with
+   * backoff as long as the client stays connected.
    */
   async #saveAll(feed: Feed, session: Session): Promise<void> {
     const { runtime, log } = this.#deps
-    feed.isStoring = true
+    feed.savingSinceMs = runtime.monotonicNowMs()
+    let retryMs = FIRST_RETRY_MS
     while (feed.score) {
       const message: ScoreMessage = feed.score
       try {
         const { supersededBy } = await this.#save(session, message)
+        this.#savedAtMs = feed.savingSinceMs = runtime.monotonicNowMs()
+        retryMs = FIRST_RETRY_MS
         if (feed.score === message) feed.score = undefined
         if (message.write !== undefined) feed.send('saved', savedMessage(message.write, supersededBy))
       } catch (error) {
@@ -61,10 +95,11 @@ export class ScoreSaver {
         log.debug('failed to save a score', { error: errorMessage(error) })
         // The client will resend the score after it reconnects.
         if (!feed.isOpen || this.#stopped.aborted) break
-        await runtime.sleep(RETRY_MS, this.#stopped)
+        await runtime.sleep(between(runtime.random('scores'), retryMs / 2, retryMs), this.#stopped)
+        retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs)
       }
     }
-    feed.isStoring = false
+    feed.savingSinceMs = undefined
   }
 
   async #save(

@@ -17,6 +17,7 @@ export function composeLiveFeeds(
     players,
     tickets: matchmaking.followedTickets,
     scoreWriters: config.scoreWriters,
+    leaseRenewedAtMs: () => cluster.discovery.leaseRenewedAtMs,
     rateLimiter: auth.rateLimiter,
     identify: auth.identify,
     regions: cluster.regionHealth,

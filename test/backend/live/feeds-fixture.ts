@@ -63,6 +63,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     store,
     players,
     scoreWriters: 'players',
+    leaseRenewedAtMs: () => -Infinity,
     rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isUnavailable: (region) => unavailable.has(region) },
     chooseRegion: async () => 'us',

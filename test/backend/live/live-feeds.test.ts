@@ -305,7 +305,7 @@ describe('player updates in a live feed', () => {
     await advance(3_000)
     expect(client.take('saved')).toEqual([])
     isUnavailable = false
-    await advance(1_000)
+    await advance(4_000)
     expect(client.take('saved')).toEqual([{ type: 'saved', write: 3 }])
     expect(stored).toEqual([3n])
   })

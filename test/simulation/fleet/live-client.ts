@@ -35,7 +35,7 @@ type FeedMessage =
       readonly removed?: readonly string[]
     }
   | { readonly type: 'saved'; readonly write: bigint }
-  | { readonly type: 'pong' }
+  | { readonly type: 'pong' | 'busy' }
 
 /**
  * The WebSocket side of a simulated game client. It follows a session on a random server, sends scores and watches

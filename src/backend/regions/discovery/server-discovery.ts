@@ -61,6 +61,8 @@ export interface MeshParticipant {
  * If the store or the mesh fails, the server relies on its last known state and on heartbeats.
  */
 export class ServerDiscovery {
+  /** When this server last renewed its lease, on the monotonic clock. */
+  leaseRenewedAtMs = -Infinity
   readonly #deps: ServerDiscoveryDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
@@ -180,13 +182,14 @@ export class ServerDiscovery {
   }
 
   async #syncRegistry(participant: MeshParticipant): Promise<void> {
-    const { registry, log } = this.#deps
+    const { registry, runtime, log } = this.#deps
     try {
       this.#mesh ??= await this.#openMesh(participant)
       await this.#withTimeout(
         REGISTRY_TIMEOUT_MS,
         registry.renewLease(this.#buildLease(this.#mesh), LEASE_TTL_MS),
       )
+      this.leaseRenewedAtMs = runtime.monotonicNowMs()
       await this.readRegistry()
       this.#hasFailed = false
     } catch (error) {
