@@ -5,11 +5,14 @@ import { stringifyJson } from '../../base/serialized-json.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { ticketView } from '../api/schemas/match-views.ts'
+import type { Match } from '../matches/match.ts'
 import type { OfferSender } from '../matches/offers.ts'
+import type { MatchReadLevel } from '../matches/ports.ts'
 import type { TicketLeases, TicketService } from '../matches/ticket-service.ts'
-import { isClaimable, isOpen, type Offer, type TicketState } from '../matches/ticket.ts'
+import { isClaimable, isOpen, isPlaying, type Offer, type TicketState } from '../matches/ticket.ts'
 import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import type { Feed } from './feed.ts'
+import { SECOND_POLL_MS } from './followed-sessions.ts'
 
 const TICK_MS = 500
 /** The poll interval for a player who is in a queue, is in a shared-state match, or is waiting for a game server. */
@@ -32,7 +35,7 @@ const CALL_TIMEOUT_MS = 5_000
 export type TicketPosition = readonly [ticketVersion: number, matchVersion: number]
 
 export interface FollowedTicketsDeps {
-  readonly tickets: Pick<TicketService, 'read' | 'recover'>
+  readonly tickets: Pick<TicketService, 'read' | 'readMatch' | 'recover'>
   readonly offers: Pick<OfferSender, 'add'>
   readonly runtime: Runtime
   readonly log: Logger
@@ -55,6 +58,8 @@ interface Followed {
 /**
  * Polls the tickets of the players who are connected to this server. Each poll updates the player's feeds and sends a
  * waiting ticket to the matcher. A poll also finishes any claim or allocation that another server abandoned.
+ *
+ * While a match runs, a poll reads only the match's row, and serves all of the match's players on this server.
  */
 export class FollowedTickets implements TicketLeases {
   readonly #deps: FollowedTicketsDeps
@@ -63,6 +68,8 @@ export class FollowedTickets implements TicketLeases {
   readonly #dueUserIds = new Set<string>()
   readonly #concurrency: ConcurrencyLimit
   readonly #stop = new AbortController()
+  /** The time from which other servers send their change events to this server. */
+  #notifiedFromMs = 0
 
   constructor(deps: FollowedTicketsDeps) {
     this.#deps = deps
@@ -120,9 +127,10 @@ export class FollowedTickets implements TicketLeases {
     if (!isBefore(positionOf(state), positionOf(followed.state))) this.#update(followed, state)
   }
 
-  /** Handles a change event from any server. */
-  changed(userId: string, position: TicketPosition): void {
+  /** Handles a change event from any server. If this server changed a match, `match` is the row that it wrote. */
+  changed(userId: string, position: TicketPosition, match?: Match): void {
     const followed = this.#byUser.get(userId)
+    if (match && followed) this.#updateMatch(followed, match)
     if (!followed || !isBefore(positionOf(followed.state), position)) return
     if (!followed.notified || isBefore(followed.notified, position)) followed.notified = position
     this.#requestPoll(userId)
@@ -133,13 +141,13 @@ export class FollowedTickets implements TicketLeases {
   }
 
   #follow(userId: string): Followed {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (this.#byUser.size === 0) this.#notifiedFromMs = nowMs + SECOND_POLL_MS
     const followed = this.#byUser.get(userId) ?? {
       feeds: new Map(),
       leaseEndsAtMs: 0,
       changedAtMs: 0,
-      // Poll again soon. Other servers send change events only after they learn that this server follows tickets, so an
-      // early change could be missed.
-      nextPollAtMs: this.#deps.runtime.monotonicNowMs() + ACTIVE_POLL_MS,
+      nextPollAtMs: nowMs + SECOND_POLL_MS,
       nextSerialPollAtMs: 0,
       isPolling: false,
     }
@@ -181,47 +189,79 @@ export class FollowedTickets implements TicketLeases {
     let outcome: CallOutcome = 'failed'
     let hasRecovered = false
     const startedAtMs = runtime.monotonicNowMs()
-    followed.isPolling = true
+    const others = this.#othersInMatch(followed)
+    const polled = new Map([[userId, followed], ...others])
+    for (const player of polled.values()) player.isPolling = true
     try {
       await withDeadline(runtime, CALL_TIMEOUT_MS, async (deadline) => {
         const previous = followed.state
         const state = await this.#read(userId, followed, deadline)
+        for (const [otherId, other] of others) {
+          if (!state?.match || this.#byUser.get(otherId) !== other || !this.#updateMatch(other, state.match))
+            continue
+          other.nextSerialPollAtMs = followed.nextSerialPollAtMs
+        }
         if (this.#byUser.get(userId) !== followed) return
         // Discard the result if an HTTP request delivered a newer state during the read.
         if (followed.state !== previous && isBefore(positionOf(state), positionOf(followed.state))) return
-        if (followed.nextPollAtMs <= startedAtMs) followed.nextPollAtMs = startedAtMs + IDLE_POLL_MS
+        if (startedAtMs >= Math.min(followed.nextPollAtMs, this.#notifiedFromMs))
+          followed.nextPollAtMs = startedAtMs + IDLE_POLL_MS
         this.#update(followed, state)
         const unchangedMs = runtime.monotonicNowMs() - followed.changedAtMs
         if (state) hasRecovered = await tickets.recover(state, unchangedMs, deadline)
       })
       outcome = 'succeeded'
     } catch (error) {
-      followed.nextPollAtMs = startedAtMs + ACTIVE_POLL_MS
+      for (const player of polled.values()) player.nextPollAtMs = startedAtMs + ACTIVE_POLL_MS
       if (!(error instanceof OperatingError)) throw error
       log.debug('failed to poll a ticket', { error: errorMessage(error) })
     } finally {
-      followed.isPolling = false
+      for (const player of polled.values()) player.isPolling = false
       release(outcome)
     }
     if (hasRecovered) followed.nextPollAtMs = followed.nextSerialPollAtMs = 0
-    if (followed.notified) this.#dueUserIds.add(userId)
+    for (const [id, { notified }] of polled) if (notified) this.#dueUserIds.add(id)
     this.#startPolls()
+  }
+
+  /** Returns the other players on this server who can share a read of the player's match. */
+  #othersInMatch(followed: Followed): [userId: string, Followed][] {
+    const match = playingState(followed)?.match
+    return (match?.teams.flat() ?? []).flatMap(({ userId }) => {
+      const other = this.#byUser.get(userId)
+      if (!other || other === followed || other.isPolling) return []
+      return playingState(other)?.match.matchId === match?.matchId ? [[userId, other]] : []
+    })
   }
 
   /** Reads from the local replicas, unless a serial read is due or those replicas are known to be stale. */
   async #read(userId: string, followed: Followed, deadline: Deadline): Promise<TicketState | undefined> {
     const { tickets, runtime } = this.#deps
     const known = [positionOf(followed.state), followed.notified ?? positionOf(undefined)]
+    const playing = playingState(followed)
+    const read = async (level: MatchReadLevel) => {
+      const match = playing && (await tickets.readMatch(playing.match.matchId, level, deadline))
+      return match ? { ...playing, match } : tickets.read(userId, level, deadline)
+    }
     followed.notified = undefined
     const nowMs = runtime.monotonicNowMs()
     if (nowMs < followed.nextSerialPollAtMs) {
-      const state = await tickets.read(userId, 'local', deadline)
+      const state = await read('local')
       if (!known.some((position) => isBefore(positionOf(state), position))) return state
       followed.nextSerialPollAtMs = 0
     }
-    const state = await tickets.read(userId, 'serial', deadline)
+    const state = await read('serial')
     followed.nextSerialPollAtMs = nowMs + SERIAL_POLL_MS
     return state
+  }
+
+  /** Applies a match row in place of a poll. Returns false if the row is stale or the player is not in that match. */
+  #updateMatch(followed: Followed, match: Match): boolean {
+    const playing = playingState(followed)
+    if (playing?.match.matchId !== match.matchId || match.version < playing.match.version) return false
+    followed.nextPollAtMs = this.#deps.runtime.monotonicNowMs() + IDLE_POLL_MS
+    this.#update(followed, { ...playing, match })
+    return true
   }
 
   #update(followed: Followed, state: TicketState | undefined): void {
@@ -229,6 +269,7 @@ export class FollowedTickets implements TicketLeases {
     const nowMs = runtime.monotonicNowMs()
     if (String(positionOf(state)) !== String(positionOf(followed.state))) followed.changedAtMs = nowMs
     followed.state = state
+    if (followed.notified && !isBefore(positionOf(state), followed.notified)) followed.notified = undefined
     if (state && isOpen(state) && !(state.match?.hosting && state.match.status === 'running'))
       followed.nextPollAtMs = Math.min(followed.nextPollAtMs, nowMs + ACTIVE_POLL_MS)
     const offer = state && toOffer(state)
@@ -248,6 +289,12 @@ export class FollowedTickets implements TicketLeases {
       guardSocket(this.#deps.runtime, feed, () => feed.send('ticket', message))
     }
   }
+}
+
+/** Returns the player's state if the player is in a match, so that only the match's row can have changed. */
+function playingState({ state, notified }: Followed): (TicketState & { readonly match: Match }) | undefined {
+  const hasNewTicket = state && notified && notified[0] > state.ticket.version
+  return state && isPlaying(state) && !hasNewTicket ? state : undefined
 }
 
 function toOffer(state: TicketState): Offer | undefined {

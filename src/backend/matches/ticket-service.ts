@@ -3,7 +3,7 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import type { Attempt, MatchRows } from './match-rows.ts'
 import type { MatchStarter } from './match-starter.ts'
-import { closeMatch, currentEpoch, leaveMatch, voidMatch } from './match.ts'
+import { closeMatch, currentEpoch, leaveMatch, type Match, voidMatch } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queues } from './queue.ts'
 import {
@@ -103,6 +103,10 @@ export class TicketService {
 
   read(userId: string, level: MatchReadLevel, deadline: Deadline): Promise<TicketState | undefined> {
     return this.#deps.rows.read(level, deadline, (attempt) => attempt.readTicket(userId))
+  }
+
+  readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
+    return this.#deps.rows.read(level, deadline, (attempt) => attempt.readMatch(matchId))
   }
 
   /**

@@ -68,6 +68,11 @@ export function isClaimable({ ticket, match, status }: TicketState): boolean {
   return status === 'waiting' && (ticket.matchId === undefined || match?.status === 'void')
 }
 
+/** Returns true while the player is in a match. The ticket's row cannot change until the player is out of the match. */
+export function isPlaying(state: TicketState): state is TicketState & { readonly match: Match } {
+  return state.status === 'matched' && isOpen(state)
+}
+
 /** Returns true while the player is waiting or playing. The player cannot create another ticket during that time. */
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'

@@ -63,8 +63,8 @@ export function composeMatchmaking(
     metrics,
     runtime,
   })
-  const listener = matchListener(monitor, (userId, position) => {
-    followedTickets.changed(userId, position)
+  const listener = matchListener(monitor, (userId, position, match) => {
+    followedTickets.changed(userId, position, match)
     publisher.ticketChanged(userId, position)
   })
   const rows = new MatchRows({ store, listener, runtime })
@@ -108,7 +108,7 @@ export function composeMatchmaking(
 /** Counts each change, and calls `notify` for each player who can see it. */
 function matchListener(
   monitor: QueueMonitor,
-  notify: (userId: string, position: TicketPosition) => void,
+  notify: (userId: string, position: TicketPosition, match?: Match) => void,
 ): MatchListener {
   return {
     ticketChanged(ticket) {
@@ -119,7 +119,7 @@ function matchListener(
       monitor.matchChanged(match, previous)
       if (isSave(match, previous)) return
       for (const { userId, ticketVersion } of match.teams.flat())
-        notify(userId, [ticketVersion, match.version])
+        notify(userId, [ticketVersion, match.version], match)
     },
   }
 }
