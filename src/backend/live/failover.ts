@@ -45,17 +45,17 @@ export class Failover {
    * the session.
    */
   async move(session: Session, feeds: Iterable<Feed>): Promise<void> {
-    const { store, chooseRegion, events, runtime, log } = this.#deps
+    const { store, chooseRegion, events, runtime } = this.#deps
     const { sessionId, region: from } = session
     if (this.#movingSessionIds.has(sessionId)) return
     const nearest = [...feeds].findLast((feed) => feed.nearest.length > 0)?.nearest ?? []
+    const to = chooseRegion(session, nearest)
+    if (to === undefined || to === from) return
     this.#movingSessionIds.add(sessionId)
     try {
-      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, async (deadline) => {
-        const to = await chooseRegion(session, nearest, { requestId: runtime.newId(), deadline, log })
-        if (to === undefined || to === from) return undefined
-        return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline)
-      })
+      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, (deadline) =>
+        store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session),
+      )
       if (result?.hasMoved) events.sessionMoved(result.session)
       if (result) this.#onUpdate(result.session)
     } finally {
@@ -67,16 +67,20 @@ export class Failover {
    * Handles a player's report that the session's region is unreachable. Moves the session if this server cannot reach
    * the region either. A report affects only the player's own session.
    */
-  async handleReport(session: Session, feed: Feed): Promise<void> {
+  async handleReport(followed: { readonly session: Session }, feed: Feed): Promise<void> {
     const { isSilent, runtime, log } = this.#deps
-    const { region, status, lastMove } = session
-    if (status !== 'active' || feed.unreachable !== region) return
+    const { region, status, lastMove, version } = followed.session
+    const { unreachable } = feed
+    feed.unreachable = undefined
+    if (status !== 'active' || unreachable !== region) return
     if (isReadOnly(feed.caller)) return
     if (lastMove && runtime.wallNowMs() - lastMove.atMs < MOVE_COOLDOWN_MS) return
     if (!(await isSilent(region)) || !feed.isOpen || this.#movingSessionIds.size >= MAX_MOVES_IN_FLIGHT)
       return
+    // The session may have moved or ended during the probe.
+    if (followed.session.version !== version) return
     try {
-      await this.move(session, [feed])
+      await this.move(followed.session, [feed])
     } catch (error) {
       log.debug('failed to move a session out of a silent region', { error: errorMessage(error) })
     }

@@ -40,8 +40,8 @@ export class Feed {
   sentVersion: number
   /** The regions sorted by the player's latency, lowest first. Empty if the client has not sent a list. */
   nearest: readonly string[]
-  /** The region that the client failed to reach before it connected to this server. */
-  readonly unreachable: string | undefined
+  /** The region that the client failed to reach before it connected to this server. Cleared once it is handled. */
+  unreachable: string | undefined
   isOpen = true
   lastReceivedAtMs: number
   /**

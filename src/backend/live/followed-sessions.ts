@@ -1,4 +1,5 @@
 import { errorMessage } from '../../base/errors.ts'
+import { between } from '../../base/rng.ts'
 import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port.ts'
 import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import { exitSession } from '../sessions/decide.ts'
@@ -14,8 +15,8 @@ const MAX_POLL_INTERVAL_MS = 30_000
 /** Each poll also extends the session's TTL. With three polls per TTL, the session survives one failed poll. */
 const POLLS_PER_TTL = 3
 /**
- * The delay before a new feed's second poll. Other servers send change events only after they learn that this server
- * has feeds. The second poll catches any changes that were made before then.
+ * Other servers send change events only after they learn that this server has feeds, which takes up to this long. A feed
+ * that opens before then is polled a second time after this delay, and so is a feed whose first poll failed.
  */
 export const SECOND_POLL_MS = 2_000
 const CALL_TIMEOUT_MS = 5_000
@@ -36,14 +37,15 @@ interface FollowedSession {
    * version.
    */
   newestVersion: number
-  nextPollAtMs: number
+  /** Undefined until the first poll, which catches the changes that were made while the feed was opening. */
+  nextPollAtMs: number | undefined
   isPolling: boolean
 }
 
 /**
  * Tracks the sessions that have live feeds on this server. A session is read from the store after each change
- * event, and is also polled in case an event was lost. Each poll extends the session's TTL, and moves the
- * session if its region is unavailable.
+ * event, and is also polled in case an event was lost. Each read extends the session's TTL. A session moves
+ * if its region is unavailable.
  */
 export class FollowedSessions {
   readonly #deps: FollowedSessionsDeps
@@ -52,6 +54,8 @@ export class FollowedSessions {
   readonly #pollIntervalMs: number
   readonly #failover: Failover
   readonly #concurrency: ConcurrencyLimit
+  /** The time from which other servers send their change events to this server. */
+  #notifiedFromMs = 0
 
   constructor(deps: FollowedSessionsDeps) {
     this.#deps = deps
@@ -75,14 +79,14 @@ export class FollowedSessions {
     const followedSession = this.#sessionsById.get(sessionId)
     if (followedSession) followedSession.feeds.add(feed)
     else {
-      const nextPollAtMs =
-        this.#deps.runtime.monotonicNowMs() + Math.min(SECOND_POLL_MS, this.#pollIntervalMs)
+      if (this.#sessionsById.size === 0)
+        this.#notifiedFromMs = this.#deps.runtime.monotonicNowMs() + SECOND_POLL_MS
       const feeds = new Set([feed])
       this.#sessionsById.set(sessionId, {
         feeds,
         session,
         newestVersion: version,
-        nextPollAtMs,
+        nextPollAtMs: undefined,
         isPolling: false,
       })
     }
@@ -90,7 +94,6 @@ export class FollowedSessions {
     // A newer version may have arrived while `session` was being read, so send the newest known state.
     if (followedSession) this.#sendUpdate(feed, followedSession.session)
     this.#requestPoll(sessionId)
-    runGuarded(this.#deps.runtime, () => this.#failover.handleReport(session, feed))
   }
 
   remove(feed: Feed): void {
@@ -124,11 +127,11 @@ export class FollowedSessions {
    */
   tick(nowMs: number): void {
     const unavailable = new Map<string, boolean>()
-    for (const [sessionId, { session, nextPollAtMs, newestVersion }] of this.#sessionsById) {
-      const { region, version } = session
+    for (const [sessionId, followedSession] of this.#sessionsById) {
+      const { region } = followedSession.session
       const isUnavailable = unavailable.get(region) ?? this.#deps.regions.isUnavailable(region)
       unavailable.set(region, isUnavailable)
-      if (nextPollAtMs <= nowMs || version < newestVersion || isUnavailable) this.#requestPoll(sessionId)
+      if (needsRead(followedSession, nowMs) || isUnavailable) this.#requestPoll(sessionId)
     }
   }
 
@@ -160,27 +163,23 @@ export class FollowedSessions {
       this.#dueSessionIds.delete(next)
       const followedSession = this.#sessionsById.get(next)
       if (followedSession && !followedSession.isPolling)
-        runGuarded(this.#deps.runtime, () => this.#pollSession(next, followedSession))
+        runGuarded(this.#deps.runtime, () => this.#pollSession(followedSession))
     }
   }
 
-  async #pollSession(sessionId: string, followedSession: FollowedSession): Promise<void> {
-    const { store, runtime, log, regions } = this.#deps
+  async #pollSession(followedSession: FollowedSession): Promise<void> {
+    const { runtime, log, regions } = this.#deps
     const release = this.#concurrency.acquire()
     let outcome: CallOutcome = 'failed'
     followedSession.isPolling = true
-    const nowMs = runtime.monotonicNowMs()
-    // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
-    if (followedSession.nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + this.#pollIntervalMs
     try {
-      const result = await this.#withTimeout((deadline) =>
-        store.keepAlive(sessionId, runtime.wallNowMs(), deadline),
-      )
-      const session = result?.session
-      this.update(session ?? this.#asDeleted(followedSession))
-      if (session?.status === 'active' && regions.isUnavailable(session.region))
-        await this.#failover.move(session, followedSession.feeds)
-      outcome = session?.status === 'active' ? 'succeeded' : 'skipped'
+      if (needsRead(followedSession, runtime.monotonicNowMs())) await this.#keepAlive(followedSession)
+      // Move the session only now. A concurrent keep-alive could make the move's conditional write fail.
+      const { session, feeds } = followedSession
+      if (session.status === 'active' && regions.isUnavailable(session.region))
+        await this.#failover.move(session, feeds)
+      for (const feed of feeds) runGuarded(runtime, () => this.#failover.handleReport(followedSession, feed))
+      outcome = session.status === 'active' ? 'succeeded' : 'skipped'
     } catch (error) {
       log.debug('failed to poll a session for live updates', { error: errorMessage(error) })
     }
@@ -188,6 +187,25 @@ export class FollowedSessions {
     release(outcome)
     const [next] = this.#dueSessionIds
     if (next !== undefined) this.#requestPoll(next)
+  }
+
+  async #keepAlive(followedSession: FollowedSession): Promise<void> {
+    const { store, runtime } = this.#deps
+    const { session, nextPollAtMs } = followedSession
+    const nowMs = runtime.monotonicNowMs()
+    const intervalMs = this.#pollIntervalMs
+    if (nextPollAtMs === undefined)
+      followedSession.nextPollAtMs = nowMs + Math.min(SECOND_POLL_MS, intervalMs)
+    // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
+    else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
+    const result = await this.#withTimeout((deadline) =>
+      store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session),
+    )
+    // The jitter spreads out the later polls of players who arrive together, as they do after a failover.
+    if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
+      followedSession.nextPollAtMs =
+        nowMs + between(runtime.random('session-polls'), intervalMs / 2, intervalMs)
+    this.update(result?.session ?? this.#asDeleted(followedSession))
   }
 
   /** A deleted session has no stored final state, so its feeds report it as exited. */
@@ -200,4 +218,8 @@ export class FollowedSessions {
   #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
     return withDeadline(this.#deps.runtime, CALL_TIMEOUT_MS, work)
   }
+}
+
+function needsRead({ session, newestVersion, nextPollAtMs = 0 }: FollowedSession, nowMs: number): boolean {
+  return nextPollAtMs <= nowMs || session.version < newestVersion
 }

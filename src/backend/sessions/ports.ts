@@ -96,6 +96,8 @@ export interface RetentionStep {
  * Stores sessions. Before its deadline, every method either returns a durable result or rejects with an
  * `OperatingError`. If a method reads a session whose TTL has run out, it first marks the session as expired.
  *
+ * `known` is the session as an earlier call returned it. It may be stale, and it lets the store skip reads.
+ *
  * Every implementation must pass `test/contract/session-store-contract.ts`.
  */
 export interface SessionStore {
@@ -112,9 +114,15 @@ export interface SessionStore {
     nowMs: number,
     deadline: Deadline,
     owner?: string,
+    known?: Session,
   ): Promise<KeepAliveResult | undefined>
   /** Moves a session to another region with `decideMove`. Returns undefined if the session does not exist. */
-  move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined>
+  move(
+    sessionId: string,
+    command: MoveCommand,
+    deadline: Deadline,
+    known?: Session,
+  ): Promise<MoveResult | undefined>
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined>
   /** Returns the session's last `MAX_MOVES_KEPT` moves between regions, newest first. */
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]>

@@ -188,10 +188,10 @@ export function instrumentSessionStore(
     start: (command, deadline) => measure('start', deadline, () => store.start(command, deadline)),
     exit: (sessionId, nowMs, deadline, owner) =>
       measure('exit', deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
-    keepAlive: (sessionId, nowMs, deadline, owner) =>
-      measure('keep_alive', deadline, () => store.keepAlive(sessionId, nowMs, deadline, owner)),
-    move: (sessionId, command, deadline) =>
-      measure('move', deadline, () => store.move(sessionId, command, deadline)),
+    keepAlive: (sessionId, nowMs, deadline, owner, known) =>
+      measure('keep_alive', deadline, () => store.keepAlive(sessionId, nowMs, deadline, owner, known)),
+    move: (sessionId, command, deadline, known) =>
+      measure('move', deadline, () => store.move(sessionId, command, deadline, known)),
     listMoves: (sessionId, deadline) =>
       measure('list_moves', deadline, () => store.listMoves(sessionId, deadline)),
     find: (sessionId, nowMs, deadline, owner) =>

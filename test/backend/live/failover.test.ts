@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { createFeeds } from './feeds-fixture.ts'
 
-const toNearest = async ({ region }: { region: string }, nearest: readonly string[]) =>
+const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =>
   nearest.find((name) => name !== region)
 
 describe('a report that a region is unreachable', () => {

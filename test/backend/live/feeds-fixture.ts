@@ -66,7 +66,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     leaseRenewedAtMs: () => -Infinity,
     rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isUnavailable: (region) => unavailable.has(region) },
-    chooseRegion: async () => 'us',
+    chooseRegion: () => 'us',
     isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,
     ttlMs: rules.ttlMs,

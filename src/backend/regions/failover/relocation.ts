@@ -1,4 +1,3 @@
-import type { RequestContext } from '../../../base/request-context.ts'
 import type { Session } from '../../sessions/session.ts'
 import type { Admission } from '../dispatch/admission.ts'
 import type { RegionHealth } from './region-health.ts'
@@ -16,11 +15,7 @@ import type { RegionInstance } from '../region.ts'
  * session limit, so moves into a region with a limit are restricted. During a drain, only `Evacuation` makes such
  * moves. During a failover, only a main server or the target region's own servers make them.
  */
-export type Relocate = (
-  session: Session,
-  nearest: readonly string[],
-  context: RequestContext,
-) => Promise<string | undefined>
+export type Relocate = (session: Session, nearest: readonly string[]) => string | undefined
 
 type Regions = Pick<RegionHealth, 'drained' | 'availableServers' | 'isUnavailable'>
 
@@ -29,12 +24,14 @@ type Regions = Pick<RegionHealth, 'drained' | 'availableServers' | 'isUnavailabl
  * server's region, or undefined if the main server runs no sessions.
  */
 export function relocateOnMain(placer: Placer, regions: Regions, localRegion: string | undefined): Relocate {
-  return async ({ userId, region }, nearest, context) => {
-    const lastRegion = await placer.findLastRegion(userId, context)
-    const { ranked } = placer.place({}, lastRegion)
+  return ({ region }, nearest) => {
+    const { ranked } = placer.place({}, undefined)
+    // A move never contacts its target, so a registration alone does not show that a region can host the session.
+    const available = new Set(regions.availableServers().map(({ descriptor }) => descriptor.region))
+    available.delete(region)
     const candidates = ranked.filter(
       ({ instance, freeSlots }) =>
-        instance.region !== region && freeSlots > 0 && placer.isReachable(instance),
+        available.has(instance.region) && freeSlots > 0 && placer.isReachable(instance),
     )
     const allowed = regions.drained.includes(region) ? candidates.filter(isUnlimited) : candidates
     const targetServer =
@@ -59,7 +56,7 @@ export function relocateOnRegional(
   regions: Regions,
   localRegion: string,
 ): Relocate {
-  return async ({ region }, nearest) => {
+  return ({ region }, nearest) => {
     const { drained } = regions
     const mayUseLocal = !drained.includes(localRegion) && !(admission.isLimited && drained.includes(region))
     const { ranked } = place(servers.list(), PLACEMENT_POLICIES.first, { turn: 0 }, new RecentStarts())

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { KnownServers } from '../../../../src/backend/regions/discovery/known-servers.ts'
 import type { MeshMember } from '../../../../src/backend/regions/discovery/mesh-port.ts'
+import type { ServerLease } from '../../../../src/backend/regions/discovery/server-registry.ts'
 import { Placer } from '../../../../src/backend/regions/placement/placer.ts'
 import { RegionProbe } from '../../../../src/backend/regions/failover/region-probe.ts'
 import { relocateOnMain, relocateOnRegional } from '../../../../src/backend/regions/failover/relocation.ts'
@@ -42,7 +42,9 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
     const { runtime, servers, add } = createCluster()
     servers.drainedRegions = drained
     const isUnavailable = (region: string) => unavailable.includes(region)
-    const regions = { drained, isUnavailable, availableServers: () => [] }
+    const leases = servers.list().map(({ region }) => ({ descriptor: { region } }) as ServerLease)
+    const availableServers = () => leases.filter(({ descriptor }) => !isUnavailable(descriptor.region))
+    const regions = { drained, isUnavailable, availableServers }
     const sessions = { listByUser: async () => ({ sessions: [] }) }
     const breakers = { canAcquire: () => true }
     const placer = new Placer({ regions: servers, policy: 'first', sessions, breakers, runtime })
@@ -50,41 +52,46 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
       role === 'main'
         ? relocateOnMain(placer, regions, 'main')
         : relocateOnRegional({ isLimited: false, tryReserve: () => true }, servers, regions, 'asia')
-    const context = { requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger }
-    return { add, choose: (...nearest: string[]) => relocate(SESSION, nearest, context) }
+    return { add, choose: (...nearest: string[]) => relocate(SESSION, nearest) }
   }
 
-  it('[SITE-34] skips capacity-limited regions during a drain, because the evacuation handles those moves', async () => {
+  it('[SITE-34] skips capacity-limited regions during a drain, because the evacuation handles those moves', () => {
     const { choose } = createRelocation(['us'])
-    expect(await choose('us', 'eu', 'sa', 'asia')).toBe('sa')
+    expect(choose('us', 'eu', 'sa', 'asia')).toBe('sa')
   })
 
-  it('[SITE-34] fails over into a capacity-limited region only if it controls admission to that region', async () => {
+  it('[SITE-34] fails over into a capacity-limited region only if it controls admission to that region', () => {
     const { choose } = createRelocation()
     const next = () => choose('us', 'eu', 'sa', 'asia')
     const expected = role === 'main' ? ['eu', 'eu', 'sa'] : ['sa', 'sa', 'sa']
-    expect([await next(), await next(), await next()]).toEqual(expected)
+    expect([next(), next(), next()]).toEqual(expected)
   })
 
-  it('[SITE-34] skips regions that are unknown, unauthenticated, draining or unavailable', async () => {
+  it('[SITE-34] skips regions that are unknown, unauthenticated, draining or unavailable', () => {
     const { choose, add } = createRelocation(['eu'], ['sa'])
     add('fake', { isAuthenticated: false })
-    expect(await choose('mars', 'fake', 'eu', 'sa')).toBe('asia')
+    expect(choose('mars', 'fake', 'eu', 'sa')).toBe('asia')
   })
+
+  if (role === 'main')
+    it('[SITE-34] skips a region that was registered but has no running server', () => {
+      const { choose, add } = createRelocation(['us'])
+      add('africa')
+      expect([choose(), choose('africa')]).toEqual(['asia', 'asia'])
+    })
 })
 
 it.each([
   ['a failover uses its free slots', [], ['eu', 'sa']],
   ['a drain does not use its free slots', ['us'], ['sa', 'sa']],
-])('[SITE-34] if the local region has a limit, %s', async (_title, drained: string[], expected) => {
-  const { runtime, servers } = createCluster()
+])('[SITE-34] if the local region has a limit, %s', (_title, drained: string[], expected) => {
+  const { servers } = createCluster()
   let freeSlots = 1
   const admission = { isLimited: true, tryReserve: () => freeSlots-- > 0 }
   const regions = { drained, isUnavailable: () => false, availableServers: () => [] }
   const relocate = relocateOnRegional(admission, servers, regions, 'eu')
-  const context = { requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger }
-  const next = () => relocate(SESSION, ['eu', 'sa'], context)
-  expect([await next(), await next()]).toEqual(expected)
+  const next = () => relocate(SESSION, ['eu', 'sa'])
+  expect([next(), next()]).toEqual(expected)
 })
 
 describe('a region probe', () => {

@@ -52,11 +52,12 @@ export class KeepAlives {
   }
 
   /**
-   * Returns the session with its last keep-alive time. Skips the read if expiry is disabled, or if the session started
-   * too recently to have expired by `atMs`.
+   * Returns the session with its last keep-alive time. Skips the read if expiry is disabled, or if the session's start
+   * or the keep-alive at `knownMs` is too recent for the session to have expired by `atMs`.
    */
-  async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
-    if (!this.#needsKeepAlive(session, atMs)) return { session }
+  async lastSeen(session: Session, atMs: number, call: Call, knownMs?: number): Promise<TrackedSession> {
+    const known = knownMs === undefined ? { session } : { session, lastSeenMs: knownMs }
+    if (!expireIfDue(known, atMs, this.#rules)) return known
     if (this.#tables.usesLocalQuorum) {
       // Try a local read first. A recent keep-alive at this site shows that the session is alive, so the other sites
       // need to be read only if the session appears expired.
@@ -102,25 +103,25 @@ export class KeepAlives {
   }
 
   /**
-   * Ensures that a concurrent attempt to expire the session cannot miss the new keep-alive. Returns false if the
-   * session has ended. `now` holds the same instant on the wall clock (`nowMs`) and on the monotonic clock
-   * (`startedMs`).
+   * Ensures that a concurrent attempt to expire the session cannot miss the new keep-alive. Returns the session's row,
+   * or undefined if the session has ended. `now` holds the same instant on the wall clock (`nowMs`) and on the
+   * monotonic clock (`startedMs`).
    */
   async confirm(
     row: AuthorityRow,
     seenAtMs: number,
     now: { readonly nowMs: number; readonly startedMs: number },
     call: Call,
-  ): Promise<boolean> {
+  ): Promise<AuthorityRow | undefined> {
     const { sessionId, status } = row.session
-    if (status !== 'active') return false
+    if (status !== 'active') return undefined
     const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
     const confirmedMs = Math.max(markedAtMs(row), this.#acknowledgedMs.get(sessionId) ?? 0)
-    const isAlive =
-      writtenMs < confirmedMs + this.#rules.ttlMs - this.marginMs ||
-      (await this.#markKeptAlive(row, `${this.#runtime.newId()}@${seenAtMs}`, call))
-    if (isAlive) this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))
-    return isAlive
+    const needsMarker = writtenMs >= confirmedMs + this.#rules.ttlMs - this.marginMs
+    const keptBy = needsMarker ? `${this.#runtime.newId()}@${seenAtMs}` : undefined
+    if (keptBy && !(await this.#markKeptAlive(row, keptBy, call))) return undefined
+    this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))
+    return keptBy ? { ...row, keptBy } : row
   }
 
   #remember(sessionId: string, seenAtMs: number): void {

@@ -172,11 +172,12 @@ export class SessionRepository implements SessionStore {
     nowMs: number,
     deadline: Deadline,
     owner?: string,
+    known?: Session,
   ): Promise<KeepAliveResult | undefined> {
     return this.#runCall('keeping the session alive', deadline, async (call) => {
       this.#rulesWatcher?.throwIfChanged()
       const startedMs = this.#runtime.monotonicNowMs()
-      const row = await this.#resolver.findRow(sessionId, owner, call)
+      const row = await this.#resolver.findRow(sessionId, owner, call, known)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
       const currentState = async () => {
@@ -201,15 +202,22 @@ export class SessionRepository implements SessionStore {
         this.#tables.usesLocalQuorum ? this.#authority.confirm(row.userId, sessionId, call) : resolved.row,
       ])
       if (!current) return undefined
-      const isAlive = await this.#keepAlives.confirm(current, decision.lastSeenMs, { nowMs, startedMs }, call)
-      return isAlive ? { session: current.session, expiresAtMs: expiryMs } : currentState()
+      const kept = await this.#keepAlives.confirm(current, decision.lastSeenMs, { nowMs, startedMs }, call)
+      if (!kept) return currentState()
+      this.#resolver.remember(kept, decision.lastSeenMs)
+      return { session: kept.session, expiresAtMs: expiryMs }
     })
   }
 
-  move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
+  move(
+    sessionId: string,
+    command: MoveCommand,
+    deadline: Deadline,
+    known?: Session,
+  ): Promise<MoveResult | undefined> {
     return this.#runCall('moving the session', deadline, async (call) => {
       this.#rulesWatcher?.throwIfChanged()
-      const row = await this.#resolver.findRow(sessionId, undefined, call)
+      const row = await this.#resolver.findRow(sessionId, undefined, call, known)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const move = async (tracked: TrackedSession) => {

@@ -7,7 +7,7 @@ import type { KeepAlives } from './keep-alives.ts'
 import { conflicts, type Repair } from './repair.ts'
 import type { SessionDeleter } from '../deletion/session-deleter.ts'
 import type { AuthorityRow, PublicRow, TablePort } from './table-port.ts'
-import type { NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
+import type { EarlierRead, NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
 
 /** Longer session IDs are treated as not found without a query, because Cassandra rejects keys over 64 KiB. */
 const MAX_SESSION_ID_LENGTH = 256
@@ -17,6 +17,9 @@ const EXPIRY_CONCURRENCY = 8
  * high enough to check a full page of 200 sessions in two rounds.
  */
 const CHECK_CONCURRENCY = 100
+
+/** A `sessions` row, or a stand-in that was built from a session that the caller already knew. */
+type FoundRow = PublicRow & { readonly earlier?: EarlierRead | undefined }
 
 interface SessionResolverDeps {
   readonly tables: TablePort
@@ -35,6 +38,8 @@ interface SessionResolverDeps {
  */
 export class SessionResolver {
   readonly #deps: SessionResolverDeps
+  /** The row behind each returned session. An entry lasts as long as a caller holds on to the session. */
+  readonly #earlierReads = new WeakMap<Session, EarlierRead>()
 
   constructor(deps: SessionResolverDeps) {
     this.#deps = deps
@@ -47,12 +52,30 @@ export class SessionResolver {
     await Promise.all(changedSessions.map((session) => derived.write(session)))
   }
 
-  /** Returns the `sessions` row. Returns undefined if the session does not exist or does not belong to `owner`. */
-  async findRow(sessionId: string, owner: string | undefined, call: Call): Promise<PublicRow | undefined> {
+  /** Lets a later call that knows `row.session` skip reading the row and the last keep-alive. */
+  remember(row: AuthorityRow, lastSeenMs: number | undefined): void {
+    this.#earlierReads.set(row.session, { row, lastSeenMs })
+  }
+
+  /**
+   * Returns the `sessions` row. Returns undefined if the session does not exist or does not belong to `owner`. A `known`
+   * session replaces the read, because both are only stale copies that lead to the row in `user_sessions`.
+   */
+  async findRow(
+    sessionId: string,
+    owner: string | undefined,
+    call: Call,
+    known?: Session,
+  ): Promise<FoundRow | undefined> {
     const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
     if (!hasValidLength || !sessionId.isWellFormed()) return undefined
     const { tables } = this.#deps
     const row =
+      (known && {
+        ...known,
+        writtenAtUs: derivedTimestampUs(known),
+        earlier: this.#earlierReads.get(known),
+      }) ??
       (await call.read(() => tables.readPublicRow(sessionId, 'plain'))) ??
       (await this.#findRowAtAnySite(sessionId, call))
     return owner === undefined || row?.userId === owner ? row : undefined
@@ -79,29 +102,39 @@ export class SessionResolver {
    * Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. The
    * result includes every acknowledged change. Returns undefined if the session was deleted.
    */
-  async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session | undefined> {
+  async currentState(row: FoundRow, expiryNowMs: number, call: Call): Promise<Session | undefined> {
     const requireLatest = this.#deps.tables.usesLocalQuorum
     return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest))?.session
   }
 
   /** Like `currentState`, but also applies `next` if the session is active. */
   async resolve(
-    row: PublicRow,
+    row: FoundRow,
     checkExpiryAtMs: number,
     next: NextState,
     call: Call,
     requireLatest = false,
   ): Promise<(ResolvedSession & { readonly session: Session }) | undefined> {
     const { authority, repair, deleter } = this.#deps
-    const { userId, sessionId, version: minVersion, startedAtMs } = row
-    const request = { userId, sessionId, minVersion, startedAtMs, checkExpiryAtMs, next, requireLatest }
+    const { userId, sessionId, version: minVersion, startedAtMs, earlier } = row
+    const request = {
+      userId,
+      sessionId,
+      minVersion,
+      startedAtMs,
+      checkExpiryAtMs,
+      next,
+      requireLatest,
+      earlier,
+    }
     const resolved = await authority.resolve(request, call)
     if (!resolved) {
       // The session no longer exists, so the row comes from a stale replica or from a duplicate start request.
       if ((await deleter.readMarker(row, call)) !== undefined) await deleter.deleteStrayRows(row, [row], call)
       return undefined
     }
-    const { session } = resolved.tracked
+    const { session, lastSeenMs } = resolved.tracked
+    this.remember(resolved.row, lastSeenMs)
     if (resolved.didChange) await this.publish([session])
     else if (conflicts(row, session)) void repair.publicRow(row)
     return { ...resolved, session }

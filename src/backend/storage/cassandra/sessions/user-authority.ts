@@ -42,6 +42,12 @@ export interface ResolvedSession {
 /** Returns an active session's new state after an exit, expiry or move. Returns undefined if nothing changes. */
 export type NextState = (tracked: TrackedSession) => Session | undefined | Promise<Session | undefined>
 
+/** What an earlier call read or wrote. */
+export interface EarlierRead {
+  readonly row: AuthorityRow
+  readonly lastSeenMs: number | undefined
+}
+
 interface ResolveRequest {
   readonly userId: string
   readonly sessionId: string
@@ -56,6 +62,7 @@ interface ResolveRequest {
    * If true, the result is confirmed with a SERIAL read even if nothing is written. If false, the result may be stale.
    */
   readonly requireLatest?: boolean
+  readonly earlier?: EarlierRead | undefined
 }
 
 export interface StartChanges {
@@ -106,16 +113,25 @@ export class UserAuthority {
 
   /** Reads a session and applies `request.next`. Returns undefined if the session is not in `user_sessions`. */
   async resolve(request: ResolveRequest, call: Call): Promise<ResolvedSession | undefined> {
-    const { userId, sessionId } = request
+    const { userId, sessionId, earlier } = request
     const operation = this.#runtime.newId()
     // Try a cheap plain read first. A plain read returns only committed changes, but may miss the latest change. The
     // loop continues with SERIAL reads whenever a stale result would be unsafe.
     for (let isSerialRead = false; ; isSerialRead = true) {
-      const view = await this.#readUserView(userId, sessionId, isSerialRead ? 'serial' : 'plain', call)
+      // With `requireLatest`, a write or a SERIAL read verifies the first row, so an earlier read is as good as a new one.
+      const view: UserView =
+        earlier && request.requireLatest && !isSerialRead
+          ? { rows: [earlier.row] }
+          : await this.#readUserView(userId, sessionId, isSerialRead ? 'serial' : 'plain', call)
       const [row] = view.rows
       if (!isSerialRead && (!row || isKnownToBeStale(row, request))) continue
       if (!row) return undefined
-      const tracked = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
+      const tracked = await this.#keepAlives.lastSeen(
+        row.session,
+        request.checkExpiryAtMs,
+        call,
+        earlier?.lastSeenMs,
+      )
       const session = isActive(tracked) ? await request.next(tracked) : undefined
       if (!session) {
         if (!isSerialRead && request.requireLatest) continue
@@ -126,7 +142,7 @@ export class UserAuthority {
       const outcome = await this.#decide({ to, ifVersion: row.session.version, slot }, call)
       if (outcome.kind !== 'applied') continue
       if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
-      return { row: to, tracked: { session }, didChange: true }
+      return { row: to, tracked: { ...tracked, session }, didChange: true }
     }
   }
 
