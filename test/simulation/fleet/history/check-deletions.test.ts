@@ -29,6 +29,8 @@ const active: Session = {
 }
 const exited: Session = { ...active, status: 'exited', exitedAtMs: 7, version: 2 }
 const reused: Session = { ...active, startedAtMs: 41 }
+const later: Session = { ...active, sessionId: 'b', startedAtMs: 12 }
+const laterExited: Session = { ...later, status: 'exited', exitedAtMs: 18, version: 2 }
 
 const KEYED_START: Input = { kind: 'start', key: 'key', idempotentSessionId: 'a' }
 const FIND: Input = { kind: 'find', sessionId: 'a' }
@@ -63,7 +65,7 @@ function brokenRules(steps: readonly Step[], sessions: readonly StoredSession[])
     moves: new Map(),
     live: new LiveHistory(),
     players: new Map(),
-    stored: new Map([['a', sessions]]),
+    stored: Map.groupBy(sessions, ({ session }) => session.sessionId),
     retentionMs: RETENTION_MS,
   })
   return [...new Set(violations.map(({ rule }) => rule))]
@@ -76,6 +78,16 @@ describe('the history checker with deletions', () => {
     ['a failed erasure that deleted nothing', [start, failedErase], [stored(active)]],
     ['a start that overlaps an erasure', [[0, 22, KEYED_START, shown(active, 201)], erase], [stored(active)]],
     ['a reused key', [start, erase, restart], [stored(active, 25), stored(reused)]],
+    [
+      'a delayed start that is applied after a later session was erased',
+      [
+        [0, 5, KEYED_START, { kind: 'unknown', why: 'outcome_unknown' }],
+        [12, 13, { kind: 'start' }, shown(later, 201)],
+        [14, 19, { kind: 'exit', sessionId: 'b' }, shown(laterExited)],
+        erase,
+      ],
+      [stored(laterExited, 25), stored(active, Infinity, { insertedMs: 40 })],
+    ],
     ['a deletion after the retention period', [start, exit], [stored(exited, 7 + RETENTION_MS)]],
   ])('[SIM-12] accepts %s', (_name, steps, sessions) => {
     expect(brokenRules(steps, sessions)).toEqual([])

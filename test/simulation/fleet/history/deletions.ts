@@ -47,8 +47,10 @@ const HIDDEN_OUTPUT: Output = { kind: 'unknown', why: 'the session was deleted' 
  */
 export class DeletionFilter {
   readonly sessions = new Map<string, StoredSession>()
+  readonly #stored: StoredSessions
 
   constructor(stored: StoredSessions) {
+    this.#stored = stored
     for (const [sessionId, sessions] of stored) {
       if (sessions.every(({ deletionStartedMs }) => deletionStartedMs === Infinity)) continue
       const newest = sessions.at(-1)
@@ -59,6 +61,12 @@ export class DeletionFilter {
 
   deletionStartedMs(sessionId: string): number {
     return this.sessions.get(sessionId)?.deletionStartedMs ?? Infinity
+  }
+
+  /** Returns true if the first session's row was deleted before the second session's row was inserted. */
+  wasDeletedBefore(firstId: string, secondId: string): boolean {
+    const second = this.sessions.get(secondId) ?? this.#stored.get(secondId)?.[0]
+    return (this.sessions.get(firstId)?.deletedMs ?? Infinity) < (second?.insertedMs ?? -Infinity)
   }
 
   /** Returns true if the selected session with this ID was intact during the whole interval. */

@@ -317,12 +317,14 @@ function* checkNoOverlap(history: HistoryIndex, sessions: readonly Session[]): F
  * The stored start and end times of a user's sessions must not overlap, allowing for clock skew and request duration.
  */
 function* checkClockOrder(
-  { tolerance: { skewMs, requestMs } }: HistoryIndex,
+  { tolerance: { skewMs, requestMs }, deletions }: HistoryIndex,
   userId: string,
   sessions: readonly Session[],
 ): Findings {
+  // A deletion leaves no trace of a session, so a delayed start with an older time can be applied after it.
   const mayFollow = (later: Session, earlier: Session) =>
-    earlier.status !== 'active' && later.startedAtMs + 2 * skewMs + requestMs >= earlier.exitedAtMs
+    deletions.wasDeletedBefore(earlier.sessionId, later.sessionId) ||
+    (earlier.status !== 'active' && later.startedAtMs + 2 * skewMs + requestMs >= earlier.exitedAtMs)
   for (const [index, one] of sessions.entries()) {
     for (const other of sessions.slice(index + 1)) {
       if (!mayFollow(one, other) && !mayFollow(other, one))
