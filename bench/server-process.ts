@@ -27,16 +27,16 @@ export interface ServerProcess {
   stop(): Promise<void>
 }
 
-/** Starts a Node process on a free port and waits until `/ready` succeeds. */
+/** Starts a Node process on PORT or a free port, and waits until `/ready` succeeds. */
 export async function startServer({ name, directory, args, env }: ServerOptions): Promise<ServerProcess> {
-  const port = await findFreePort()
+  const port = env?.['PORT'] ?? (await findFreePort())
   const url = `http://127.0.0.1:${port}`
   const logPath = join(directory, `${name}.log`)
   const log = openSync(logPath, 'w')
   // The server exits when the IPC channel closes, so it cannot outlive the benchmark.
   const child = spawn(process.execPath, ['--import', USAGE_PROBE, ...args], {
     cwd: directory,
-    env: { NODE_ENV: 'production', HOST: '127.0.0.1', PORT: String(port), ...env },
+    env: { NODE_ENV: 'production', HOST: '127.0.0.1', PORT: port, ...env },
     stdio: ['ignore', log, log, 'ipc'],
   })
   closeSync(log)
@@ -78,10 +78,10 @@ export async function waitUntil(description: string, condition: () => Promise<bo
   }
 }
 
-async function findFreePort(): Promise<number> {
+export async function findFreePort(): Promise<string> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
   await once(server.close(), 'close')
-  return port
+  return String(port)
 }

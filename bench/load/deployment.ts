@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CapacityProxy, sumCounts } from '../../test/support/capacity-proxy.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
 import { Cluster, type Env } from '../server-cluster.ts'
-import { waitUntil } from '../server-process.ts'
+import { findFreePort, waitUntil } from '../server-process.ts'
 import { Population, type PopulationOptions } from './population.ts'
 
 /** A match has one player in each region, so the queue must not limit latency. */
@@ -32,8 +32,11 @@ export async function startDeployment(directory: string, players: PopulationOpti
 
 export async function startServers(cluster: Cluster) {
   const main = await cluster.addServer('main', {}, QUEUES)
-  const addServer = (name: string, REGION: string) =>
-    cluster.addServer(name, { REGION, INSTANCE_ID: name, MAIN_SERVER_URL: main.url }, QUEUES)
+  const addServer = async (name: string, REGION: string) => {
+    const PORT = await findFreePort()
+    const addresses = { PORT, PLAYER_URL: `http://127.0.0.1:${PORT}`, MAIN_SERVER_URL: main.url }
+    return cluster.addServer(name, { REGION, INSTANCE_ID: name, ...addresses }, QUEUES)
+  }
   const [eu, us] = await Promise.all([addServer('eu', 'eu'), addServer('us', 'us')])
   const urls = [main.url, eu.url, us.url]
   await waitUntil('every server lists both regions', async () => {
