@@ -102,6 +102,9 @@ export async function every<T>(
   }
 }
 
+/** Decides which work goes first when the store is overloaded. */
+export type Priority = 'high' | 'normal' | 'low'
+
 /**
  * The time by which a request must complete. Every operation in the request receives the deadline, so no operation
  * waits longer than the caller does. A deadline can expire or be canceled.
@@ -113,6 +116,8 @@ export class Deadline {
    * store and network call already receives the deadline.
    */
   span: Span | undefined
+  /** Overrides the default priority of the store calls that receive this deadline. */
+  priority: Priority | undefined
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined
@@ -195,8 +200,10 @@ export async function withDeadline<T>(
   runtime: Runtime,
   ms: number,
   work: (deadline: Deadline) => Promise<T>,
+  priority?: Priority,
 ): Promise<T> {
   const deadline = runtime.deadline(ms)
+  deadline.priority = priority
   try {
     return await work(deadline)
   } finally {

@@ -10,7 +10,7 @@ import type { ComposeDeps } from '../../src/backend/wiring/deps.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { memorySessionStore } from '../support/memory-session-store.ts'
-import { createMetrics, instrumentSessionStore } from '../../src/backend/telemetry/metrics.ts'
+import { createMetrics } from '../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
 
@@ -68,7 +68,7 @@ export function newMain(
     version: '0.0.0',
     runtime,
     log: recordingLog(lines),
-    store: instrumentSessionStore(store, runtime, metrics),
+    store,
     players: memoryPlayers(),
     client: { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} },
     // These are used only after `start`.

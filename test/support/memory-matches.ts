@@ -6,6 +6,7 @@ import {
 } from '../../src/backend/wiring/matchmaking.ts'
 import type { MatchStore, VersionedRow } from '../../src/backend/matches/ports.ts'
 import type { Queue, Queues } from '../../src/backend/matches/queue.ts'
+import { MAX_LIMIT } from '../../src/backend/storage/adaptive-limit.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 
@@ -66,7 +67,14 @@ export function memoryMatchmaking(
   cluster: Partial<MatchmakingCluster> = {},
 ) {
   return composeMatchmaking(
-    { ...memoryMatchPorts(), region: 'eu', runtime, log: silentLogger, ...overrides },
+    {
+      ...memoryMatchPorts(),
+      region: 'eu',
+      storeLimit: { current: MAX_LIMIT },
+      runtime,
+      log: silentLogger,
+      ...overrides,
+    },
     {
       servers: { list: () => [] },
       discovery: { members: () => [], send: () => {}, queryQueues: async () => new Map() },

@@ -1,4 +1,4 @@
-import type { Request, Router } from 'express'
+import type { Request, RequestHandler, Router } from 'express'
 import type { z } from 'zod'
 import { parseJson } from '../../base/exact-json.ts'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
@@ -30,7 +30,8 @@ export interface MatchesRouterDeps {
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middleware: Middleware): Router {
-  const { allowStrictly, matchBytes, shedLoad } = middleware
+  const { allowStrictly, matchBytes } = middleware
+  const shedLoad = [middleware.shedLoad, highPriority]
   const withServerToken = allowServerToken(runtime)
   const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))
   const allowWriter = withServerToken(allowStrictly('player', 'operator'))
@@ -38,7 +39,7 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
 
   router
     .route('/game/matches/:match_id')
-    .get(allowReader, noQuery, shedLoad, async (req, res) => {
+    .get(allowReader, noQuery, ...shedLoad, async (req, res) => {
       const actor = toActor(req, res.locals.caller)
       sendJson(res, matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
     })
@@ -46,7 +47,7 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
 
   router
     .route('/game/matches/:match_id/state')
-    .put(logQuietly, allowWriter, noQuery, matchBytes, shedLoad, async (req, res) => {
+    .put(logQuietly, allowWriter, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const body = parseBody(stateRequest, req.body)
       checkSize('state', body.state)
       const actor = toActor(req, res.locals.caller)
@@ -57,7 +58,7 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
 
   router
     .route('/game/matches/:match_id/end')
-    .post(allowWriter, noQuery, matchBytes, shedLoad, async (req, res) => {
+    .post(allowWriter, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const { result = 'null' } = parseBody(endRequest, req.body)
       checkSize('result', result)
       const actor = toActor(req, res.locals.caller)
@@ -71,7 +72,7 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
       allowStrictly('player', 'game-server', 'operator'),
       noQuery,
       matchBytes,
-      shedLoad,
+      ...shedLoad,
       async (req, res) => {
         const { caller, context } = res.locals
         const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
@@ -83,7 +84,7 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
 
   router
     .route('/game/matches/:match_id/unreachable')
-    .post(allowStrictly('player', 'operator'), noQuery, matchBytes, shedLoad, async (req, res) => {
+    .post(allowStrictly('player', 'operator'), noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
       const reporter =
@@ -135,4 +136,10 @@ function matchView(match: Match, actor: Actor) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId)
   if (isSuperseded(match, actor)) return { ...fullMatchView(match), state: undefined }
   return actor.kind === 'anonymous' ? publicMatchView(match) : fullMatchView(match)
+}
+
+/** Matches that are being played go before new sessions and scores. */
+const highPriority: RequestHandler = (_req, res, next) => {
+  res.locals.context.deadline.priority = 'high'
+  next()
 }

@@ -35,7 +35,7 @@ export interface StartBatchDeps extends ForwardingDeps, RequestContextDeps, Requ
 
 /**
  * Handles a batch of session start requests concurrently, and streams each response as soon as it is ready.
- * Each request gets the same deadline, load shedding, logging, metrics and tracing as a standalone request.
+ * Each request gets the same deadline, logging, metrics and tracing as a standalone request.
  */
 export function batchHandler(deps: StartBatchDeps, start: Start): RequestHandler {
   const startRecording = requestRecorder(deps)
@@ -51,12 +51,10 @@ export function batchHandler(deps: StartBatchDeps, start: Start): RequestHandler
     detectForwarding(headers, locals, deps)
     aborts.add(closeContext)
 
-    let outcome: StartOutcome | undefined
-    let releaseSlot: ((succeeded: boolean) => void) | undefined
+    let outcome: StartOutcome
     try {
       const body = parseJsonBytes(entry.body)
       checkJsonObject(body)
-      releaseSlot = deps.loadShedder.acquire(locals)
       outcome = await start({ headers, body }, locals)
     } catch (error) {
       const { document, ...problem } = handleError(error, locals, isDisconnected(), problemDetails)
@@ -66,7 +64,6 @@ export function batchHandler(deps: StartBatchDeps, start: Start): RequestHandler
         body: document,
       }
     } finally {
-      releaseSlot?.(outcome !== undefined && outcome.status < 500)
       aborts.delete(closeContext)
       closeContext(false)
     }

@@ -36,6 +36,8 @@ export class FeedAccess {
   /** Throws `session_not_found` if the session does not exist or belongs to another player. */
   async findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
     const { store, runtime } = this.#deps
+    // A player who reconnects after a failure cannot play until this read completes.
+    deadline.priority = 'high'
     const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
     if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
     return session

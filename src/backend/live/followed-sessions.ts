@@ -1,7 +1,6 @@
-import { errorMessage } from '../../base/errors.ts'
+import { errorMessage, OverloadedError } from '../../base/errors.ts'
 import { between } from '../../base/rng.ts'
 import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port.ts'
-import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import { exitSession } from '../sessions/decide.ts'
 import type { KnownRegions, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
@@ -50,17 +49,14 @@ interface FollowedSession {
 export class FollowedSessions {
   readonly #deps: FollowedSessionsDeps
   readonly #sessionsById = new Map<string, FollowedSession>()
-  readonly #dueSessionIds = new Set<string>()
   readonly #pollIntervalMs: number
   readonly #failover: Failover
-  readonly #concurrency: ConcurrencyLimit
   /** The time from which other servers send their change events to this server. */
   #notifiedFromMs = 0
 
   constructor(deps: FollowedSessionsDeps) {
     this.#deps = deps
     this.#failover = new Failover(deps, (session) => this.update(session))
-    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
     const ttlIntervalMs = deps.ttlMs === 0 ? Infinity : deps.ttlMs / POLLS_PER_TTL
     this.#pollIntervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlIntervalMs)
   }
@@ -155,22 +151,13 @@ export class FollowedSessions {
   }
 
   #requestPoll(sessionId: string): void {
-    this.#dueSessionIds.add(sessionId)
-    // Assume the worst case. For example, when a region fails, every session must be polled within one second.
-    const pollsPerSecond = this.#sessionsById.size
-    while (this.#dueSessionIds.size > 0 && this.#concurrency.hasCapacity(pollsPerSecond)) {
-      const [next = ''] = this.#dueSessionIds
-      this.#dueSessionIds.delete(next)
-      const followedSession = this.#sessionsById.get(next)
-      if (followedSession && !followedSession.isPolling)
-        runGuarded(this.#deps.runtime, () => this.#pollSession(followedSession))
-    }
+    const followedSession = this.#sessionsById.get(sessionId)
+    if (followedSession && !followedSession.isPolling)
+      runGuarded(this.#deps.runtime, () => this.#pollSession(followedSession))
   }
 
   async #pollSession(followedSession: FollowedSession): Promise<void> {
     const { runtime, log, regions } = this.#deps
-    const release = this.#concurrency.acquire()
-    let outcome: CallOutcome = 'failed'
     followedSession.isPolling = true
     try {
       if (needsRead(followedSession, runtime.monotonicNowMs())) await this.#keepAlive(followedSession)
@@ -179,14 +166,10 @@ export class FollowedSessions {
       if (session.status === 'active' && regions.isUnavailable(session.region))
         await this.#failover.move(session, feeds)
       for (const feed of feeds) runGuarded(runtime, () => this.#failover.handleReport(followedSession, feed))
-      outcome = session.status === 'active' ? 'succeeded' : 'skipped'
     } catch (error) {
       log.debug('failed to poll a session for live updates', { error: errorMessage(error) })
     }
     followedSession.isPolling = false
-    release(outcome)
-    const [next] = this.#dueSessionIds
-    if (next !== undefined) this.#requestPoll(next)
   }
 
   async #keepAlive(followedSession: FollowedSession): Promise<void> {
@@ -200,7 +183,11 @@ export class FollowedSessions {
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
     const result = await this.#withTimeout((deadline) =>
       store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session),
-    )
+    ).catch((error: unknown) => {
+      // A shed keep-alive never reached the store, so it is still due.
+      if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
+      throw error
+    })
     // The jitter spreads out the later polls of players who arrive together, as they do after a failover.
     if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
       followedSession.nextPollAtMs =

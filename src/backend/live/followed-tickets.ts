@@ -10,7 +10,6 @@ import type { OfferSender } from '../matches/offers.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
 import type { TicketLeases, TicketService } from '../matches/ticket-service.ts'
 import { isClaimable, isOpen, isPlaying, type Offer, type TicketState } from '../matches/ticket.ts'
-import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import type { Feed } from './feed.ts'
 import { SECOND_POLL_MS } from './followed-sessions.ts'
 
@@ -65,15 +64,12 @@ export class FollowedTickets implements TicketLeases {
   readonly #deps: FollowedTicketsDeps
   readonly #byUser = new Map<string, Followed>()
   readonly #userIds = new Map<Feed, string>()
-  readonly #dueUserIds = new Set<string>()
-  readonly #concurrency: ConcurrencyLimit
   readonly #stop = new AbortController()
   /** The time from which other servers send their change events to this server. */
   #notifiedFromMs = 0
 
   constructor(deps: FollowedTicketsDeps) {
     this.#deps = deps
-    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
   }
 
   get size(): number {
@@ -164,29 +160,18 @@ export class FollowedTickets implements TicketLeases {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const [userId, followed] of this.#byUser) {
       if (followed.feeds.size === 0 && followed.leaseEndsAtMs <= nowMs) this.#unfollow(userId, followed)
-      else if (followed.nextPollAtMs <= nowMs) this.#dueUserIds.add(userId)
+      else if (followed.nextPollAtMs <= nowMs) this.#requestPoll(userId)
     }
-    this.#startPolls()
   }
 
   #requestPoll(userId: string): void {
-    this.#dueUserIds.add(userId)
-    this.#startPolls()
-  }
-
-  #startPolls(): void {
-    for (const userId of this.#dueUserIds) {
-      if (this.#stop.signal.aborted || !this.#concurrency.hasCapacity(this.#byUser.size)) return
-      this.#dueUserIds.delete(userId)
-      const followed = this.#byUser.get(userId)
-      if (followed && !followed.isPolling) runGuarded(this.#deps.runtime, () => this.#poll(userId, followed))
-    }
+    const followed = this.#byUser.get(userId)
+    if (followed && !followed.isPolling && !this.#stop.signal.aborted)
+      runGuarded(this.#deps.runtime, () => this.#poll(userId, followed))
   }
 
   async #poll(userId: string, followed: Followed): Promise<void> {
     const { tickets, runtime, log } = this.#deps
-    const release = this.#concurrency.acquire()
-    let outcome: CallOutcome = 'failed'
     let hasRecovered = false
     const startedAtMs = runtime.monotonicNowMs()
     const others = this.#othersInMatch(followed)
@@ -194,6 +179,8 @@ export class FollowedTickets implements TicketLeases {
     for (const player of polled.values()) player.isPolling = true
     try {
       await withDeadline(runtime, CALL_TIMEOUT_MS, async (deadline) => {
+        // After a change event, the player is waiting for the result.
+        deadline.priority = followed.notified ? 'normal' : 'low'
         const previous = followed.state
         const state = await this.#read(userId, followed, deadline)
         for (const [otherId, other] of others) {
@@ -210,18 +197,15 @@ export class FollowedTickets implements TicketLeases {
         const unchangedMs = runtime.monotonicNowMs() - followed.changedAtMs
         if (state) hasRecovered = await tickets.recover(state, unchangedMs, deadline)
       })
-      outcome = 'succeeded'
     } catch (error) {
       for (const player of polled.values()) player.nextPollAtMs = startedAtMs + ACTIVE_POLL_MS
       if (!(error instanceof OperatingError)) throw error
       log.debug('failed to poll a ticket', { error: errorMessage(error) })
     } finally {
       for (const player of polled.values()) player.isPolling = false
-      release(outcome)
     }
     if (hasRecovered) followed.nextPollAtMs = followed.nextSerialPollAtMs = 0
-    for (const [id, { notified }] of polled) if (notified) this.#dueUserIds.add(id)
-    this.#startPolls()
+    for (const [id, { notified }] of polled) if (notified) this.#requestPoll(id)
   }
 
   /** Returns the other players on this server who can share a read of the player's match. */

@@ -153,8 +153,11 @@ export class PlayerSubscriptions implements PlayerListener {
 
   #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {
     const { runtime, log } = this.#deps
-    return withDeadline(runtime, READ_TIMEOUT_MS, (deadline) =>
-      work({ requestId: runtime.newId(), deadline, log }),
+    return withDeadline(
+      runtime,
+      READ_TIMEOUT_MS,
+      (deadline) => work({ requestId: runtime.newId(), deadline, log }),
+      'low',
     )
   }
 }

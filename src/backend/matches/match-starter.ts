@@ -1,7 +1,7 @@
 import { errorMessage, OperatingError } from '../../base/errors.ts'
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { type Deadline, type Priority, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { beginEpoch, isInEpoch, markEpochRunning } from './epochs.ts'
@@ -68,6 +68,7 @@ export class MatchStarter {
               proposal.teams.flat().map((offer) => rows.claim(claimTicket(offer, draft.matchId), deadline)),
             ),
           span,
+          'normal',
         )
         const isClaimed = claims.every((claim) => claim.status === 'fulfilled' && claim.value)
         const match = isClaimed ? this.#activate(draft, queue) : draft
@@ -190,9 +191,15 @@ export class MatchStarter {
     return task
   }
 
-  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>, span?: Span): Promise<T> {
+  /** The writes that follow the claims have priority, because a ticket poll voids a match that is written too late. */
+  #withTimeout<T>(
+    work: (deadline: Deadline) => Promise<T>,
+    span?: Span,
+    priority: Priority = 'high',
+  ): Promise<T> {
     return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, (deadline) => {
       deadline.span = span
+      deadline.priority = priority
       return work(deadline)
     })
   }

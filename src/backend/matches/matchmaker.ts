@@ -1,5 +1,4 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
-import { ClaimLimit } from './claim-limit.ts'
 import type { MatchStarter } from './match-starter.ts'
 import type { Proposal } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
@@ -24,6 +23,8 @@ const MAX_BLOCKING_MS = 10
 export interface MatchmakerDeps {
   readonly queues: Queues
   readonly starter: Pick<MatchStarter, 'start' | 'usableRegions'>
+  /** The number of calls that the store can handle at once. */
+  readonly storeLimit: { readonly current: number }
   readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
 }
@@ -48,13 +49,12 @@ interface QueueState {
 export class Matchmaker {
   readonly #deps: MatchmakerDeps
   readonly #states: ReadonlyMap<string, QueueState>
-  readonly #claims: ClaimLimit
   readonly #stop = new AbortController()
+  #claimsInFlight = 0
   #loop: Promise<void> | undefined
 
   constructor(deps: MatchmakerDeps) {
     this.#deps = deps
-    this.#claims = new ClaimLimit(deps.runtime)
     this.#states = new Map(
       deps.queues
         .values()
@@ -110,7 +110,7 @@ export class Matchmaker {
       const proposals = await this.#runRound(state)
       for (const proposal of proposals) this.#startMatch(state, proposal)
       // The round may have stopped early at the claim limit, so run the next round soon.
-      if (proposals.length > 0 || this.#claims.available <= 0) state.nextRoundAtMs = 0
+      if (proposals.length > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
     }
   }
 
@@ -118,10 +118,10 @@ export class Matchmaker {
     const { starter, runtime } = this.#deps
     const offers = this.waiting(queue.name)
     const regions = offers.length > 0 ? starter.usableRegions(queue.name) : []
-    if (regions.length === 0 || this.#claims.available <= 0) return []
+    if (regions.length === 0 || this.#availableClaims <= 0) return []
     // Always allow enough claims for one full match. Otherwise, a queue with small matches could starve a queue with
     // large matches.
-    const maxPlayers = Math.max(this.#claims.available, queue.teams * queue.teamSize)
+    const maxPlayers = Math.max(this.#availableClaims, queue.teams * queue.teamSize)
     const round = matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers)
     let resumedAtMs = runtime.monotonicNowMs()
     while (!this.#stop.signal.aborted) {
@@ -145,7 +145,12 @@ export class Matchmaker {
     state.lastStartAtMs = runtime.monotonicNowMs()
     const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
     for (const offer of offers) state.leases.set(offer.userId, { offer, expiresAtMs, isClaimed: true })
-    const release = this.#claims.acquire(offers.length)
-    void starter.start(state.queue, proposal).then(release)
+    this.#claimsInFlight += offers.length
+    void starter.start(state.queue, proposal).then(() => (this.#claimsInFlight -= offers.length))
+  }
+
+  /** A backlog waits here as offers, which cost nothing. As queued claims, it would delay session requests. */
+  get #availableClaims(): number {
+    return this.#deps.storeLimit.current - this.#claimsInFlight
   }
 }

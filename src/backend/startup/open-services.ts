@@ -13,12 +13,7 @@ import { openAccess } from './open-access.ts'
 import { openStore } from './open-store.ts'
 import type { StoreEvents } from '../sessions/ports.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
-import {
-  createMetrics,
-  instrumentMatchStore,
-  instrumentPlayerStore,
-  instrumentSessionStore,
-} from '../telemetry/metrics.ts'
+import { createMetrics } from '../telemetry/metrics.ts'
 import type { Tracing } from '../telemetry/tracing.ts'
 import type { ComposeDeps } from '../wiring/deps.ts'
 
@@ -61,14 +56,14 @@ export async function openServices(
     version: version(),
     runtime,
     log,
-    store: instrumentSessionStore(store, runtime, metrics),
+    store,
     auditStore: store,
-    players: instrumentPlayerStore(store.players, runtime, metrics),
+    players: store.players,
     client,
     registry: store.serverRegistry,
     matchmaking: {
       queues,
-      store: instrumentMatchStore(store.matches, runtime, metrics),
+      store: store.matches,
       allocator,
       metrics: metrics.matches,
       tracer,

@@ -6,6 +6,7 @@ import { composeCluster } from './cluster.ts'
 import { composeConsole } from './console.ts'
 import type { ComposeDeps } from './deps.ts'
 import { ServerEvents } from './events.ts'
+import { limitStores } from './limited-stores.ts'
 import { composeLiveFeeds } from './live.ts'
 import { composeMatchmaking } from './matchmaking.ts'
 import { meshParticipant } from './mesh.ts'
@@ -21,8 +22,9 @@ export interface ComposedServer {
 }
 
 /** Builds a main or regional server. Production and the simulation both call this function. */
-export function composeServer(deps: ComposeDeps): ComposedServer {
-  const { config, runtime, log } = deps
+export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
+  const deps = limitStores(unlimitedDeps)
+  const { config, storeLimit, runtime, log } = deps
   const events = new ServerEvents()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
@@ -30,7 +32,7 @@ export function composeServer(deps: ComposeDeps): ComposedServer {
   const role = composeRole(deps, cluster, sessions)
   const players = new PlayerService(deps.players, runtime, [events, cluster.publisher])
   const matchmaking = composeMatchmaking(
-    { ...deps.matchmaking, region: config.region, runtime, log },
+    { ...deps.matchmaking, region: config.region, storeLimit, runtime, log },
     cluster,
   )
   const feeds = composeLiveFeeds(deps, events, { auth, cluster, sessions, role, players, matchmaking })
@@ -40,6 +42,7 @@ export function composeServer(deps: ComposeDeps): ComposedServer {
   deps.metrics.observe({
     activeSessions: () => sessions.activeCount.current,
     liveFeeds: () => feeds.size,
+    storeLimit,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),
     ...role.gauges,
   })

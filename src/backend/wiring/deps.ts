@@ -28,9 +28,9 @@ export interface ComposeDeps {
   /** Undefined in the simulation, whose servers collect no statistics for the console. */
   readonly storeInfo?: StoreInfo
   /**
-   * The store without instrumentation, so that the session audit does not affect metrics. Undefined in the simulation.
+   * The store for the session audit, whose calls are left out of the metrics. Undefined in the simulation.
    */
-  readonly auditStore?: SessionStore & DeletionMarkers
+  readonly auditStore?: Pick<SessionStore, 'find'> & DeletionMarkers
   readonly players: PlayerStore
   readonly matchmaking: MatchmakingPorts
   readonly client: RegionClient

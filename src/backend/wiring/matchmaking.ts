@@ -7,7 +7,7 @@ import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
 import { MatchStarter } from '../matches/match-starter.ts'
 import type { Match } from '../matches/match.ts'
-import { Matchmaker } from '../matches/matchmaker.ts'
+import { Matchmaker, type MatchmakerDeps } from '../matches/matchmaker.ts'
 import { OfferSender, parseOffers, queuesDigest, selectMatcher } from '../matches/offers.ts'
 import type { Allocator, MatchListener, MatchMetrics, MatchStore } from '../matches/ports.ts'
 import { QueueMonitor } from '../matches/queue-monitor.ts'
@@ -29,6 +29,7 @@ export interface MatchmakingPorts {
 
 export interface MatchmakingDeps extends MatchmakingPorts {
   readonly region: string
+  readonly storeLimit: MatchmakerDeps['storeLimit']
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -53,7 +54,7 @@ export function composeMatchmaking(
   deps: MatchmakingDeps,
   { servers, discovery, publisher }: MatchmakingCluster,
 ) {
-  const { queues, store, allocator, metrics, tracer, runtime, log } = deps
+  const { queues, store, storeLimit, allocator, metrics, tracer, runtime, log } = deps
   const isEnabled = queues.size > 0
   const digest = queuesDigest(queues)
 
@@ -70,7 +71,7 @@ export function composeMatchmaking(
   const rows = new MatchRows({ store, listener, runtime })
   const regions = () => availableRegions(servers, deps.region)
   const starter = new MatchStarter({ queues, rows, allocator, regions, metrics, tracer, runtime, log })
-  const matchmaker: Matchmaker = new Matchmaker({ queues, starter, metrics, runtime })
+  const matchmaker: Matchmaker = new Matchmaker({ queues, starter, storeLimit, metrics, runtime })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const tickets: TicketService = new TicketService({
     queues,

@@ -5,13 +5,13 @@ import { RetentionSweep } from '../sessions/retention-sweep.ts'
 import { notifyOfChanges } from '../sessions/session-events.ts'
 import { SessionService } from '../sessions/session-service.ts'
 import type { ClusterFeature } from './cluster.ts'
-import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 
 export type SessionsFeature = ReturnType<typeof composeSessions>
 
 /** Builds the session service, and the background work that counts, expires, deletes and moves sessions. */
-export function composeSessions(deps: ComposeDeps, events: ServerEvents, { regionHealth }: ClusterFeature) {
+export function composeSessions(deps: LimitedDeps, events: ServerEvents, { regionHealth }: ClusterFeature) {
   const { config, store, runtime, log } = deps
   const { region, rules, retentionMs, failoverAfterMs, movesPerSecond } = config
   const sessionEvents = notifyOfChanges(deps.metrics, (type, session) => {
@@ -37,6 +37,7 @@ export function composeSessions(deps: ComposeDeps, events: ServerEvents, { regio
         regions: regionHealth,
         failoverAfterMs,
         movesPerSecond,
+        storeLimit: deps.storeLimit,
         events: sessionEvents,
         runtime,
         log,

@@ -1,5 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
 import { createFeeds } from './feeds-fixture.ts'
 
 describe('live feeds with a high-latency store', () => {
@@ -7,10 +9,13 @@ describe('live feeds with a high-latency store', () => {
     const rules = { ...DEFAULT_RULES, ttlMs: 12_000 }
     const { store, runtime, connect, advance, withTimeout } = await createFeeds({}, rules)
     const keepAlive = store.keepAlive.bind(store)
-    store.keepAlive = async (...args) => {
-      await runtime.sleep(660)
-      return keepAlive(...args)
-    }
+    const limit = new StoreLimit(runtime, silentLogger)
+    store.keepAlive = (sessionId, _nowMs, deadline) =>
+      limit.run('keep_alive', 'high', deadline, async () => {
+        const nowMs = runtime.wallNowMs()
+        await runtime.sleep(660)
+        return keepAlive(sessionId, nowMs, deadline)
+      })
     const clients = []
     for (let index = 0; index < 2_000; index++) {
       const sessionId = runtime.newId()
@@ -24,8 +29,7 @@ describe('live feeds with a high-latency store', () => {
       await withTimeout((deadline) => store.start({ ...start, nowMs: runtime.wallNowMs() }, deadline))
       clients.push(await connect({ sessionId }))
     }
-    // This includes the second latency measurement, which briefly lowers the limit.
-    await advance(75_000)
+    await advance(2 * rules.ttlMs)
     expect(clients.filter(({ closed }) => closed).length).toBe(0)
   })
 })

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import type { MatchStore } from '../../../src/backend/matches/ports.ts'
-import { MAX_WRITES_IN_FLIGHT } from '../../../src/backend/storage/cassandra/matches/match-store.ts'
-import { WriteQueue } from '../../../src/backend/storage/cassandra/connection/write-queue.ts'
+import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
 import { within } from '../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
@@ -10,32 +10,32 @@ import { offer } from './matcher/support.ts'
 const TICKETS = 2_500
 
 /** Offers all tickets at once, as happens when a new matcher takes over, and waits until they are all matched. */
-async function drainBacklog(writeMs: number) {
+async function drainBacklog(writeMs: number, writesPerSecond: number) {
   const { runtime, advance } = manualRuntime()
   const memory = memoryMatchStore()
-  const queues = {
-    tickets: new WriteQueue(MAX_WRITES_IN_FLIGHT, Infinity),
-    matches: new WriteQueue(MAX_WRITES_IN_FLIGHT, Infinity),
-  }
+  const storeLimit = new StoreLimit(runtime, silentLogger)
+  let freeAtMs = 0
   const totals = { matched: 0, voided: 0, seconds: 0 }
-  /** Queues its writes as the Cassandra store does. */
   const store: MatchStore = {
     ...memory,
     compareAndSet(table, key, expected, row, deadline) {
-      const write = queues[table].run(async () => {
-        if (deadline.remainingMs() <= 0) return false
-        await runtime.sleep(writeMs)
+      const write = async () => {
+        const nowMs = runtime.monotonicNowMs()
+        freeAtMs = Math.max(freeAtMs, nowMs) + 1_000 / writesPerSecond
+        await runtime.sleep(freeAtMs - nowMs + writeMs)
         const isApplied = await memory.compareAndSet(table, key, expected, row, deadline)
         if (table === 'matches' && isApplied) {
           if (JSON.parse(row.data).status === 'void') totals.voided += 1
           else totals.matched += 2
         }
         return isApplied
-      })
-      return within(deadline, 'writing', write)
+      }
+      return storeLimit.run(table, deadline.priority ?? 'normal', deadline, () =>
+        within(deadline, 'writing', write()),
+      )
     },
   }
-  const server = memoryMatchmaking(runtime, { queues: testQueues({}), store })
+  const server = memoryMatchmaking(runtime, { queues: testQueues({}), store, storeLimit })
   const offers = Array.from({ length: TICKETS }, (_, index) => offer(`p${index}`))
   const deadline = runtime.deadline(1_000)
   for (const { userId, version } of offers)
@@ -55,12 +55,13 @@ async function drainBacklog(writeMs: number) {
 }
 
 it.each([
-  { store: 'a nearby store', writeMs: 5, maxSeconds: 2 },
-  { store: 'a store that spans sites', writeMs: 400, maxSeconds: 20 },
+  { store: 'a nearby store', writeMs: 5, writesPerSecond: 10_000, maxSeconds: 2 },
+  { store: 'a small store', writeMs: 5, writesPerSecond: 200, maxSeconds: 22 },
+  { store: 'a store that spans sites', writeMs: 400, writesPerSecond: 10_000, maxSeconds: 6 },
 ])(
   '[MATCH-27] a backlog drains at the speed of $store, without voiding matches',
-  async ({ writeMs, maxSeconds }) => {
-    const { seconds, ...outcome } = await drainBacklog(writeMs)
+  async ({ writeMs, writesPerSecond, maxSeconds }) => {
+    const { seconds, ...outcome } = await drainBacklog(writeMs, writesPerSecond)
     expect(outcome).toEqual({ matched: TICKETS, voided: 0 })
     expect(seconds).toBeLessThanOrEqual(maxSeconds)
   },

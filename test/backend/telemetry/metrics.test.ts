@@ -1,13 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { createMetrics, instrumentSessionStore } from '../../../src/backend/telemetry/metrics.ts'
-import {
-  OutcomeUnknownError,
-  SessionIdTakenError,
-  StoreUnavailableError,
-} from '../../../src/backend/sessions/errors.ts'
-import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
+import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
+import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { memorySessionStore } from '../../support/memory-session-store.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/dispatch/breakers.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { activeSession, endedSession, get, post } from '../api/fixture.ts'
@@ -46,6 +41,7 @@ describe('metrics', () => {
     let active: number | undefined
     metrics.observe({
       activeSessions: () => active,
+      storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
       liveFeeds: () => 3,
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
@@ -75,34 +71,5 @@ describe('metrics of a main server', () => {
       new Set(['to_region="eu"', 'to_region="other"']),
     )
     expect(text).toContain('gamemesh_breakers_open{to_region="other",server_region="main"} 1')
-  })
-})
-
-function measured(change: Partial<SessionStore>) {
-  const { runtime } = manualRuntime()
-  const reported: [string, string][] = []
-  const metrics = createMetrics('eu')
-  metrics.storeOperationFinished = (operation: string, outcome: string) =>
-    void reported.push([operation, outcome])
-  const memory = memorySessionStore(runtime, { events: metrics })
-  const store = instrumentSessionStore(Object.assign(memory, change), runtime, metrics)
-  return { store, reported, deadline: runtime.deadline(1_000) }
-}
-
-describe('an instrumented store', () => {
-  it("returns the store's result and records the outcome", async () => {
-    const { store, reported, deadline } = measured({})
-    expect(await store.find('unknown', 0, deadline)).toBeUndefined()
-    expect(reported).toEqual([['find', 'ok']])
-  })
-
-  it.each([
-    [new StoreUnavailableError('gone'), 'unavailable'],
-    [new OutcomeUnknownError('lost'), 'unknown'],
-    [new SessionIdTakenError('taken'), 'rejected'],
-  ])('rethrows %s unchanged and records it as %s', async (error, outcome) => {
-    const { store, reported, deadline } = measured({ find: () => Promise.reject(error) })
-    await expect(store.find('any', 0, deadline)).rejects.toBe(error)
-    expect(reported).toEqual([['find', outcome]])
   })
 })

@@ -4,11 +4,7 @@ import cassandra from 'cassandra-driver'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { connect, type Connection } from '../../../src/backend/storage/cassandra/connection/connect.ts'
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import {
-  CassandraMatchStore,
-  MAX_WRITES_IN_FLIGHT,
-} from '../../../src/backend/storage/cassandra/matches/match-store.ts'
-import { DeadlineExceededError } from '../../../src/base/errors.ts'
+import { CassandraMatchStore } from '../../../src/backend/storage/cassandra/matches/match-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'
 import { matchStoreClient, matchStoreContract, row } from '../../contract/match-store-contract.ts'
@@ -86,26 +82,6 @@ describe('the Cassandra match store', () => {
     const key = randomUUID()
     await expect(failing(9).write('matches', key, undefined, row(1))).rejects.toThrow(StoreUnavailableError)
     expect(await failing(1).write('matches', key, undefined, row(1))).toBe(true)
-  })
-
-  it('[MATCH-27, MATCH-30] queues a burst of ticket claims on the server, and gives a match write priority over them', async () => {
-    const released = Promise.withResolvers<void>()
-    let sentClaims = 0
-    const store = openStore(async (send, query) => {
-      if (query.includes('.tickets') && ++sentClaims) await released.promise
-      return send()
-    })
-    const client = matchStoreClient(store, { runtime })
-    const claim = () => client.write('tickets', randomUUID(), undefined, row(1))
-    const claims = Array.from({ length: 3 * MAX_WRITES_IN_FLIGHT }, claim)
-    const late = store.compareAndSet('tickets', randomUUID(), undefined, row(1), runtime.deadline(1))
-    await expect(late).rejects.toThrow(DeadlineExceededError)
-    expect(await client.write('matches', randomUUID(), undefined, row(1))).toBe(true)
-    expect(sentClaims).toBe(MAX_WRITES_IN_FLIGHT)
-
-    released.resolve()
-    expect(new Set(await Promise.all([...claims, claim()]))).toEqual(new Set([true]))
-    expect(sentClaims).toBe(claims.length + 1)
   })
 
   it('[MATCH-30] uses local consistency only for local reads, and for commits when it is safe to do so', async () => {

@@ -83,6 +83,7 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
         return result
       },
     },
+    storeLimit: { current: 32 },
     regions: {
       drained: [FROM],
       watch: () => {},

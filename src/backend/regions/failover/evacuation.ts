@@ -1,7 +1,6 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
-import { type CallOutcome, ConcurrencyLimit } from '../../sessions/concurrency-limit.ts'
 import type { ListPosition, SessionEvents, SessionStore } from '../../sessions/ports.ts'
 import type { Session } from '../../sessions/session.ts'
 import type { RegionHealth } from './region-health.ts'
@@ -23,11 +22,6 @@ const POLL_INTERVAL_MS = 10_000
 const CONNECTED_PLAYERS_HEAD_START_MS = 5_000
 const PAGE_SIZE = 200
 /**
- * A round spends part of its time reading the session list. The move rate is multiplied by this factor, so that the
- * average rate still reaches the target.
- */
-const BURST_FACTOR = 2
-/**
  * The timeout for reading one page or moving one session. It is longer than the request timeout, so that the evacuation
  * makes progress even if the store is slow.
  */
@@ -42,6 +36,8 @@ interface EvacuationDeps {
   /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */
   readonly failoverAfterMs: number
   readonly movesPerSecond: number
+  /** The number of calls that the store can handle at once. More moves than that would only wait in its queue. */
+  readonly storeLimit: { readonly current: number }
   readonly events: Pick<SessionEvents, 'sessionMoved'>
   readonly runtime: Runtime
   readonly log: Logger
@@ -76,7 +72,6 @@ export class Evacuation {
    * several seconds old and would miss the latest moves.
    */
   readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
-  readonly #concurrency: ConcurrencyLimit
   readonly #movesInFlight = new Set<Promise<void>>()
   #onMoveFinished: (() => void) | undefined
   #countedAtMs = Number.NEGATIVE_INFINITY
@@ -86,7 +81,6 @@ export class Evacuation {
 
   constructor(deps: EvacuationDeps) {
     this.#deps = deps
-    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
   }
 
   start(): void {
@@ -217,15 +211,13 @@ export class Evacuation {
    */
   async #startMoves(sessions: readonly Session[], progress: Progress): Promise<void> {
     for (const session of sessions) {
-      while (!this.#concurrency.hasCapacity(BURST_FACTOR * this.#deps.movesPerSecond))
+      while (this.#movesInFlight.size >= this.#deps.storeLimit.current)
         await new Promise<void>((resolve) => (this.#onMoveFinished = resolve))
       if (this.#stop.signal.aborted) return
       const targetServer = this.#pickTarget(session.region)
       if (!targetServer) return
-      const release = this.#concurrency.acquire()
-      const move: Promise<void> = this.#moveSession(session, targetServer).then((outcome) => {
-        if (outcome === 'succeeded') progress.moved += 1
-        release(outcome)
+      const move: Promise<void> = this.#moveSession(session, targetServer).then((hasMoved) => {
+        if (hasMoved) progress.moved += 1
         this.#movesInFlight.delete(move)
         return this.#onMoveFinished?.()
       })
@@ -233,7 +225,8 @@ export class Evacuation {
     }
   }
 
-  async #moveSession({ sessionId, region: from }: Session, targetServer: RankedServer): Promise<CallOutcome> {
+  /** Returns true if the session has moved. */
+  async #moveSession({ sessionId, region: from }: Session, targetServer: RankedServer): Promise<boolean> {
     const { store, events, runtime, log } = this.#deps
     const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
     const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
@@ -241,14 +234,14 @@ export class Evacuation {
       const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
       if (result?.hasMoved) events.sessionMoved(result.session)
       else undo()
-      return result?.hasMoved ? 'succeeded' : 'skipped'
+      return result?.hasMoved ?? false
     } catch (error) {
       log.debug('failed to move a session; retrying later', {
         session_id: sessionId,
         error: errorMessage(error),
       })
       undo()
-      return 'failed'
+      return false
     }
   }
 

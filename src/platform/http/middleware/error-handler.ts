@@ -1,5 +1,5 @@
 import type { ErrorRequestHandler, Response } from 'express'
-import { errorMessage, isError } from '../../../base/errors.ts'
+import { errorMessage, isError, OverloadedError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
@@ -41,16 +41,18 @@ export function errorHandler(
 /** Returns the problem response for an error. Also logs the error if the server or a dependency caused it. */
 export function handleError(
   error: unknown,
-  { context: { requestId, log }, wasShed }: RequestLocals,
+  locals: RequestLocals,
   isDisconnected: boolean,
   extend?: ExtendProblem,
 ): Problem {
+  const { requestId, log } = locals.context
+  if (error instanceof OverloadedError) locals.wasShed = true
   const { headers, document } = toProblem(error, requestId)
   const { code, status } = document
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     log.error('request failed with an unexpected error', { error: errorMessage(error), stack })
-  } else if (status >= 500 && !isDisconnected && !wasShed) {
+  } else if (status >= 500 && !isDisconnected && !locals.wasShed) {
     const cause = isError(error) && error.cause !== undefined ? errorMessage(error.cause) : undefined
     log.warn('request failed', { code, error: errorMessage(error), cause })
   }

@@ -23,14 +23,7 @@ const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
  * finish in time.
  */
 const MAX_WAIT_RATIO = 1 / 2
-
-export const MIN_IN_FLIGHT_LIMIT = 1_000
-/**
- * Determines the limit on in-flight requests. The limit is the measured throughput multiplied by this fraction of the
- * request timeout.
- */
-const IN_FLIGHT_RATIO = 1 / 4
-const WINDOW_MS = 1_000
+const WARNING_INTERVAL_MS = 1_000
 
 /** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
 const OVERLOADED = new RequestRejectedError(
@@ -45,52 +38,28 @@ export interface LoadShedderDeps {
 }
 
 /**
- * Admission control for requests that use the store. Requests that cannot finish in time get 503 with `Retry-After`.
+ * Protects the event loop from a flood of requests. Requests that cannot finish in time get 503 with `Retry-After`.
  *
  * Requests wait in a bounded queue, and only a few start per event loop turn. Node accepts only one connection per
- * turn, so long turns would lock out new clients and health probes. A separate limit on in-flight requests protects the
- * store.
+ * turn, so long turns would lock out new clients and health probes.
  */
 export class LoadShedder {
   readonly #deps: LoadShedderDeps
   readonly #queue: (() => void)[] = []
   #isDraining = false
   #hasNewConnection = false
-  #inFlight = 0
-  #inFlightLimit = MIN_IN_FLIGHT_LIMIT
-  #window = { startedAtMs: -Infinity, completed: 0, hasWarned: false }
+  #warnedAtMs = -Infinity
 
   constructor(deps: LoadShedderDeps) {
     this.#deps = deps
   }
 
-  /** Mount this after the body parser, so that slow uploads do not count toward the in-flight limit. */
+  /** Mount this after the body parser, so that requests enter the queue only when they are ready to run. */
   readonly middleware: RequestHandler = async (req, res, next) => {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
     if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
-    const release = this.acquire(res.locals)
-    // Stop counting the request when the handler ends the response, even if the client has not read the response yet.
-    // Otherwise, clients that never read could exhaust the in-flight limit.
-    const onDone = () => {
-      res.off('prefinish', onDone).off('close', onDone)
-      release(res.writableEnded && res.statusCode < 500)
-    }
-    res.on('prefinish', onDone).on('close', onDone)
     next()
-  }
-
-  /**
-   * Counts a request as in flight, and returns a function to call when the request finishes. Throws `overloaded` if the
-   * in-flight limit has been reached.
-   */
-  acquire(locals: RequestLocals): (succeeded: boolean) => void {
-    if (this.#isFull()) this.#rejectRequest(locals)
-    this.#inFlight += 1
-    return (succeeded) => {
-      this.#inFlight -= 1
-      if (succeeded) this.#window.completed += 1
-    }
   }
 
   /**
@@ -111,7 +80,7 @@ export class LoadShedder {
 
   async #waitInQueue(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#queue.length >= MAX_QUEUE_LENGTH || this.#isFull()) this.#rejectRequest(locals)
+    if (this.#queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
     await new Promise<void>((resolve) => {
       this.#queue.push(resolve)
@@ -143,22 +112,11 @@ export class LoadShedder {
     return this.#deps.runtime.sleep(0)
   }
 
-  #isFull(): boolean {
-    const { runtime, requestTimeoutMs } = this.#deps
-    const nowMs = runtime.monotonicNowMs()
-    const elapsedMs = nowMs - this.#window.startedAtMs
-    if (elapsedMs >= WINDOW_MS) {
-      const perMs = this.#window.completed / elapsedMs
-      this.#inFlightLimit = Math.max(MIN_IN_FLIGHT_LIMIT, perMs * requestTimeoutMs * IN_FLIGHT_RATIO)
-      this.#window = { startedAtMs: nowMs, completed: 0, hasWarned: false }
-    }
-    return this.#inFlight >= this.#inFlightLimit
-  }
-
   #rejectRequest(locals: RequestLocals, isOverloaded = true): never {
     locals.wasShed = true
-    if (isOverloaded && !this.#window.hasWarned) {
-      this.#window.hasWarned = true
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (isOverloaded && nowMs - this.#warnedAtMs >= WARNING_INTERVAL_MS) {
+      this.#warnedAtMs = nowMs
       this.#deps.log.warn('the server is overloaded and is rejecting some requests with 503')
     }
     throw OVERLOADED

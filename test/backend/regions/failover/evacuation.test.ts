@@ -3,6 +3,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../../src/base/runtime-port.ts'
 import { Evacuation } from '../../../../src/backend/regions/failover/evacuation.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
 import { memorySessionStore, MemoryTables } from '../../../support/memory-session-store.ts'
 import { fleet } from '../../../support/shared-store-servers.ts'
 
@@ -28,6 +29,7 @@ async function createFleet(
     const roundTrips = async (count: number) => {
       if (roundTripMs > 0) await server.runtime.sleep(count * roundTripMs)
     }
+    const storeLimit = new StoreLimit(server.runtime, silentLogger)
     const evacuation = new Evacuation({
       store: {
         async activeRegions(deadline) {
@@ -40,13 +42,15 @@ async function createFleet(
           return store.listActive(query, deadline)
         },
         countActive: (region, deadline) => store.countActive(region, deadline),
-        async move(sessionId, command, deadline) {
-          await roundTrips(7)
-          const result = await store.move(sessionId, command, deadline)
-          if (result?.hasMoved) moved.push(sessionId)
-          return result
-        },
+        move: (sessionId, command, deadline) =>
+          storeLimit.run('move', 'high', deadline, async () => {
+            await roundTrips(7)
+            const result = await store.move(sessionId, command, deadline)
+            if (result?.hasMoved) moved.push(sessionId)
+            return result
+          }),
       },
+      storeLimit,
       regions: server.regionHealth,
       failoverAfterMs,
       movesPerSecond,

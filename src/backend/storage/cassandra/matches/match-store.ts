@@ -10,19 +10,10 @@ import {
 } from '../../../matches/ports.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
 import { Call } from '../connection/call.ts'
-import { WriteQueue } from '../connection/write-queue.ts'
 import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import type { Statement } from '../connection/statement.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
-
-/**
- * Each conditional write occupies one of a Cassandra node's 128 request threads, and a matcher can claim thousands of
- * tickets at once. Writes over this limit wait in this process, so that they do not delay session requests in
- * Cassandra.
- */
-export const MAX_WRITES_IN_FLIGHT = 64
-const MAX_WAITING_WRITES = 10_000
 
 const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
 
@@ -37,14 +28,6 @@ interface MatchStoreDeps {
 export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
-  /**
-   * Each table has its own queue. With a shared queue, a burst of ticket claims could delay a match insert. A ticket
-   * poll would then consider the match abandoned and void it.
-   */
-  readonly #queues = {
-    tickets: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),
-    matches: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),
-  }
 
   constructor(deps: MatchStoreDeps) {
     this.#deps = deps
@@ -94,16 +77,14 @@ export class CassandraMatchStore implements MatchStore {
 
   /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */
   #writeIf(table: MatchTable, statement: Statement, deadline: Deadline): Promise<boolean> {
-    return this.#runCall(`writing to ${table}`, deadline, (call) =>
-      this.#queues[table].run(async () => {
-        for (;;) {
-          const outcome = await call.decide(() => this.#executeConditional(statement))
-          // The write was sent, so `Call` converts this error into an `OutcomeUnknownError`.
-          if (outcome.kind === 'unknown') throw new StoreUnavailableError(outcome.reason)
-          if (outcome.kind !== 'not-sent') return outcome.kind === 'applied'
-        }
-      }),
-    )
+    return this.#runCall(`writing to ${table}`, deadline, async (call) => {
+      for (;;) {
+        const outcome = await call.decide(() => this.#executeConditional(statement))
+        // The write was sent, so `Call` converts this error into an `OutcomeUnknownError`.
+        if (outcome.kind === 'unknown') throw new StoreUnavailableError(outcome.reason)
+        if (outcome.kind !== 'not-sent') return outcome.kind === 'applied'
+      }
+    })
   }
 
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {

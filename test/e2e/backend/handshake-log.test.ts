@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { createApp } from '../../../src/backend/app.ts'
 import { acceptWebSocket } from '../../../src/backend/live/web-sockets.ts'
 import { SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
@@ -9,27 +9,12 @@ import { EXPIRED_ID, FakeDeps, SESSION_ID } from '../../backend/api/fixture.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { Wire } from '../http-wire.ts'
 
-/** More than the socket buffers of both ends can hold. */
-const HUGE_BODY = Buffer.alloc(32 * 1024 * 1024)
-
 let server: HttpServer
-let slots: { acquired: number; released: number }
 let loggedStatuses: number[]
 
 beforeEach(async () => {
-  slots = { acquired: 0, released: 0 }
   loggedStatuses = []
   const deps = new FakeDeps().appDeps(systemRuntime())
-  const { loadShedder } = deps
-  const acquire = loadShedder.acquire.bind(loadShedder)
-  jest.spyOn(loadShedder, 'acquire').mockImplementation((locals) => {
-    const release = acquire(locals)
-    slots.acquired += 1
-    return (succeeded) => {
-      slots.released += 1
-      release(succeeded)
-    }
-  })
   const app = createApp({
     ...deps,
     acceptWebSocket,
@@ -41,7 +26,6 @@ beforeEach(async () => {
       },
     },
   })
-  app.get('/huge', loadShedder.middleware, (_req, res) => void res.send(HUGE_BODY))
   server = await listen(app, { host: '127.0.0.1', port: 0, log: silentLogger, shouldUpgrade: () => true })
 })
 
@@ -58,32 +42,19 @@ it.each([
   ['an invalid session ID', 400, () => handshake('x')],
   ['an unknown session', 404, () => handshake(EXPIRED_ID)],
   ['a malformed key', 400, () => handshake(SESSION_ID, 'short')],
-])(
-  '[HTTP-44, TEL-3] a handshake with %s gets a problem document, is logged and frees its slot',
-  async (_name, status, send) => {
-    const [response] = await send().responses()
-    expect(response).toMatchObject({
-      status,
-      headers: { 'content-type': expect.stringContaining('problem') },
-    })
-    await eventually('the log line', () => loggedStatuses[0])
-    expect([loggedStatuses, slots]).toEqual([[status], { acquired: 1, released: 1 }])
-  },
-)
-
-it('[HTTP-44, TEL-3] an open WebSocket is logged once and does not occupy a slot', async () => {
-  const wire = handshake(SESSION_ID)
-  await eventually('the handshake', () => wire.received.includes(' 101 ') || undefined)
-  expect([loggedStatuses, slots]).toEqual([[101], { acquired: 1, released: 1 }])
-  wire.socket.destroy()
+])('[TEL-3] a handshake with %s gets a problem document and is logged', async (_name, status, send) => {
+  const [response] = await send().responses()
+  expect(response).toMatchObject({
+    status,
+    headers: { 'content-type': expect.stringContaining('problem') },
+  })
+  await eventually('the log line', () => loggedStatuses[0])
+  expect(loggedStatuses).toEqual([status])
 })
 
-it('[HTTP-44] a client that does not read its response does not occupy a slot', async () => {
-  const { socket } = new Wire(server.port).write('GET /huge HTTP/1.1\r\nHost: localhost\r\n\r\n')
-  socket.pause()
-  await eventually('the request', () => slots.acquired || undefined)
-  expect([loggedStatuses, slots]).toEqual([[], { acquired: 1, released: 1 }])
-  socket.destroy()
-  await eventually('the log line', () => loggedStatuses[0])
-  expect(slots.released).toBe(1)
+it('[TEL-3] an open WebSocket is logged once', async () => {
+  const wire = handshake(SESSION_ID)
+  await eventually('the handshake', () => wire.received.includes(' 101 ') || undefined)
+  expect(loggedStatuses).toEqual([101])
+  wire.socket.destroy()
 })

@@ -1,0 +1,59 @@
+/** So few calls do not queue up in the store, so their latency shows how far away the store is. */
+export const MIN_LIMIT = 8
+/** A burst can always use this many calls, unless the store has recently been slow. */
+export const INITIAL_LIMIT = 64
+/** The number of requests that the Cassandra driver allows on one connection. */
+export const MAX_LIMIT = 2_048
+/** A call is late if it takes longer than `LATE_FACTOR` times its baseline, plus `LATE_MARGIN_MS`. */
+const LATE_FACTOR = 2
+const LATE_MARGIN_MS = 100
+/** The weight of one call in its operation's baseline. */
+const BASELINE_WEIGHT = 0.1
+/**
+ * In each round trip, the limit also grows by this constant. The constant matters more to a small limit than to a large
+ * one, so servers that share a store converge to equal shares.
+ */
+const FAIRNESS_STEP = 2
+
+export interface CallSample {
+  /** Calls of the same operation need about the same number of round trips. */
+  readonly operation: string
+  readonly latencyMs: number
+  /** The number of calls that were in flight when this call started, including this call. */
+  readonly inFlight: number
+  readonly hasSucceeded: boolean
+}
+
+/**
+ * Estimates how many concurrent calls keep the store busy without building a queue in it. Like TCP Vegas, it detects a
+ * queue by comparing each call's latency with a baseline. Each operation has its own baseline, because a local read
+ * takes a millisecond and a conditional write across sites takes hundreds.
+ *
+ * A punctual call raises the limit by one, and a late call lowers it by a half. The limit therefore doubles or halves
+ * in one round trip, and it falls only while more than two thirds of the calls are late. A queue delays every call,
+ * whereas a frozen node or a contended row delays only some.
+ */
+export class AdaptiveLimit {
+  #limit = INITIAL_LIMIT
+  readonly #baselinesMs = new Map<string, number>()
+
+  get current(): number {
+    return Math.floor(this.#limit)
+  }
+
+  record({ operation, latencyMs, inFlight, hasSucceeded }: CallSample): void {
+    const baselineMs = this.#baselinesMs.get(operation) ?? (hasSucceeded ? latencyMs : 0)
+    const lateAfterMs = LATE_FACTOR * baselineMs + LATE_MARGIN_MS
+    const fairness = FAIRNESS_STEP / this.#limit
+    if (latencyMs > lateAfterMs) this.#limit = Math.max(MIN_LIMIT, this.#limit - 0.5 + fairness)
+    // A limit that is not in use must not grow, because nothing shows that the store could handle it.
+    else if (hasSucceeded && this.#limit < Math.max(INITIAL_LIMIT, 2 * inFlight))
+      this.#limit = Math.min(MAX_LIMIT, this.#limit + 1 + fairness)
+
+    // The baseline rises only at the minimum concurrency. Otherwise, a growing queue would pass for distance.
+    if (hasSucceeded && (latencyMs <= baselineMs || inFlight <= MIN_LIMIT)) {
+      const errorMs = Math.min(latencyMs, lateAfterMs) - baselineMs
+      this.#baselinesMs.set(operation, baselineMs + BASELINE_WEIGHT * errorMs)
+    }
+  }
+}

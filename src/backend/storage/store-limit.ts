@@ -1,0 +1,156 @@
+import { OverloadedError } from '../../base/errors.ts'
+import { EventHeap } from '../../base/event-heap.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
+import { AdaptiveLimit } from './adaptive-limit.ts'
+
+/** While calls of every priority are queued, they start in these proportions, so that no priority starves. */
+const SHARES: Readonly<Record<Priority, number>> = { high: 8, normal: 4, low: 1 }
+/** The limit for each priority. */
+export const MAX_QUEUED_CALLS = 20_000
+/**
+ * A call is shed once it has waited for this fraction of its remaining time. If calls waited until their deadlines, an
+ * overloaded store would get only calls that are about to be abandoned.
+ */
+const MAX_WAIT_RATIO = 1 / 2
+/** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
+const OVERLOAD_WAIT_MS = 1_000
+const OVERLOAD_MEMORY_MS = 5_000
+
+/** All shed calls share this error, because capturing a stack trace would cost more than the rest of the rejection. */
+const SHED = new OverloadedError('the store is overloaded, so the call was not sent; retry later')
+
+/** The calls of one priority. The call that would be shed soonest starts first. */
+interface Queue {
+  readonly calls: EventHeap
+  length: number
+  shed: number
+}
+
+/** Runs a call. `waitedMs` is the time that the call spent in the queue. */
+export type StoreCall<T> = (waitedMs: number) => Promise<T>
+
+/**
+ * Admission control for all of a server's store calls. Calls over the `AdaptiveLimit` wait here, where priorities and
+ * deadlines apply, instead of in the store, which would run even the calls that nobody is waiting for anymore.
+ */
+export class StoreLimit {
+  readonly #runtime: Runtime
+  readonly #log: Logger
+  readonly #limit = new AdaptiveLimit()
+  readonly #queues: Readonly<Record<Priority, Queue>> = {
+    high: { calls: new EventHeap(), length: 0, shed: 0 },
+    normal: { calls: new EventHeap(), length: 0, shed: 0 },
+    low: { calls: new EventHeap(), length: 0, shed: 0 },
+  }
+  /** The order of a weighted round robin, in which each queue appears as often as its share. */
+  readonly #turns = (['high', 'normal', 'low'] as const).flatMap((priority) =>
+    Array.from({ length: SHARES[priority] }, () => this.#queues[priority]),
+  )
+  #turn = 0
+  /**
+   * Calls that share a deadline belong to one request. After its first call has started, the others skip the queue,
+   * because shedding them would waste the work that the store has already done.
+   */
+  readonly #admitted = new WeakSet<Deadline>()
+  #inFlight = 0
+  #overloadedAtMs = -Infinity
+
+  constructor(runtime: Runtime, log: Logger) {
+    this.#runtime = runtime
+    this.#log = log
+  }
+
+  /** The number of calls that may be in flight. */
+  get current(): number {
+    return this.#limit.current
+  }
+
+  get inFlight(): number {
+    return this.#inFlight
+  }
+
+  get isOverloaded(): boolean {
+    return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
+  }
+
+  /** Returns the number of calls that are queued, or that have ever been shed, by priority. */
+  count(calls: 'queued' | 'shed'): [priority: string, count: number][] {
+    return Object.entries(this.#queues).map(([priority, { length, shed }]) => [
+      priority,
+      calls === 'queued' ? length : shed,
+    ])
+  }
+
+  /** Runs `call` when the store has room for it. If the call is shed instead, rejects with `OverloadedError`. */
+  run<T>(operation: string, priority: Priority, deadline: Deadline, call: StoreCall<T>): Promise<T> {
+    if (this.#inFlight < this.current || this.#admitted.has(deadline))
+      return this.#start(operation, deadline, call, 0)
+    this.#shedOverdue()
+    const queue = this.#queues[priority]
+    if (queue.length >= MAX_QUEUED_CALLS) return this.#shed(queue)
+    const queuedAtMs = this.#runtime.monotonicNowMs()
+    const shedAtMs = queuedAtMs + deadline.remainingMs() * MAX_WAIT_RATIO
+    return new Promise((resolve) => {
+      queue.length += 1
+      const cancel = queue.calls.add(shedAtMs, () => {
+        queue.length -= 1
+        stopListening()
+        const nowMs = this.#runtime.monotonicNowMs()
+        if (nowMs >= shedAtMs && !this.#admitted.has(deadline)) return resolve(this.#shed(queue))
+        if (nowMs - queuedAtMs >= OVERLOAD_WAIT_MS) this.#recordOverload()
+        resolve(this.#start(operation, deadline, call, nowMs - queuedAtMs))
+      })
+      const stopListening = deadline.onAbort(() => {
+        queue.length -= 1
+        cancel()
+        // A client that disconnects early is no sign of overload.
+        resolve(this.#runtime.monotonicNowMs() < shedAtMs ? Promise.reject(SHED) : this.#shed(queue))
+      })
+    })
+  }
+
+  async #start<T>(operation: string, deadline: Deadline, call: StoreCall<T>, waitedMs: number): Promise<T> {
+    this.#admitted.add(deadline)
+    const inFlight = ++this.#inFlight
+    const startedAtMs = this.#runtime.monotonicNowMs()
+    let hasSucceeded = false
+    try {
+      const result = await call(waitedMs)
+      hasSucceeded = true
+      return result
+    } finally {
+      this.#inFlight -= 1
+      const latencyMs = this.#runtime.monotonicNowMs() - startedAtMs
+      this.#limit.record({ operation, latencyMs, inFlight, hasSucceeded })
+      this.#startQueued()
+    }
+  }
+
+  #startQueued(): void {
+    const { high, normal, low } = this.#queues
+    if (high.length + normal.length + low.length > 0) this.#shedOverdue()
+    while (high.length + normal.length + low.length > 0 && this.#inFlight < this.current)
+      this.#turns[this.#turn++ % this.#turns.length]?.calls.take()?.fire()
+  }
+
+  #shedOverdue(): void {
+    const nowMs = this.#runtime.monotonicNowMs()
+    for (const { calls } of Object.values(this.#queues))
+      for (let call = calls.take(nowMs); call; call = calls.take(nowMs)) call.fire()
+  }
+
+  #shed(queue: Queue): Promise<never> {
+    queue.shed += 1
+    this.#recordOverload()
+    return Promise.reject(SHED)
+  }
+
+  #recordOverload(): void {
+    if (!this.isOverloaded)
+      this.#log.warn('the store is overloaded, so calls are being delayed or rejected', {
+        remedy: 'if this lasts, add capacity to the store; see GamemeshStoreOverloaded in docs/runbook.md',
+      })
+    this.#overloadedAtMs = this.#runtime.monotonicNowMs()
+  }
+}

@@ -1,0 +1,144 @@
+import { DeadlineExceededError, OperatingError } from '../../base/errors.ts'
+import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
+import type { MatchStore } from '../matches/ports.ts'
+import type { PlayerStore } from '../players/player-store.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
+import type { SessionStore } from '../sessions/ports.ts'
+import { type StoreCall, StoreLimit } from '../storage/store-limit.ts'
+import type { Metrics, StoreOutcome } from '../telemetry/metrics.ts'
+import type { ComposeDeps } from './deps.ts'
+
+export interface LimitedDeps extends ComposeDeps {
+  readonly storeLimit: StoreLimit
+}
+
+type Measure = <T>(operation: string, deadline: Deadline, work: () => Promise<T>) => Promise<T>
+/** `priority` applies unless the deadline has its own. */
+type Run = <T>(operation: string, priority: Priority, deadline: Deadline, call: StoreCall<T>) => Promise<T>
+
+/**
+ * Sends the store calls through one `StoreLimit`, and measures them.
+ *
+ * The server registry and health checks never wait in its queues. If overload could delay a lease renewal or fail a
+ * readiness probe, healthy servers would be taken out of service, and moving their players would add to the load.
+ */
+export function limitStores(deps: ComposeDeps): LimitedDeps {
+  const { store, auditStore, players, matchmaking, metrics, runtime, log } = deps
+  const storeLimit = new StoreLimit(runtime, log)
+  const measure = createMeasure(runtime, metrics)
+  const run: Run = (operation, priority, deadline, call) =>
+    storeLimit.run(operation, deadline.priority ?? priority, deadline, (waitedMs) =>
+      measure(operation, deadline, () => call(waitedMs)),
+    )
+  return {
+    ...deps,
+    storeLimit,
+    store: limitSessionStore(store, run, measure),
+    players: limitPlayerStore(players, run),
+    matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run) },
+    ...(auditStore && {
+      auditStore: {
+        find: (sessionId, nowMs, deadline) =>
+          storeLimit.run('find', 'low', deadline, () => auditStore.find(sessionId, nowMs, deadline)),
+        wasDeleted: (session, deadline) =>
+          storeLimit.run('was_deleted', 'low', deadline, () => auditStore.wasDeleted(session, deadline)),
+      },
+    }),
+  }
+}
+
+/** Records the duration and outcome of each store operation in the metrics and in the request trace. */
+function createMeasure(runtime: Runtime, metrics: Metrics): Measure {
+  return async (operation, deadline, work) => {
+    const span = deadline.span?.startCall(`store ${operation}`)
+    const startedAtMs = runtime.monotonicNowMs()
+    let outcome: StoreOutcome = 'ok'
+    try {
+      return await work()
+    } catch (error) {
+      outcome = classify(error)
+      throw error
+    } finally {
+      metrics.storeOperationFinished(operation, outcome, (runtime.monotonicNowMs() - startedAtMs) / 1000)
+      span?.end({ 'gamemesh.outcome': outcome }, outcome === 'unavailable' || outcome === 'unknown')
+    }
+  }
+}
+
+function limitPlayerStore(store: PlayerStore, run: Run): PlayerStore {
+  return {
+    write: (id, write, nowNanos, deadline) =>
+      run('write_player', 'normal', deadline, () => store.write(id, write, nowNanos, deadline)),
+    removeScore: (id, endedSessions, nowNanos, deadline) =>
+      run('remove_score', 'normal', deadline, () => store.removeScore(id, endedSessions, nowNanos, deadline)),
+    erase: (id, endedSessions, nowNanos, deadline) =>
+      run('erase_player', 'normal', deadline, () => store.erase(id, endedSessions, nowNanos, deadline)),
+    read: (ids, deadline) => run('read_players', 'normal', deadline, () => store.read(ids, deadline)),
+    best: (limit, deadline) => run('best_players', 'normal', deadline, () => store.best(limit, deadline)),
+    readProtectedMetadata: (id, deadline) =>
+      run('read_protected_metadata', 'normal', deadline, () => store.readProtectedMetadata(id, deadline)),
+    writeProtectedMetadata: (id, json, nowNanos, deadline) =>
+      run('write_protected_metadata', 'normal', deadline, () =>
+        store.writeProtectedMetadata(id, json, nowNanos, deadline),
+      ),
+  }
+}
+
+function limitMatchStore(store: MatchStore, run: Run): MatchStore {
+  return {
+    read: (table, key, level, deadline) =>
+      run(`read_${table}${level === 'serial' ? '_serial' : ''}`, 'normal', deadline, () =>
+        store.read(table, key, level, deadline),
+      ),
+    compareAndSet: (table, key, expected, row, deadline) =>
+      run(`write_${table}`, 'normal', deadline, () =>
+        store.compareAndSet(table, key, expected, row, deadline),
+      ),
+    deleteTicket: (userId, expected, deadline) =>
+      run('delete_ticket', 'normal', deadline, () => store.deleteTicket(userId, expected, deadline)),
+    addReport: (matchId, epoch, userId, deadline) =>
+      run('add_report', 'normal', deadline, () => store.addReport(matchId, epoch, userId, deadline)),
+    listReports: (matchId, epoch, deadline) =>
+      run('list_reports', 'normal', deadline, () => store.listReports(matchId, epoch, deadline)),
+  }
+}
+
+function limitSessionStore(store: SessionStore, run: Run, measure: Measure): SessionStore {
+  return {
+    start: (command, deadline) => run('start', 'normal', deadline, () => store.start(command, deadline)),
+    exit: (sessionId, nowMs, deadline, owner) =>
+      run('exit', 'normal', deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
+    keepAlive: (sessionId, nowMs, deadline, owner, known) =>
+      // The store compares this time with the session's expiry to detect a race, so the time must be current.
+      run('keep_alive', 'high', deadline, (waitedMs) =>
+        store.keepAlive(sessionId, nowMs + Math.floor(waitedMs), deadline, owner, known),
+      ),
+    move: (sessionId, command, deadline, known) =>
+      run('move', 'high', deadline, () => store.move(sessionId, command, deadline, known)),
+    listMoves: (sessionId, deadline) =>
+      run('list_moves', 'normal', deadline, () => store.listMoves(sessionId, deadline)),
+    find: (sessionId, nowMs, deadline, owner) =>
+      run('find', 'normal', deadline, () => store.find(sessionId, nowMs, deadline, owner)),
+    listByUser: (query, deadline) =>
+      run('list_of_user', 'normal', deadline, () => store.listByUser(query, deadline)),
+    listActive: (query, deadline) =>
+      run('list_active', 'normal', deadline, () => store.listActive(query, deadline)),
+    countActive: (region, deadline) =>
+      run('count_active', 'low', deadline, () => store.countActive(region, deadline)),
+    activeRegions: (deadline) => run('active_regions', 'low', deadline, () => store.activeRegions(deadline)),
+    expireDue: (query, deadline) =>
+      run('expire_over', 'low', deadline, () => store.expireDue(query, deadline)),
+    deleteEnded: (query, deadline) =>
+      run('delete_ended', 'low', deadline, () => store.deleteEnded(query, deadline)),
+    eraseUser: (userId, deadline) =>
+      run('erase_user', 'normal', deadline, () => store.eraseUser(userId, deadline)),
+    check: (deadline) => measure('check', deadline, () => store.check(deadline)),
+    close: () => store.close(),
+  }
+}
+
+function classify(error: unknown): StoreOutcome {
+  if (error instanceof OutcomeUnknownError) return 'unknown'
+  if (error instanceof StoreUnavailableError || error instanceof DeadlineExceededError) return 'unavailable'
+  return error instanceof OperatingError ? 'rejected' : 'unavailable'
+}
