@@ -12,8 +12,8 @@ export type State =
   | { readonly name: 'silent'; readonly link: Link; readonly sinceMs: number }
   /**
    * The server responds to pings but does not save the score, so it may be cut off from the store. The client is
-   * sending the score to other servers on trial sockets. It switches only to a server that saves the score, and so
-   * stays where it is if the store has stalled for all servers.
+   * sending the score to other servers on trial sockets. It switches only to a server that saves the score or sends
+   * `busy`, and so stays where it is if the store has stalled for all servers.
    */
   | { readonly name: 'stalled'; readonly link: Link; readonly sinceMs: number }
   | { readonly name: 'closed'; readonly link?: never }
@@ -27,7 +27,7 @@ export type Event =
   /** A message arrived on the current socket. */
   | { readonly type: 'received' }
   | { readonly type: 'scoreOverdue'; readonly sinceMs: number }
-  /** The current server responded to a score. */
+  /** The current server saved or rejected a score, or sent `busy`. */
   | { readonly type: 'scoreHandled' }
   /** The game or a server ended the connection for good. */
   | { readonly type: 'ended' }

@@ -1,6 +1,7 @@
 import { type Event, nextState, type State } from './connection-state.ts'
 import { Dialer } from './dialer.ts'
 import { ABNORMAL, Link, type LinkListener, TIMED_OUT } from './link.ts'
+import type { RetryBudget } from './retry-budget.ts'
 import { markFailed, type Server, type Servers } from './servers.ts'
 
 const TICK_MS = 500
@@ -56,20 +57,25 @@ interface ConnectionHooks {
  */
 export class Connection {
   readonly #servers: Servers
+  readonly #budget: RetryBudget
   readonly #hooks: ConnectionHooks
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS)
-  readonly #dialer = new Dialer({
-    candidates: () => this.#candidates(),
-    open: (server) => this.#open(server),
-  })
+  readonly #dialer: Dialer
   readonly #maxUnsavedTicks = MIN_UNSAVED_TICKS + Math.floor(Math.random() * UNSAVED_JITTER_TICKS)
   #state: State = { name: 'offline' }
   #unsavedTicks = 0
   #wasTokenRejected = false
 
-  constructor(servers: Servers, hooks: ConnectionHooks) {
+  constructor(servers: Servers, budget: RetryBudget, hooks: ConnectionHooks) {
     this.#servers = servers
+    this.#budget = budget
     this.#hooks = hooks
+    this.#dialer = new Dialer({
+      budget,
+      isTrial: () => this.#state.name === 'stalled',
+      candidates: () => this.#candidates(),
+      open: (server) => this.#open(server),
+    })
     globalThis.addEventListener?.('online', this.#checkConnection)
     globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
     this.#dialer.search()
@@ -86,14 +92,20 @@ export class Connection {
     this.#dispatch({ type: 'scoreHandled' })
   }
 
+  /** Handles a `busy` message, which restarts the wait for the score. */
+  serverBusy(): void {
+    this.#budget.markBusy()
+    this.scoreSaved()
+  }
+
   /** Switches to a server in the session's region. The current socket stays open until the new socket is ready. */
   moveToRegion(): void {
     const state = this.#state
     const { attempts } = this.#dialer
     const server = this.#regionServer()
     if (state.name !== 'live' || !server) return
-    if ([state.link, ...attempts].every((link) => link.server.region !== server.region))
-      attempts.add(this.#open(server))
+    if ([state.link, ...attempts].some((link) => link.server.region === server.region)) return
+    if (this.#budget.trySpendOnOptional()) attempts.add(this.#open(server))
   }
 
   close(): void {
@@ -167,12 +179,12 @@ export class Connection {
     closed: (link, code) => this.#handleClose(link, code),
   }
 
-  /** An attempt succeeds with its first message. A trial succeeds only when it saves the score. */
+  /** An attempt succeeds with its first message. A trial succeeds only when its server shows that it can write. */
   #handleMessage(link: Link, text: string): void {
     const state = this.#state
     const isAttempt = link !== state.link
     if (isAttempt && state.name === 'stalled') {
-      if (JSON.parse(text).type !== 'saved') return
+      if (!['saved', 'busy'].includes(JSON.parse(text).type)) return
       markFailed(state.link.server)
     }
     link.confirm()
@@ -202,13 +214,16 @@ export class Connection {
     if (!isAttempt) return this.#dispatch({ type: 'lost', code })
     if (name === 'live') return
     this.#dialer.retry(pauseMs(code))
-    if (this.#dialer.failures % 8 === 4) this.#hooks.failing()
+    if (name !== 'stalled' && this.#dialer.failures % 8 === 4) this.#hooks.failing()
   }
 
   /** Runs when the device comes online or the page's visibility changes. */
   readonly #checkConnection = () => {
-    if (this.#state.link) this.#state.link.ping()
-    else if (this.#dialer.attempts.size === 0) this.#dialer.search()
+    if (this.#state.link) return this.#state.link.ping()
+    if (this.#dialer.attempts.size > 0) return
+    // This attempt is free, because a device that was offline has spent its budget without reaching a server.
+    this.#budget.add(1)
+    this.#dialer.search()
   }
 
   #tick(): void {

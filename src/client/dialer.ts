@@ -1,11 +1,18 @@
 import { retryDelayMs } from './http.ts'
 import type { Link } from './link.ts'
+import type { RetryBudget } from './retry-budget.ts'
 import { markFailed, type Server } from './servers.ts'
 
 /** If a connection attempt takes this long, the client also tries the next server. */
 const NEXT_SERVER_AFTER_MS = 1_500
+/** The bounds of the backoff between two rounds of trials. */
+const FIRST_TRIAL_PAUSE_MS = 8_000
+const MAX_TRIAL_PAUSE_MS = 30_000
 
 interface DialerDeps {
+  readonly budget: RetryBudget
+  /** Returns true if the attempts are trials, which means that the player is still connected. */
+  isTrial(): boolean
   /** Returns the servers to try, in order of preference. */
   candidates(): readonly Server[]
   open(server: Server): Link
@@ -20,6 +27,7 @@ export class Dialer {
   readonly #deps: DialerDeps
   /** The servers that have had their turn in this round. */
   readonly #tried = new Set<Server>()
+  #trialRounds = 0
   /** The timer that starts the next attempt. */
   #timer: ReturnType<typeof setTimeout> | undefined
 
@@ -29,7 +37,7 @@ export class Dialer {
 
   /** Begins a new search, with the best candidate and without backoff. */
   search(delayMs = 0): void {
-    this.failures = 0
+    this.failures = this.#trialRounds = 0
     this.#tried.clear()
     if (delayMs > 0) this.#tryNextAfter(delayMs)
     else this.#tryNext()
@@ -57,14 +65,29 @@ export class Dialer {
   }
 
   #tryNext(): void {
-    const inUse = [...this.attempts].map(({ server }) => server)
-    const servers = this.#deps.candidates().filter((server) => !inUse.includes(server))
-    if (servers.every((server) => this.#tried.has(server))) this.#tried.clear()
+    const attempts = [...this.attempts]
+    const servers = this.#deps
+      .candidates()
+      .filter((server) => attempts.every((link) => link.server !== server))
+    if (servers.every((server) => this.#tried.has(server))) {
+      if (this.#deps.isTrial()) return this.#pauseTrials()
+      this.#tried.clear()
+    }
     const server = servers.find((candidate) => !this.#tried.has(candidate))
     if (!server) return
+    // While an attempt waits for the store, another attempt would only repeat its reads.
+    if (attempts.some((link) => link.isQueued) || !this.#deps.budget.trySpend())
+      return this.#tryNextAfter(retryDelayMs(0, NEXT_SERVER_AFTER_MS))
     this.#tried.add(server)
     this.attempts.add(this.#deps.open(server))
     this.#tryNextAfter(NEXT_SERVER_AFTER_MS + 2 * (server.latencyMs ?? 0))
+  }
+
+  /** Every server has had a trial. Once they have all failed, the store has probably stalled for all servers. */
+  #pauseTrials(): void {
+    if (this.attempts.size > 0) return
+    this.#tried.clear()
+    this.#tryNextAfter(retryDelayMs(this.#trialRounds++, FIRST_TRIAL_PAUSE_MS, MAX_TRIAL_PAUSE_MS))
   }
 
   #tryNextAfter(ms: number): void {

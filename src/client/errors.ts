@@ -17,13 +17,16 @@ export class GamemeshError extends Error {
   readonly requestId: string | undefined
   /** The server's problem document. Some codes add fields to it, such as `ticket`. */
   readonly problem: Problem | undefined
+  /** How long to wait before trying again, from the `Retry-After` header. Zero if the server did not say. */
+  readonly retryAfterMs: number
 
-  constructor(code: string, message: string, status?: number, problem?: Problem) {
+  constructor(code: string, message: string, status?: number, problem?: Problem, retryAfterMs = 0) {
     super(message)
     this.name = 'GamemeshError'
     this.code = code
     this.status = status
     this.requestId = problem?.request_id
     this.problem = problem
+    this.retryAfterMs = retryAfterMs
   }
 }

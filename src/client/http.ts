@@ -1,16 +1,17 @@
 import { INVALID_ARGUMENT } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
+import { RetryBudget } from './retry-budget.ts'
 
 export const ATTEMPT_TIMEOUT_MS = 5_000
-export const RETRY_BUDGET_MS = 30_000
+export const RETRY_TIMEOUT_MS = 30_000
 const BASE_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 5_000
 
 export const UNEXPECTED_RESPONSE = 'unexpected_response'
 
 /** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
-export function retryDelayMs(attempt: number): number {
-  return Math.min(MAX_BACKOFF_MS, BASE_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
+export function retryDelayMs(attempt: number, baseMs = BASE_BACKOFF_MS, maxMs = MAX_BACKOFF_MS): number {
+  return Math.min(maxMs, baseMs * 2 ** attempt) * (0.5 + Math.random() / 2)
 }
 
 /** Avoids `crypto.randomUUID`, which is not available on pages served over plain HTTP. */
@@ -45,10 +46,17 @@ export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
   return code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
 }
 
-/** Retries `work` after transient failures, until the retry budget is exhausted or the signal aborts. */
-export async function retry<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  const deadlineMs = Date.now() + RETRY_BUDGET_MS
-  for (let attempt = 0; ; attempt++) {
+/**
+ * Retries `work` after transient failures, for `RETRY_TIMEOUT_MS` or until the signal aborts. Each retry waits for its
+ * backoff, for the time that the server requested, and for the budget.
+ */
+export async function retry<T>(
+  work: () => Promise<T>,
+  signal: AbortSignal | undefined,
+  budget = new RetryBudget(),
+): Promise<T> {
+  const deadlineMs = Date.now() + RETRY_TIMEOUT_MS
+  for (let attempt = 0; ;) {
     try {
       return await work()
     } catch (error) {
@@ -59,9 +67,13 @@ export async function retry<T>(work: () => Promise<T>, signal: AbortSignal | und
         error instanceof GamemeshError
           ? error
           : new GamemeshError('unreachable', 'The token function failed.')
-      if (!isTemporary(failure) || Date.now() > deadlineMs) throw failure
+      const earliestMs = Date.now() + failure.retryAfterMs * (1 + Math.random() / 2)
+      do {
+        if (!isTemporary(failure) || Math.max(Date.now(), earliestMs) > deadlineMs) throw failure
+        await sleep(Math.max(earliestMs - Date.now(), retryDelayMs(attempt++)), signal)
+        signal?.throwIfAborted()
+      } while (!budget.trySpend())
     }
-    await sleep(retryDelayMs(attempt), signal)
   }
 }
 
@@ -85,7 +97,8 @@ export async function fetchJson<T>(
   }
   if (response.ok && json) return json
   const { code = UNEXPECTED_RESPONSE, detail = `${url} is not a Gamemesh server.` } = json ?? {}
-  throw new GamemeshError(code, detail, response.status, json)
+  const retryAfterMs = 1_000 * Number(response.headers.get('retry-after')) || 0
+  throw new GamemeshError(code, detail, response.status, json, retryAfterMs)
 }
 
 /** Returns undefined if the body is not JSON, such as an error page from a proxy. */

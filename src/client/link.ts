@@ -1,5 +1,5 @@
 import { ATTEMPT_TIMEOUT_MS } from './http.ts'
-import { type Server, type Servers, silenceMs } from './servers.ts'
+import { CHECK_AFTER_MS, respondsToPing, type Server, type Servers, silenceMs } from './servers.ts'
 
 /**
  * The client pings the server after this many ticks without a message. The client counts ticks instead of elapsed time,
@@ -15,6 +15,11 @@ const HIDDEN_PING_AFTER_TICKS = 10
 const PONG_GRACE_MS = 250
 /** How long an unresponsive socket stays open while the client tries to connect to another server. */
 const SILENT_SOCKET_MS = 3_000
+/**
+ * How much longer an attempt may take once its server has responded to an HTTP ping. The time exceeds the server's own
+ * timeout, so that the client does not abandon a read that the store is about to complete.
+ */
+const ADMISSION_TIMEOUT_MS = 6_000
 /** The minimum time between token renewals. It also applies to retries of a failed renewal. */
 const MIN_RENEWAL_INTERVAL_MS = 5_000
 
@@ -45,6 +50,7 @@ export class Link {
   readonly #socket: WebSocket | undefined
   #listener: LinkListener | undefined
   #isConfirmed = false
+  #isServerUp = false
   /** The timeout of the connection attempt, or of the ping in flight. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #idleTicks = 0
@@ -71,7 +77,7 @@ export class Link {
       this.#after(0, () => this.#fail(LOCAL_FAILURE))
       return
     }
-    this.#after(ATTEMPT_TIMEOUT_MS, () => this.#fail(TIMED_OUT))
+    this.#after(CHECK_AFTER_MS + 2 * (server.latencyMs ?? 0), () => void this.#checkServer())
     socket.addEventListener('open', () => {
       this.#sendToken().then(
         () => this.#listener?.opened(this),
@@ -85,6 +91,11 @@ export class Link {
     // Node 20 fires no `close` event if the connection is refused.
     socket.addEventListener('error', () => this.#isConfirmed || this.#fail(ABNORMAL))
     socket.addEventListener('close', ({ code }) => this.#fail(code))
+  }
+
+  /** True while a server that is up has not admitted this link yet, because it is waiting for the store. */
+  get isQueued(): boolean {
+    return this.#isServerUp && this.inbox.length === 0
   }
 
   send(message: object): void {
@@ -128,6 +139,14 @@ export class Link {
     this.#listener = undefined
     clearTimeout(this.#timer)
     this.#socket?.close()
+  }
+
+  /** Finds out whether the server of a slow attempt is up. Browsers reveal nothing about a pending handshake. */
+  async #checkServer(): Promise<void> {
+    const timeOut = () => this.#fail(TIMED_OUT)
+    this.#after(ATTEMPT_TIMEOUT_MS - CHECK_AFTER_MS, timeOut)
+    this.#isServerUp = this.inbox.length === 0 && (await respondsToPing(this.server))
+    if (this.#isServerUp && this.#listener && !this.#isConfirmed) this.#after(ADMISSION_TIMEOUT_MS, timeOut)
   }
 
   #fail(code: number): void {

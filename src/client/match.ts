@@ -1,7 +1,7 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import { ATTEMPT_TIMEOUT_MS, isTemporary, newIdempotencyKey, RETRY_BUDGET_MS, sleep } from './http.ts'
+import { ATTEMPT_TIMEOUT_MS, isTemporary, newIdempotencyKey, RETRY_TIMEOUT_MS, sleep } from './http.ts'
 import type { Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
@@ -147,7 +147,7 @@ export class Match<State = unknown, Server = unknown> {
   async update(updater: (state: State | null) => State | undefined): Promise<void> {
     check(typeof updater === 'function', 'updater', 'be a function')
     await this.#enqueue(async () => {
-      const deadlineMs = Date.now() + RETRY_BUDGET_MS
+      const deadlineMs = Date.now() + RETRY_TIMEOUT_MS
       for (;;) {
         const { state_version = 0 } = this.#state
         // Pass a copy, so that the updater can safely modify its argument.

@@ -9,6 +9,7 @@ import {
   UNEXPECTED_RESPONSE,
   withTimeout,
 } from './http.ts'
+import { RetryBudget } from './retry-budget.ts'
 
 /** A region that accepts sessions. */
 export interface Region {
@@ -51,6 +52,14 @@ interface RequestOptions {
   readonly order?: () => readonly Server[]
   /** Called each time the request is sent to a server. */
   readonly onSend?: () => void
+  /** The session's budget. A request that precedes its session gets a new budget. */
+  readonly budget?: RetryBudget
+}
+
+interface Route {
+  readonly order: () => readonly Server[]
+  readonly onSend: (server: Server) => void
+  readonly budget: RetryBudget
 }
 
 const REGIONS_PATH = '/game/regions'
@@ -69,13 +78,15 @@ const MAX_MEASUREMENT_WAIT_MS = 1_500
 /** How long a latency measurement or a recorded server failure stays valid. */
 const MEMORY_MS = 15_000
 /** After this long without a response, the client pings the server to find out whether it is slow or down. */
-const CHECK_AFTER_MS = 500
+export const CHECK_AFTER_MS = 500
 const SILENCE_MS = 1_000
 /**
  * The extra time that a request gets if its server is slow but still responds to pings. Sending the request to a second
  * server too early would cause contention in the store.
  */
 const SLOW_SERVER_MS = 2_500
+/** Each successful request adds this many tokens to the retry budget, so that an active client can retry more. */
+const TOKENS_PER_SUCCESS = 0.2
 
 export function markFailed(server: Server): void {
   server.failedAtMs = performance.now()
@@ -84,6 +95,14 @@ export function markFailed(server: Server): void {
 /** Returns how long a healthy server can take to respond to a ping. */
 export function silenceMs({ latencyMs = 0 }: Server): number {
   return SILENCE_MS + 2 * latencyMs
+}
+
+/** Resolves to true if the server responds in time to a request that does not use the store. */
+export function respondsToPing(server: Server, signal: AbortSignal | null = null): Promise<boolean> {
+  return fetchJson(server.url + REGIONS_PATH, { signal }, Math.ceil(silenceMs(server))).then(
+    () => true,
+    () => false,
+  )
 }
 
 function byLatency(a: { readonly latencyMs?: number }, b: { readonly latencyMs?: number }): number {
@@ -173,8 +192,19 @@ export class Servers {
    * are idempotent.
    */
   request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
-    const { body, key, signal, onSend, order = () => this.ranked() } = options
-    return retry(async () => {
+    const { body, key, signal, onSend, order = () => this.ranked(), budget = new RetryBudget() } = options
+    const copies = new Map<Server, number>()
+    const copiesTo = (server: Server) => copies.get(server) ?? 0
+    const route: Route = {
+      // If the budget cuts a round short, the next round begins with the servers that were left out.
+      order: () => [...order()].sort((a, b) => copiesTo(a) - copiesTo(b)),
+      onSend(server) {
+        copies.set(server, copiesTo(server) + 1)
+        onSend?.()
+      },
+      budget,
+    }
+    const sendRound = async () => {
       const token = await this.token()
       const headers = {
         ...(body !== undefined && { 'content-type': 'application/json' }),
@@ -182,8 +212,9 @@ export class Servers {
         ...(token !== undefined && { authorization: `Bearer ${token}` }),
       }
       const init = { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) }
-      return sendToFirstResponder<T>(order, path, init, signal, onSend)
-    }, signal)
+      return sendToFirstResponder<T>(route, path, init, signal)
+    }
+    return retry(sendRound, signal, budget)
   }
 
   /** Measures the latencies again if they are outdated. Concurrent calls share one measurement. */
@@ -269,15 +300,15 @@ function errorToReport(previous: GamemeshError | undefined, error: GamemeshError
 }
 
 /**
- * Tries each server once, and returns the first result. When a server fails or stalls, the next server is tried. A
- * stalled request stays in flight, so that a client on a slow network still gets its response.
+ * Tries each server at most once, and returns the first result. When a server fails or stalls, the next server is
+ * tried if the budget allows it. A stalled request stays in flight, so that a client on a slow network still gets its
+ * response.
  */
 function sendToFirstResponder<T>(
-  order: () => readonly Server[],
+  { order, onSend, budget }: Route,
   path: string,
   init: RequestInit,
   callerSignal: AbortSignal | undefined,
-  onSend: (() => void) | undefined,
 ): Promise<T> {
   const tried = new Set<Server>()
   const done = new AbortController()
@@ -285,47 +316,49 @@ function sendToFirstResponder<T>(
   let inFlight = 0
   let failure: GamemeshError | undefined
   return new Promise<T>((resolve, reject) => {
-    const tryNext = async () => {
+    const tryNext = async (maySend: () => boolean) => {
       const server = order().find((candidate) => !tried.has(candidate))
-      if (!server) return inFlight > 0 || reject(failure)
+      if (!server || !maySend()) return inFlight > 0 || reject(failure)
       tried.add(server)
-      onSend?.()
+      onSend(server)
       inFlight += 1
       let isWaiting = true
-      void waitForStall(server, signal, () => isWaiting).then(() => {
-        if (!isWaiting || signal.aborted) return
+      const mayHedge = () => isWaiting && !signal.aborted && !budget.isBusy
+      void waitForStall(server, signal, mayHedge).then((isStalled) => {
+        if (!isStalled) return
         markFailed(server)
-        void tryNext()
+        void tryNext(() => budget.trySpendOnOptional())
       })
       try {
         resolve(await fetchJson<T>(server.url + path, { ...init, signal }))
         server.failedAtMs = undefined
+        budget.add(TOKENS_PER_SUCCESS)
       } catch (thrown) {
         const error = thrown as GamemeshError
-        if (signal.aborted || (!isTemporary(error) && error.code !== UNEXPECTED_RESPONSE))
-          return reject(error)
+        const isWrongAddress = !isTemporary(error) && error.code === UNEXPECTED_RESPONSE
+        if (signal.aborted || !(isTemporary(error) || isWrongAddress)) return reject(error)
+        // Another server is no remedy for the player's rate limit or for a slow store.
+        const mustWait = error.code === 'rate_limited' || (budget.isBusy && error.retryAfterMs > 0)
         // A 429 does not mean that the server has failed. It means that the region is full or draining, or that the
         // player is rate limited.
-        if (error.status !== 429) markFailed(server)
+        if (error.status !== 429 && !mustWait) markFailed(server)
         failure = errorToReport(failure, error)
         inFlight -= 1
-        void tryNext()
+        void tryNext(() => isWrongAddress || (!mustWait && budget.trySpend()))
       } finally {
         isWaiting = false
       }
     }
-    void tryNext()
+    void tryNext(() => true)
   }).finally(() => done.abort())
 }
 
-/** Resolves when a request is considered stalled. The request gets extra time if its server responds to a ping. */
-async function waitForStall(server: Server, signal: AbortSignal, isWaiting: () => boolean): Promise<void> {
+/** Resolves to true if a request stalls while `mayHedge` holds. It gets extra time if its server responds to a ping. */
+async function waitForStall(server: Server, signal: AbortSignal, mayHedge: () => boolean): Promise<boolean> {
   await sleep(CHECK_AFTER_MS + (server.latencyMs ?? 0), signal)
-  if (signal.aborted || !isWaiting()) return
-  await fetchJson(server.url + REGIONS_PATH, { signal }, Math.ceil(silenceMs(server))).then(
-    () => sleep(SLOW_SERVER_MS, signal),
-    () => {},
-  )
+  if (!mayHedge()) return false
+  if (await respondsToPing(server, signal)) await sleep(SLOW_SERVER_MS, signal)
+  return mayHedge()
 }
 
 /**

@@ -2,9 +2,10 @@ import { check, checkMetadata, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import { RETRY_BUDGET_MS, withTimeout } from './http.ts'
+import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match } from './match.ts'
 import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
+import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 import { type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
@@ -100,6 +101,7 @@ export class GameSession {
   readonly id: string
   readonly userId: string
   readonly #servers: Servers
+  readonly #budget = new RetryBudget()
   readonly #connection: Connection
   readonly #outbox = new Outbox((message): boolean => this.#connection.send(message))
   readonly #events = new Emitter<SessionEvents>([
@@ -138,13 +140,18 @@ export class GameSession {
     this.#tickets = new Tickets({
       userId: this.userId,
       stopped: this.#stop.signal,
+      budget: this.#budget,
       request: (method, path, options) =>
-        servers.request(method, path, { ...options, order: () => servers.ranked(this.region) }),
+        servers.request(method, path, {
+          ...options,
+          budget: this.#budget,
+          order: () => servers.ranked(this.region),
+        }),
       latencies: () => Object.fromEntries(servers.latencies),
       matched: (match) => this.#events.emit('match', match),
     })
     if (ticket) this.#tickets.apply(ticket)
-    this.#connection = new Connection(servers, {
+    this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
       unsavedScore: () => this.#pendingScore,
@@ -246,10 +253,13 @@ export class GameSession {
    * no server confirms the exit, the promise rejects and the session may still be active.
    */
   async exit(): Promise<void> {
-    await withTimeout(RETRY_BUDGET_MS, Promise.allSettled([this.saved(), this.#tickets.cancel()]))
+    await withTimeout(RETRY_TIMEOUT_MS, Promise.allSettled([this.saved(), this.#tickets.cancel()]))
     if (this.#state.status !== 'active') return
     const body = { session_id: this.id }
-    const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
+    const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', {
+      body,
+      budget: this.#budget,
+    })
     this.#state = { ...this.#state, status }
     this.#markEnded(status)
   }
@@ -290,7 +300,7 @@ export class GameSession {
   #handleMessage(message: Message): void {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
     else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
-    else if (message.type === 'busy') this.#connection.scoreSaved()
+    else if (message.type === 'busy') this.#connection.serverBusy()
     else if (message.type === 'players') {
       for (const player of message.players ?? []) this.#events.emit('player', player)
       for (const id of message.removed ?? []) this.#events.emit('removed', { id })
@@ -339,9 +349,11 @@ export class GameSession {
 
   /** Checks over HTTP whether the session still exists, and stops the client if it does not. */
   async #checkSessionExists(): Promise<void> {
+    // The check cannot wait for a token, because the connection attempts would always get the token first.
+    this.#budget.add(-1)
     try {
       const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
-      await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal })
+      await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal, budget: this.#budget })
     } catch (error) {
       // Check the error code, not the status, because a proxy can also return 404.
       if (error instanceof GamemeshError && error.code === 'session_not_found') this.#markEnded('not_found')

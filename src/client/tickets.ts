@@ -2,6 +2,7 @@ import { check, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
 import { Match, type MatchDeps, type MatchSnapshot } from './match.ts'
+import type { RetryBudget } from './retry-budget.ts'
 import { loadItem, saveItem } from './storage.ts'
 
 export interface PlayOptions {
@@ -32,6 +33,7 @@ export interface Ticket {
 }
 
 interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
+  readonly budget: RetryBudget
   latencies(): Record<string, number>
   matched(match: Match): void
 }
@@ -250,7 +252,14 @@ export class Tickets {
     clearTimeout(this.#pollTimer)
     if (!this.#isOpen || this.#deps.stopped.aborted) return
     const delayMs = this.#ticket?.match?.join_token ? GAME_SERVER_POLL_MS : POLL_MS
-    this.#pollTimer = setTimeout(() => void this.#request('GET').catch(() => this.#schedulePoll()), delayMs)
+    this.#pollTimer = setTimeout(() => this.#poll(), delayMs)
+  }
+
+  /** A busy server can reach its store, so its feed needs no fallback. */
+  #poll(): void {
+    const { budget } = this.#deps
+    if (budget.isBusy || !budget.trySpend()) this.#schedulePoll()
+    else this.#request('GET').catch(() => this.#schedulePoll())
   }
 
   #remember(number: number): void {

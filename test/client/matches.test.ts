@@ -26,7 +26,12 @@ beforeEach(() => {
     const body = JSON.parse((init?.body as string | undefined) ?? '{}')
     requests.push({ action, body })
     const [status, json] = await respond(action, body)
-    return { ok: status < 300, status, text: async () => JSON.stringify(json) } as Response
+    return {
+      ok: status < 300,
+      status,
+      headers: new Headers(),
+      text: async () => JSON.stringify(json),
+    } as Response
   }
   const servers = new Servers([], undefined)
   servers.add('http://game.example', 'eu').latencyMs = 12
