@@ -9,10 +9,32 @@ const MAX_BACKOFF_MS = 500
 /** The maximum number of attempts per statement. Reads that check whether a write was applied have no such limit. */
 const MAX_ATTEMPTS = 3
 
+/** The retry budget holds this many retries, and each successful statement earns a fraction of one. */
+const MAX_SAVED_RETRIES = 50
+const RETRIES_PER_SUCCESS = 0.1
+
 /** Exponential backoff with jitter, so that competing writes for the same user do not retry in lockstep. */
 export function backoffMs(random: RandomStream, attempt: number): number {
   const maxMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** attempt)
   return between(random, maxMs / 2, maxMs)
+}
+
+/**
+ * Limits the retries of many calls to a fraction of their successful statements. Occasional failures are retried, but
+ * during an outage each call sends only one statement.
+ */
+export class RetryBudget {
+  #retries = MAX_SAVED_RETRIES
+
+  earn(): void {
+    this.#retries = Math.min(MAX_SAVED_RETRIES, this.#retries + RETRIES_PER_SUCCESS)
+  }
+
+  trySpend(): boolean {
+    if (this.#retries < 1) return false
+    this.#retries -= 1
+    return true
+  }
 }
 
 /**
@@ -23,11 +45,14 @@ export class Call {
   readonly deadline: Deadline
   readonly #runtime: Runtime
   readonly #random: RandomStream
+  readonly #budget: RetryBudget
   #mayHaveWritten = false
   #hasQueried = false
   #failures = 0
 
-  constructor(deadline: Deadline, runtime: Runtime) {
+  /** Calls that serve requests must share a `budget`. Background work is bounded by its own pace. */
+  constructor(deadline: Deadline, runtime: Runtime, budget = new RetryBudget()) {
+    this.#budget = budget
     this.deadline = deadline
     this.#runtime = runtime
     this.#random = runtime.random('cassandra-retry')
@@ -35,7 +60,7 @@ export class Call {
 
   /** Returns a new call with the same deadline but its own retry state. */
   fork(): Call {
-    return new Call(this.deadline, this.#runtime)
+    return new Call(this.deadline, this.#runtime, this.#budget)
   }
 
   /** True if a conditional write was retried because its outcome was unknown. */
@@ -51,10 +76,12 @@ export class Call {
     for (let attempt = 0; ; attempt++) {
       this.#beforeStatement()
       try {
-        return await statement()
+        const result = await statement()
+        this.#budget.earn()
+        return result
       } catch (error) {
         if (!(error instanceof StoreUnavailableError)) throw error
-        if (!this.#mayHaveWritten && attempt + 1 >= MAX_ATTEMPTS) throw error
+        if (!this.#mayHaveWritten && !this.#mayRetry(attempt + 1)) throw error
       }
       await this.#backOff(attempt)
     }
@@ -66,9 +93,10 @@ export class Call {
       this.#beforeStatement()
       this.#mayHaveWritten = true
       try {
-        return await statement()
+        await statement()
+        return this.#budget.earn()
       } catch (error) {
-        if (!(error instanceof StoreUnavailableError) || attempt >= MAX_ATTEMPTS) throw error
+        if (!(error instanceof StoreUnavailableError) || !this.#mayRetry(attempt)) throw error
       }
       await this.#backOff(attempt)
     }
@@ -86,10 +114,11 @@ export class Call {
     // Only "not-sent" guarantees that nothing was written. Even a "rejected" write may have succeeded, because a
     // duplicate of the write may have been applied first.
     if (outcome.kind === 'not-sent') this.#mayHaveWritten = wroteEarlier
-    if (outcome.kind === 'not-sent' && !wroteEarlier && this.#failures + 1 >= MAX_ATTEMPTS) {
+    if (outcome.kind === 'not-sent' && !wroteEarlier && !this.#mayRetry(this.#failures + 1)) {
       throw new StoreUnavailableError(`Cassandra cannot accept the write: ${outcome.reason}`)
     }
     if (outcome.kind === 'not-sent' || outcome.kind === 'unknown') await this.#backOff(this.#failures++)
+    else this.#budget.earn()
     return outcome
   }
 
@@ -108,6 +137,10 @@ export class Call {
     return new StoreUnavailableError(`Cassandra did not respond in time: ${errorMessage(error)}`, {
       cause: error,
     })
+  }
+
+  #mayRetry(attempts: number): boolean {
+    return attempts < MAX_ATTEMPTS && this.#budget.trySpend()
   }
 
   #beforeStatement(): void {

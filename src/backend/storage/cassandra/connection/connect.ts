@@ -44,7 +44,7 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
     for (let attempt = 0; !deadline.expired; attempt++) {
       const localDataCenter =
         options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
-      const policy = new LocalFirstPolicy(localDataCenter, () => runtime.monotonicNowMs())
+      const policy = new LocalFirstPolicy(localDataCenter, runtime)
       const connectResult = await open(options, sslOptions, policy, deadline, log)
       if ('connection' in connectResult) return connectResult.connection
       reason = connectResult.reason ?? reason
@@ -107,7 +107,7 @@ async function detectDataCenter(
   if (options.contactPoints.length === 1) return undefined
   const deadline = runtime.deadline(DATA_CENTER_PROBE_TIMEOUT_MS)
   const probeDataCenter = async (contactPoint: string) => {
-    const policy = new LocalFirstPolicy(undefined, () => runtime.monotonicNowMs())
+    const policy = new LocalFirstPolicy(undefined, runtime)
     const client = newClient({ ...options, contactPoints: [contactPoint] }, sslOptions, policy, log)
     const connectPromise = client.connect()
     try {

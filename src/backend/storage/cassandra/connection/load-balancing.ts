@@ -1,4 +1,6 @@
 import cassandra from 'cassandra-driver'
+import type { Runtime } from '../../../../base/runtime-port.ts'
+import { closeOnlySilentConnections } from './frozen-nodes.ts'
 
 const { policies, types } = cassandra
 
@@ -23,11 +25,11 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   #lastHosts: readonly cassandra.Host[] = []
   readonly #replacedHosts: cassandra.Host[] = []
   #changedAtMs = 0
-  readonly #nowMs: () => number
+  readonly #runtime: Runtime
 
-  constructor(localDataCenter: string | undefined, nowMs: () => number) {
+  constructor(localDataCenter: string | undefined, runtime: Runtime) {
     super()
-    this.#nowMs = nowMs
+    this.#runtime = runtime
     this.#localDataCenter = localDataCenter
   }
 
@@ -91,13 +93,14 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
    */
   #currentHosts(): readonly cassandra.Host[] {
     const hosts = this.#hosts?.values() ?? []
-    const nowMs = this.#nowMs()
+    const nowMs = this.#runtime.monotonicNowMs()
     // The driver returns the same array until a host changes.
     if (hosts !== this.#lastHosts) {
       const hostsByAddress = new Map(hosts.map((host) => [host.address, host]))
       const replacedHosts = this.#lastHosts.filter(
         (host) => (hostsByAddress.get(host.address) ?? host) !== host,
       )
+      for (const host of hosts) closeOnlySilentConnections(host, this.#runtime)
       this.#replacedHosts.push(...replacedHosts)
       this.#changedAtMs = nowMs
       this.#lastHosts = hosts

@@ -9,7 +9,7 @@ import {
   type VersionedRow,
 } from '../../../matches/ports.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
-import { Call } from '../connection/call.ts'
+import { Call, RetryBudget } from '../connection/call.ts'
 import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import type { Statement } from '../connection/statement.ts'
@@ -28,6 +28,7 @@ interface MatchStoreDeps {
 export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
+  readonly #retryBudget = new RetryBudget()
 
   constructor(deps: MatchStoreDeps) {
     this.#deps = deps
@@ -88,7 +89,7 @@ export class CassandraMatchStore implements MatchStore {
   }
 
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#deps.runtime)
+    const call = new Call(deadline, this.#deps.runtime, this.#retryBudget)
     try {
       return await within(deadline, operationName, work(call))
     } catch (error) {

@@ -25,7 +25,7 @@ import {
   writeResult,
   type SessionRef,
 } from '../../../players/player-store.ts'
-import { boundedMap, Call } from '../connection/call.ts'
+import { boundedMap, Call, RetryBudget } from '../connection/call.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { entryFor, PlayerRanking } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow } from './player-rows.ts'
@@ -61,6 +61,7 @@ export class CassandraPlayerStore implements PlayerStore {
   readonly #tables: PlayerTables
   readonly #ranking: PlayerRanking
   readonly #queue = new UserQueue()
+  readonly #retryBudget = new RetryBudget()
 
   constructor({ client, keyspace, levels, runtime, log }: PlayerStoreDeps) {
     this.#runtime = runtime
@@ -259,7 +260,7 @@ export class CassandraPlayerStore implements PlayerStore {
 
   /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#runtime)
+    const call = new Call(deadline, this.#runtime, this.#retryBudget)
     try {
       return await within(deadline, operationName, work(call))
     } catch (error) {

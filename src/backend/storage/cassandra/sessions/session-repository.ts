@@ -37,7 +37,7 @@ import {
   type SessionRules,
 } from '../../../sessions/session.ts'
 import { ActiveList } from './active-list.ts'
-import { Call } from '../connection/call.ts'
+import { Call, RetryBudget } from '../connection/call.ts'
 import { DerivedRows } from './derived-rows.ts'
 import { Erasure } from '../deletion/erasure.ts'
 import { KeepAlives } from './keep-alives.ts'
@@ -90,6 +90,7 @@ export class SessionRepository implements SessionStore {
   readonly #rulesWatcher: RulesWatcher | undefined
   readonly #sweep: RepairSweep | undefined
   readonly #queue = new UserQueue()
+  readonly #retryBudget = new RetryBudget()
   readonly #inFlight = new Set<Promise<unknown>>()
   readonly #stop = new AbortController()
   #loops: Promise<unknown> = Promise.resolve()
@@ -342,7 +343,7 @@ export class SessionRepository implements SessionStore {
   /** Runs `work` and rejects if the deadline expires first. Writes that have already started still complete. */
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     if (this.#closing) throw new StoreUnavailableError('the session store is closed')
-    const call = new Call(deadline, this.#runtime)
+    const call = new Call(deadline, this.#runtime, this.#retryBudget)
     const workPromise = work(call)
     this.#inFlight.add(workPromise)
     const untrack = () => this.#inFlight.delete(workPromise)
