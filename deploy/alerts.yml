@@ -62,6 +62,17 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of queries from {{ $labels.server_region }} to Cassandra (or the embedded store) fail or take over 2.5 s'
 
+      # Shed calls never reach the store, so the two alerts above do not count them. An outage also sheds calls.
+      - alert: GamemeshStoreOverloaded
+        expr: >-
+          sum by (server_region) (rate(gamemesh_store_calls_shed_total[2m])) > 0
+          unless on (server_region) ALERTS{alertname="GamemeshStoreUnavailable"}
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Cassandra (or the embedded store) is overloaded: {{ $labels.server_region }} sheds {{ $value | humanize }} calls per second'
+
       # A store outage also opens breakers, and has its own alerts. A breaker closes only when a start succeeds, so
       # an open breaker without recent failures is not a problem.
       - alert: GamemeshBreakerOpen

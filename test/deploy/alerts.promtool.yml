@@ -92,6 +92,21 @@ tests:
           - { labels: '{alertname="GamemeshStoreFailing",server_region="eu"}', value: 1 }
       - { expr: *firing, eval_time: 25m, exp_samples: [] }
 
+  - name: the store is overloaded for us, only briefly for asia, and unavailable to eu
+    input_series:
+      - *main
+      - { series: 'gamemesh_store_calls_shed_total{server_region="us",priority="low"}', values: 0+600x20 }
+      - { series: 'gamemesh_store_calls_shed_total{server_region="asia",priority="low"}', values: 0 600x20 }
+      - { series: 'gamemesh_store_calls_shed_total{server_region="eu",priority="high"}', values: 0+600x20 }
+      - series: 'gamemesh_store_duration_seconds_count{server_region="eu",outcome="unavailable"}'
+        values: 0+6x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="GamemeshStoreOverloaded",server_region="us"}', value: 1 }
+          - { labels: '{alertname="GamemeshStoreUnavailable",server_region="eu"}', value: 1 }
+
   - name: a lone player or an incomplete party waits, and another queue is idle
     input_series:
       - *main

@@ -43,7 +43,10 @@ const ADDED_LABELS = ['instance', 'job']
 /** Prometheus generates these series itself. */
 const PROMETHEUS_SERIES: readonly Series[] = [
   { name: 'up', labels: { job: 'gamemesh', app: 'gamemesh-region' } },
-  ...alerts.map(({ alert }) => ({ name: 'ALERTS', labels: { alertname: alert, to_region: 'eu' } })),
+  ...alerts.map(({ alert }) => ({
+    name: 'ALERTS',
+    labels: { alertname: alert, to_region: 'eu', server_region: 'eu' },
+  })),
 ]
 
 /** Grafana replaces its variables before Prometheus gets the query. */

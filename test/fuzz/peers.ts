@@ -342,7 +342,7 @@ const targets: Record<string, Target<Main>> = {
   },
   async 'the statistics of a server for the console'({ runtime, advance }, mutate) {
     const sample = [slotAt(runtime.wallNowMs()) - 5, 3, 1, 2.5, 7]
-    const store = { kind: 'cassandra', latencyMs: 2, nodes: { up: 1, total: 3 } }
+    const store = { kind: 'cassandra', latencyMs: 2, isOverloaded: false, nodes: { up: 1, total: 3 } }
     const report = toJson(mutate({ region: 'eu', samples: [sample], store, sessions: [['id', 'ann', 1]] }))
     const member = { name: 'peer', address: PEER, status: 'alive', isSelf: false } as const
     const stats = new ClusterStats({

@@ -166,7 +166,8 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
   const available = regions.filter(({ status }) => status === 'available').length
   // The list is empty until the first check finishes, which takes seconds if the store is frozen.
   const isStoreHealthy =
-    storeHealth.value.length > 0 && storeHealth.value.every(({ latencyMs }) => latencyMs !== null)
+    storeHealth.value.length > 0 &&
+    storeHealth.value.every(({ latencyMs, isOverloaded }) => latencyMs !== null && !isOverloaded)
   const isHealthy = isStoreHealthy && unavailable === 0 && audit.lost.length === 0 && !isStalled
   const stateOf = (failures: number, total: number) =>
     failures > 0 ? 'bad' : isHealthy && total > 0 ? 'good' : undefined

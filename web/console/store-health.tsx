@@ -4,11 +4,19 @@ import { Table } from './table.tsx'
 
 const labels = strings.charts.store
 
-/** A banner that appears on every page, because a store outage causes errors on every page. */
+/** A banner that appears on every page, because a store outage or overload causes errors on every page. */
 export function StoreOutage() {
   const servers = storeHealth.value
   const failed = servers.filter(({ latencyMs }) => latencyMs === null)
-  if (!failed[0]) return null
+  if (!failed[0]) {
+    const overloaded = servers.find(({ isOverloaded }) => isOverloaded)
+    if (!overloaded) return null
+    return (
+      <p class="load-error warning" aria-live="polite">
+        <b>{labels.overloaded(labels.name(overloaded.kind))}</b> {labels.overloadHint}
+      </p>
+    )
+  }
   // The embedded store has one write lock, so a process that freezes during a write blocks every server.
   const mayBeLocked = failed[0].kind === 'embedded' && failed.length === servers.length
   return (
@@ -37,6 +45,11 @@ export function StoreHealth() {
   const failures = servers.filter(({ latencyMs }) => latencyMs === null).length
   const hasNodes = servers.some(({ nodes }) => nodes)
   const hasNodesDown = servers.some(({ nodes }) => nodes && nodes.up < nodes.total)
+  const warning = servers.some(({ isOverloaded }) => isOverloaded)
+    ? labels.overloaded(name)
+    : hasNodesDown
+      ? labels.degraded(name)
+      : undefined
   const isOnlyServer = (region: string) => servers.filter((one) => one.region === region).length === 1
   return (
     <section class="panel store-health" aria-label={labels.title}>
@@ -45,12 +58,10 @@ export function StoreHealth() {
         <span class="quiet">{labels.checking}</span>
       ) : (
         <>
-          <p class={failures > 0 ? 'bad' : hasNodesDown ? 'warning' : 'good'}>
+          <p class={failures > 0 ? 'bad' : warning ? 'warning' : 'good'}>
             {failures > 0
               ? labels.unavailable(name, failures, servers.length)
-              : hasNodesDown
-                ? labels.degraded(name)
-                : labels.available(name)}
+              : (warning ?? labels.available(name))}
           </p>
           <Table
             layout="compact"

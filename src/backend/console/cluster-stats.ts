@@ -36,6 +36,7 @@ const serverReport = z.object({
     .object({
       kind: boundedString(32),
       latencyMs: milliseconds.nullable(),
+      isOverloaded: z.boolean(),
       nodes: z.object({ up: count, total: count }).optional(),
     })
     .optional(),

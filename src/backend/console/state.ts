@@ -81,6 +81,8 @@ export interface StoreHealth {
   readonly kind: string
   /** The duration of the last health check, or null if the check failed. */
   readonly latencyMs: number | null
+  /** True if the server has recently had to delay or shed store calls. */
+  readonly isOverloaded: boolean
   readonly nodes?: { readonly up: number; readonly total: number } | undefined
 }
 

@@ -1,6 +1,7 @@
 import { type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { HasNodes } from '../storage/opened-store.ts'
+import type { StoreLimit } from '../storage/store-limit.ts'
 import type { StoreHealth } from './state.ts'
 
 const CHECK_TIMEOUT_MS = 2_000
@@ -15,14 +16,21 @@ export interface StoreInfo extends HasNodes {
 export class StoreMonitor {
   readonly #store: Pick<SessionStore, 'check'>
   readonly #info: StoreInfo
+  readonly #limit: Pick<StoreLimit, 'isOverloaded'>
   readonly #runtime: Runtime
   #latencyMs: number | null = null
   #checkedAtMs = -Infinity
   #isChecking = false
 
-  constructor(store: Pick<SessionStore, 'check'>, info: StoreInfo, runtime: Runtime) {
+  constructor(
+    store: Pick<SessionStore, 'check'>,
+    info: StoreInfo,
+    limit: Pick<StoreLimit, 'isOverloaded'>,
+    runtime: Runtime,
+  ) {
     this.#store = store
     this.#info = info
+    this.#limit = limit
     this.#runtime = runtime
   }
 
@@ -30,7 +38,8 @@ export class StoreMonitor {
   get health(): StoreHealth | undefined {
     if (this.#ageMs() > MAX_RESULT_AGE_MS) return undefined
     const { kind, nodes } = this.#info
-    return { kind, latencyMs: this.#latencyMs, ...(nodes && { nodes: nodes() }) }
+    const { isOverloaded } = this.#limit
+    return { kind, latencyMs: this.#latencyMs, isOverloaded, ...(nodes && { nodes: nodes() }) }
   }
 
   /** Checks the store unless a check is in flight or has just finished. It never rejects. */

@@ -7,15 +7,15 @@ import { StoreMonitor } from '../console/store-monitor.ts'
 import { TrafficRecorder } from '../console/traffic-recorder.ts'
 import type { AuthFeature } from './auth.ts'
 import type { ClusterFeature } from './cluster.ts'
-import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 import type { SessionsFeature } from './sessions.ts'
 
 export type ConsoleFeature = ReturnType<typeof composeConsole>
 
 /** Builds the console's WebSockets, and the statistics and events that they stream. */
 export function composeConsole(
-  { config, version, store, storeInfo, auditStore, demo, runtime, log }: ComposeDeps,
+  { config, version, store, storeInfo, storeLimit, auditStore, demo, runtime, log }: LimitedDeps,
   events: ServerEvents,
   { identify }: AuthFeature,
   { servers, discovery, regionHealth }: ClusterFeature,
@@ -32,7 +32,7 @@ export function composeConsole(
       traffic,
       sample,
       audit,
-      store: new StoreMonitor(store, storeInfo, runtime),
+      store: new StoreMonitor(store, storeInfo, storeLimit, runtime),
       activeSessions: () => activeCount.current,
       runtime,
     })

@@ -35,7 +35,13 @@ function createCluster() {
   const stored = new Map<string, Session>()
   const sessions = { find: async (id: string) => stored.get(id), wasDeleted: async () => false }
   function addServer(region: string, name = region) {
-    const state = { isWatched: false, activeSessions: 0, checks: 0, check: () => runtime.sleep(3) }
+    const state = {
+      isWatched: false,
+      isOverloaded: false,
+      activeSessions: 0,
+      checks: 0,
+      check: () => runtime.sleep(3),
+    }
     const traffic = new TrafficRecorder(runtime)
     const check = () => (state.checks++, state.check())
     const sample = new SessionSample(runtime)
@@ -60,7 +66,7 @@ function createCluster() {
       region,
       mesh,
       traffic,
-      store: new StoreMonitor({ check }, { kind: 'embedded' }, runtime),
+      store: new StoreMonitor({ check }, { kind: 'embedded' }, state, runtime),
       activeSessions: () => state.activeSessions,
       runtime,
     })
@@ -203,6 +209,17 @@ describe('the store health', () => {
     responders.delete('eu')
     await advance(5_000)
     expect(latencies()).toEqual([['main', 3]])
+  })
+
+  it('[LOAD-6] includes which servers find the store overloaded', async () => {
+    const { addServer, advance } = createCluster()
+    const [main, eu] = [addServer('main'), addServer('eu')]
+    main.state.isWatched = eu.state.isOverloaded = true
+    await advance(3_000)
+    expect(main.stats.storeHealth()).toMatchObject([
+      { region: 'eu', isOverloaded: true },
+      { region: 'main', isOverloaded: false },
+    ])
   })
 })
 

@@ -11,6 +11,8 @@ export interface ChartsMessages {
     readonly checking: string
     readonly available: (store: string) => string
     readonly degraded: (store: string) => string
+    readonly overloaded: (store: string) => string
+    readonly overloadHint: string
     readonly unavailable: (store: string, failures: number, servers: number) => string
     /** `silent` lists the servers that are not responding, and may be empty. */
     readonly writeLockHint: (silent: string) => string
@@ -39,6 +41,9 @@ export const CHARTS_EN: ChartsMessages = {
     checking: 'Checking the store…',
     available: (store) => `${store} is available.`,
     degraded: (store) => `${store} is available, but some nodes are down.`,
+    overloaded: (store) => `${store} is overloaded.`,
+    overloadHint:
+      'Servers are delaying or rejecting the least urgent requests. If this lasts, add capacity to the store.',
     unavailable: (store, failures, servers) =>
       failures === servers
         ? `${store} is unavailable.`
@@ -70,6 +75,9 @@ export const CHARTS_RU: ChartsMessages = {
     checking: 'Идёт проверка хранилища…',
     available: (store) => `${store} доступна.`,
     degraded: (store) => `${store} доступна, но часть узлов не отвечает.`,
+    overloaded: (store) => `${store} перегружена.`,
+    overloadHint:
+      'Серверы задерживают или отклоняют наименее срочные запросы. Если это не проходит, увеличьте мощность хранилища.',
     unavailable: (store, failures, servers) =>
       failures === servers
         ? `${store} недоступна.`
