@@ -121,7 +121,7 @@ export const leaderboard: Scenario = async (directory) => {
   const listeners = population.players.slice(0, 10)
   let bytes = 0
   for (const listener of listeners) {
-    listener.session.watch('all')
+    listener.session.watch('top')
     population.socketOf(listener)?.addEventListener('message', ({ data }) => (bytes += data.length))
   }
   const measure = async () => {

@@ -3,8 +3,10 @@
 class_name Gamemesh
 extends Node
 
-## A player's score changed. After connecting, this also fires with the current scores.
+## The score of one of the top 100 players changed. After connecting, this also fires with the current scores.
 signal player_changed(id: String, score: int)
+## A player left the top 100.
+signal player_removed(id: String)
 ## The session moved to the given region.
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
@@ -24,6 +26,7 @@ var token := ""
 var _session := {}
 var _ticket := {"number": 0, "version": 0, "status": ""}
 var _region_urls := {}
+var _top := {}
 var _socket := WebSocketPeer.new()
 var _is_live := false
 var _attempt := 0
@@ -133,7 +136,7 @@ func _talk(now: int) -> void:
 		_is_live = true
 		_attempt = 0
 		_sent_write = _saved_write
-		_send({"type": "watch", "players": "all"})
+		_send({"type": "watch", "players": "top"})
 		live_changed.emit(true)
 	if _sent_write < _write and now > _send_at:
 		_send_at = now + 100
@@ -207,7 +210,17 @@ func _receive(message: Dictionary) -> void:
 			_saved_write = int(message.write)
 		"players":
 			for player in message.players:
+				_top[player.id] = true
 				player_changed.emit(player.id, int(player.score))
+			_remove_players(message.get("removed", []))
+		"top":
+			_remove_players(_top.keys().filter(func(id): return id not in message.ids))
+
+
+func _remove_players(ids: Array) -> void:
+	for id in ids:
+		if _top.erase(id):
+			player_removed.emit(id)
 
 
 func _set_session(state: Dictionary) -> void:

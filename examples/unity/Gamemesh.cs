@@ -1,6 +1,7 @@
 // A Gamemesh client for Unity 6, with sessions and matchmaking. Copy this file into your project. It implements the protocol in docs/client.md.
 // WebGL builds have no ClientWebSocket, so use the JavaScript client for them.
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Net.WebSockets;
@@ -18,8 +19,10 @@ public sealed class Gamemesh : MonoBehaviour
     /// <summary>The player's token from your login service. Required if the servers have a PLAYER_KEY. Replace it before it expires.</summary>
     public string Token;
 
-    /// <summary>A player's score changed. After connecting, this also fires with the current scores.</summary>
+    /// <summary>The score of one of the top 100 players changed. After connecting, this also fires with the current scores.</summary>
     public event Action<Player> PlayerChanged;
+    /// <summary>The player with the given ID left the top 100.</summary>
+    public event Action<string> PlayerRemoved;
     /// <summary>The session moved to the given region.</summary>
     public event Action<string> Moved;
     /// <summary>False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.</summary>
@@ -35,6 +38,7 @@ public sealed class Gamemesh : MonoBehaviour
     Session session;
     Ticket ticket = new Ticket();
     Region[] regions;
+    readonly HashSet<string> top = new HashSet<string>();
     bool isRunning;
     ClientWebSocket socket;
     Task sending = Task.CompletedTask;
@@ -182,8 +186,20 @@ public sealed class Gamemesh : MonoBehaviour
         if (message?.type == "ticket") SetTicket(json);
         if (message?.type == "saved") savedWrite = message.write;
         if (message?.type == "session") SetSession(message);
-        if (message?.type == "players")
-            foreach (var player in message.players) PlayerChanged?.Invoke(player);
+        if (message?.type == "top") RemovePlayers(top.Except(message.ids).ToArray());
+        if (message?.type != "players") return;
+        foreach (var player in message.players)
+        {
+            top.Add(player.id);
+            PlayerChanged?.Invoke(player);
+        }
+        RemovePlayers(message.removed ?? Array.Empty<string>());
+    }
+
+    void RemovePlayers(string[] ids)
+    {
+        foreach (var id in ids)
+            if (top.Remove(id)) PlayerRemoved?.Invoke(id);
     }
 
     void SetSession(Session state)
@@ -284,14 +300,14 @@ public sealed class Gamemesh : MonoBehaviour
     [Serializable] class EndRequest<T> { public T result; }
     [Serializable] class LeaveRequest { public string user_id; }
     [Serializable] class UnreachableRequest { public int epoch; public string user_id; }
-    [Serializable] class WatchMessage { public string type = "watch"; public string players = "all"; }
+    [Serializable] class WatchMessage { public string type = "watch"; public string players = "top"; }
     [Serializable] class PingMessage { public string type = "ping"; }
     [Serializable] class ScoreMessage { public string type = "score"; public long score; public long write; }
 
     [Serializable] class RegionList { public Region[] regions; }
     [Serializable] class Region { public string region; public string url; }
     [Serializable] class Session { public string session_id; public string user_id; public string region; public string status; public string url; }
-    [Serializable] class Message : Session { public string type; public long write; public Player[] players; }
+    [Serializable] class Message : Session { public string type; public long write; public Player[] players; public string[] removed; public string[] ids; }
     [Serializable] public class Player { public string id; public long score; }
     [Serializable] class Problem { public string code; }
     [Serializable] class Team { public string[] members; }

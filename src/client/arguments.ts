@@ -68,12 +68,12 @@ export function checkStart(userId: unknown, region: unknown): void {
 }
 
 /** Returns a copy, so that the caller cannot change the list after it is validated. */
-export function checkPlayers(players: unknown): 'all' | string[] {
-  if (players === 'all') return players
+export function checkPlayers(players: unknown): 'top' | 'all' | string[] {
+  if (players === 'top' || players === 'all') return players
   check(
     Array.isArray(players) && players.length <= MAX_WATCHED_PLAYERS,
     'players',
-    `be "all" or an array of at most ${MAX_WATCHED_PLAYERS} user IDs`,
+    `be "top", "all" or an array of at most ${MAX_WATCHED_PLAYERS} user IDs`,
   )
   const ids = Array.from(players, (id, index) => checkUserId(id, `players[${index}]`))
   check(

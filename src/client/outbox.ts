@@ -8,7 +8,7 @@ const MS_PER_UNIT = 50
 /** Allows a burst of 25 units, so that the initial `watch` message does not delay the first scores. */
 const BURST_MS = 25 * MS_PER_UNIT
 const MIN_MS_PER_MESSAGE = 100
-/** The number of leaderboard rows that the server reads when a client watches all players. */
+/** The number of leaderboard rows that the server charges for when a client watches the top or all players. */
 const LEADERBOARD_ROWS = 100
 const PLAYERS_PER_UNIT = 5
 const BYTES_PER_UNIT = 1024
@@ -22,7 +22,7 @@ export interface ScoreMessage {
 
 export interface WatchMessage {
   readonly type: 'watch'
-  readonly players: 'all' | readonly string[]
+  readonly players: 'top' | 'all' | readonly string[]
 }
 
 type Message = ScoreMessage | WatchMessage
@@ -70,5 +70,7 @@ function messageCost(message: Message): number {
   const units = 1 + Math.floor(jsonBytes(message) / BYTES_PER_UNIT)
   if (message.type === 'score') return units
   const { players } = message
-  return units + Math.ceil((players === 'all' ? LEADERBOARD_ROWS : players.length) / PLAYERS_PER_UNIT)
+  return (
+    units + Math.ceil((typeof players === 'string' ? LEADERBOARD_ROWS : players.length) / PLAYERS_PER_UNIT)
+  )
 }

@@ -23,7 +23,7 @@ export interface SessionEvents {
    * score.
    */
   player: Player
-  /** A watched player's score was deleted. */
+  /** A watched player's score was deleted, or the player left the top 100 that you watch. */
   removed: { readonly id: string }
   /**
    * The player is in a match. The match may have been started by `play()`, by this page before a reload, by another
@@ -72,6 +72,7 @@ interface Message {
   readonly type: string
   readonly players?: readonly Player[]
   readonly removed?: readonly string[]
+  readonly ids?: readonly string[]
   readonly code: string
   readonly detail: string
   readonly write?: number
@@ -118,6 +119,8 @@ export class GameSession {
   #isLive = false
   readonly #stop = new AbortController()
   #watch: WatchMessage | undefined
+  /** The top players that the listeners have received. */
+  readonly #topIds = new Set<string>()
   /** The latest score, kept until the server acknowledges it. */
   #pendingScore: ScoreMessage | undefined
   #sequence = 0
@@ -194,21 +197,21 @@ export class GameSession {
   }
 
   /**
-   * Adds an event listener and returns a function that removes it. A `player` listener receives events for all players,
-   * unless you select specific players with `watch()`.
+   * Adds an event listener and returns a function that removes it. A `player` listener receives events for the top 100
+   * players, unless you select other players with `watch()`.
    */
   on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents[K]) => void): () => void {
     const current = kind === 'match' ? (this.match as SessionEvents[K] | undefined) : undefined
     const remove = this.#events.on(kind, listener, current)
-    if (kind === 'player' && !this.#watch) this.watch('all')
+    if (kind === 'player' && !this.#watch) this.watch('top')
     return remove
   }
 
   /**
-   * Selects which players trigger `player` events. Pass up to 100 user IDs, or `'all'`. You can call this method on
-   * every frame.
+   * Selects which players trigger `player` events. Pass up to 100 user IDs, or `'top'` for the 100 best players. Only
+   * operators and game servers can watch `'all'`. You can call this method on every frame.
    */
-  watch(players: 'all' | readonly string[]): void {
+  watch(players: 'top' | 'all' | readonly string[]): void {
     const message: WatchMessage = { type: 'watch', players: checkPlayers(players) }
     if (JSON.stringify(message) === JSON.stringify(this.#watch)) return
     this.#watch = message
@@ -301,10 +304,9 @@ export class GameSession {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
     else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
     else if (message.type === 'busy') this.#connection.serverBusy()
-    else if (message.type === 'players') {
-      for (const player of message.players ?? []) this.#events.emit('player', player)
-      for (const id of message.removed ?? []) this.#events.emit('removed', { id })
-    } else if (message.type === 'saved' || message.type === 'error') {
+    else if (message.type === 'players') this.#applyPlayers(message.players ?? [], message.removed ?? [])
+    else if (message.type === 'top') this.#applyTop(message.ids ?? [])
+    else if (message.type === 'saved' || message.type === 'error') {
       this.#connection.scoreSaved()
       if (message.superseded_by !== undefined) return this.#resendScore(message.superseded_by)
       const { write = 0 } = message
@@ -327,6 +329,23 @@ export class GameSession {
     if (!this.#pendingScore || this.#sequence >= write) return
     this.#sequence = write
     this.score(this.#pendingScore.score, this.#metadata?.value)
+  }
+
+  /** Removes the players who left the top while this client was not watching it, for example during a reconnect. */
+  #applyTop(ids: readonly string[]): void {
+    const removedIds = [...this.#topIds].filter((id) => !ids.includes(id))
+    this.#applyPlayers([], removedIds)
+  }
+
+  #applyPlayers(players: readonly Player[], removedIds: readonly string[]): void {
+    for (const player of players) {
+      if (this.#watch?.players === 'top') this.#topIds.add(player.id)
+      this.#events.emit('player', player)
+    }
+    for (const id of removedIds) {
+      this.#topIds.delete(id)
+      this.#events.emit('removed', { id })
+    }
   }
 
   #applyState(state: SessionState): void {

@@ -121,7 +121,7 @@ describe('client-side validation', () => {
 
   it("[CLIENT-10] applies the server's rules to watched players", () => {
     fc.assert(
-      fc.property(fc.oneof(playerList, fc.constant('all'), anything), (players) => {
+      fc.property(fc.oneof(playerList, fc.constantFrom('top', 'all'), anything), (players) => {
         const sent = captureSent('players', (session) => session.watch(players as string[]))
         if (sent !== undefined) expect(serverAccepts(sent)).toBe(true)
         else if (Array.isArray(players) && players.every((id) => typeof id === 'string'))

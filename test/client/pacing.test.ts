@@ -34,15 +34,15 @@ const sentMessages = () =>
 /** What the server charges for a message. */
 function messageCost(text: string): number {
   const { players = [] } = JSON.parse(text)
-  return 1 + parsingCost(text.length) + readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length)
+  return 1 + parsingCost(text.length) + readingCost(players === 'top' ? MAX_BEST_PLAYERS : players.length)
 }
 
 const names = (count: number, frame: number) => Array.from({ length: count }, (_, at) => `p${frame + at}`)
 const LARGEST_METADATA = { text: 'a'.repeat(4_085) }
 
-it.each<[string, object | undefined, (frame: number) => 'all' | string[]]>([
-  ['scores', undefined, () => 'all'],
-  ['scores with the largest metadata', LARGEST_METADATA, () => 'all'],
+it.each<[string, object | undefined, (frame: number) => 'top' | string[]]>([
+  ['scores', undefined, () => 'top'],
+  ['scores with the largest metadata', LARGEST_METADATA, () => 'top'],
   ['scores and one new player to watch', undefined, (frame) => names(1, frame)],
   ['the largest metadata and 100 new players to watch', LARGEST_METADATA, (frame) => names(100, frame)],
 ])('[CLIENT-11] %s in every frame use less than half of the rate limit', (_what, metadata, playersAt) => {
@@ -70,7 +70,7 @@ it.each<[string, object | undefined, (frame: number) => 'all' | string[]]>([
 it('[CLIENT-11] watching the same players again does not send a message or delay scores', () => {
   const { session } = connectedSession()
   run(10_000, (frame) => {
-    session.watch('all')
+    session.watch('top')
     session.score(frame, { team: 'red' })
   })
   const types = sentMessages().map(({ type }) => type)

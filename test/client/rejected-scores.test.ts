@@ -40,6 +40,22 @@ it('[CLIENT-6] reports a rejected score, does not resend it after a reconnect, a
   session.disconnect()
 })
 
+it('[LIVE-13] reports the players who left the top while the client was disconnected', async () => {
+  const { session, socket } = connectedSession()
+  const board = new Set<string>()
+  session.on('player', ({ id }) => board.add(id))
+  session.on('removed', ({ id }) => board.delete(id))
+  socket.receive({ type: 'players', players: ['ann', 'bob'].map((id) => ({ id, score: 1 })) })
+  socket.closeWith(1012)
+  mock.timers.tick(1_000)
+  FakeSocket.newest.receive({ type: 'top', ids: ['bob'] })
+  mock.timers.tick(500)
+  await Promise.resolve()
+  expect([...board]).toEqual(['bob'])
+  expect(FakeSocket.newest.sent.map(({ text }) => text)).toContain('{"type":"watch","players":"top"}')
+  session.disconnect()
+})
+
 it('[PLAYER-11] reports removed players', async () => {
   const { session, socket } = connectedSession()
   const removed = new Promise((resolve) => session.on('removed', resolve))

@@ -131,7 +131,7 @@ async function startMain() {
     return () => received.splice(0).map((text) => JSON.parse(text))
   }
   const { session_id } = bodyOf(await request('POST /game/start', '{"user_id":"watcher"}'))
-  const feed = await connect(`/game/sessions/${session_id}/live`, '{"type":"watch","players":"all"}')
+  const feed = await connect(`/game/sessions/${session_id}/live`, '{"type":"watch","players":"top"}')
   const page = await connect('/api/console', '{"views":true}')
   return {
     runtime,

@@ -83,7 +83,7 @@ export class Feed {
     this.send('pong', PONG_MESSAGE)
   }
 
-  send(kind: 'session' | 'ticket' | 'saved' | 'error' | 'pong' | 'busy', text: string): void {
+  send(kind: 'session' | 'ticket' | 'top' | 'saved' | 'error' | 'pong' | 'busy', text: string): void {
     if (!this.isOpen) return
     if (this.#isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)
@@ -95,6 +95,13 @@ export class Feed {
       if (this.#isSlow) for (const [id, text] of players) this.#queuePlayer(id, text)
       else this.socket.send(message)
     }
+  }
+
+  /** Sends the whole top, which replaces any player updates in the backlog. */
+  sendTop(ids: string, players: readonly PlayersMessage[]): void {
+    this.#queuedPlayers.clear()
+    this.send('top', ids)
+    this.sendPlayers(players)
   }
 
   /** Closes the feed after the backlog has been sent. */

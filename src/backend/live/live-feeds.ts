@@ -14,7 +14,7 @@ import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './f
 import type { FollowedTickets } from './followed-tickets.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import { PlayerSubscriptions, type PlayerSubscriptionsDeps } from './player-subscriptions.ts'
-import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage } from './protocol.ts'
+import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage, type Watch } from './protocol.ts'
 import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 
 const MAX_FEEDS = 10_000
@@ -198,8 +198,14 @@ export class LiveFeeds {
     }
   }
 
-  #watchPlayers(feed: Feed, players: 'all' | readonly string[]): void | Promise<void> {
-    const rows = players === 'all' ? MAX_BEST_PLAYERS : players.length
+  #watchPlayers(feed: Feed, players: Watch): void | Promise<void> {
+    // The traffic of "all" grows with the number of players in the cluster.
+    if (players === 'all' && !actsForAnyUser(feed.caller))
+      return feed.close(
+        CLOSE.forbidden,
+        'only operators and game servers can watch "all"; watch "top" instead',
+      )
+    const rows = typeof players === 'string' ? MAX_BEST_PLAYERS : players.length
     if (this.#tryCharge(feed, readingCost(rows))) return this.players.watch(feed, players)
   }
 
@@ -232,5 +238,6 @@ export class LiveFeeds {
       })
     }
     this.#sessions.tick(nowMs)
+    this.players.tick(nowMs)
   }
 }

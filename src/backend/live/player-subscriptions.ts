@@ -7,6 +7,8 @@ import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
 import type { PlayerListener, PlayerService } from '../players/player-service.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { Feed } from './feed.ts'
+import type { Watch } from './protocol.ts'
+import { TOP_CANDIDATES, TopPlayers } from './top-players.ts'
 import { WatchedPlayers } from './watched-players.ts'
 
 const READ_TIMEOUT_MS = 5_000
@@ -27,6 +29,7 @@ export class PlayerSubscriptions implements PlayerListener {
   readonly #deps: PlayerSubscriptionsDeps
   readonly #stopped: AbortSignal
   readonly #watchedPlayers: WatchedPlayers
+  readonly #top = new TopPlayers((id, state) => this.#watchedPlayers.acceptState(id, state))
   /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
@@ -44,11 +47,16 @@ export class PlayerSubscriptions implements PlayerListener {
   }
 
   /** Replaces the players that a feed watches, and sends their current states. */
-  async watch(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
-    this.#watchedPlayers.watch(feed, players)
+  async watch(feed: Feed, players: Watch): Promise<void> {
+    this.remove(feed)
+    if (players !== 'top') this.#watchedPlayers.watch(feed, players)
     try {
-      if (players === 'all') {
-        const bestPlayers = await this.#getLeaderboard()
+      if (players === 'top') {
+        const isFirst = !this.#top.hasWatchers
+        this.#top.add(feed)
+        if (isFirst) await this.#refreshTop()
+      } else if (players === 'all') {
+        const bestPlayers = (await this.#getLeaderboard()).slice(0, MAX_BEST_PLAYERS)
         this.#watchedPlayers.sendSnapshot(
           feed,
           bestPlayers.map(({ id, state }) => [id, state]),
@@ -66,10 +74,12 @@ export class PlayerSubscriptions implements PlayerListener {
 
   remove(feed: Feed): void {
     this.#watchedPlayers.remove(feed)
+    this.#top.remove(feed)
   }
 
   playerChanged(id: string, state: PlayerState): void {
     this.#watchedPlayers.playerChanged(id, state)
+    this.#top.playerChanged(id, state)
     // Track a player who may have entered the leaderboard, so that the next poll can detect the player's removal.
     const isRanked = this.#lowestRankedScore === undefined || state.score > this.#lowestRankedScore
     if (isRanked && this.#watchedPlayers.isAllWatched) this.#addRanked(id)
@@ -77,6 +87,11 @@ export class PlayerSubscriptions implements PlayerListener {
 
   playerRemoved(id: string, timestamp: bigint): void {
     this.#watchedPlayers.playerRemoved(id, timestamp)
+    this.#top.playerRemoved(id, timestamp)
+  }
+
+  tick(nowMs: number): void {
+    this.#top.tick(nowMs)
   }
 
   pollAt(monotonicMs: number): void {
@@ -86,10 +101,13 @@ export class PlayerSubscriptions implements PlayerListener {
   /** Reads the watched players if a poll is due, in case a change event was lost. */
   async poll(): Promise<void> {
     const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (!this.#watchedPlayers.hasWatchers || nowMs < this.#pollAtMs) return
+    if (!(this.#watchedPlayers.hasWatchers || this.#top.hasWatchers) || nowMs < this.#pollAtMs) return
     this.#pollAtMs = nowMs + POLL_INTERVAL_MS
     try {
-      if (this.#watchedPlayers.isAllWatched) await this.#pollLeaderboard()
+      await Promise.all([
+        this.#top.hasWatchers ? this.#refreshTop() : undefined,
+        this.#watchedPlayers.isAllWatched ? this.#pollLeaderboard() : undefined,
+      ])
       const watchedIds = this.#watchedPlayers.watchedIds
       if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
       const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
@@ -98,6 +116,10 @@ export class PlayerSubscriptions implements PlayerListener {
     } catch (error) {
       this.#logStoreFailure('failed to read watched players', error)
     }
+  }
+
+  #refreshTop(): Promise<void> {
+    return this.#top.refresh(() => this.#getLeaderboard())
   }
 
   async #pollLeaderboard(): Promise<void> {
@@ -129,8 +151,8 @@ export class PlayerSubscriptions implements PlayerListener {
     await runtime.sleep(waitMs, this.#stopped)
     this.#nextLeaderboard = undefined
     this.#leaderboardReadAtMs = runtime.monotonicNowMs()
-    const best = await this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
-    for (const { id } of best) this.#addRanked(id)
+    const best = await this.#withContext((context) => players.best(TOP_CANDIDATES, context))
+    if (this.#watchedPlayers.isAllWatched) for (const { id } of best) this.#addRanked(id)
     this.#lowestRankedScore = best[MAX_BEST_PLAYERS - 1]?.state.score
     return best
   }

@@ -22,7 +22,7 @@ export const CLOSE = {
   slow: 1013,
   invalid: 4400,
   unauthorized: 4401,
-  /** The token is read-only, or has a different role than the socket's first token. */
+  /** The token does not permit the message, or has a different role than the socket's first token. */
   forbidden: 4403,
   sessionNotFound: 4404,
   /**
@@ -68,8 +68,8 @@ const clientMessage = z.discriminatedUnion(
     z.strictObject({
       type: z.literal('watch'),
       players: z.union(
-        [z.literal('all'), boundedArray(userId, MAX_WATCHED_PLAYERS)],
-        'must be "all" or an array of user IDs',
+        [z.enum(['top', 'all']), boundedArray(userId, MAX_WATCHED_PLAYERS)],
+        'must be "top", "all" or an array of user IDs',
       ),
     }),
     /** Checks that the connection still works, and optionally updates the player's nearest regions. */
@@ -80,6 +80,7 @@ const clientMessage = z.discriminatedUnion(
 
 export type FeedQuery = z.infer<typeof liveQuery>
 export type ClientMessage = z.infer<typeof clientMessage>
+export type Watch = 'top' | 'all' | readonly string[]
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
 /** RFC 6455 limits a close reason to 123 bytes. A reason can quote a field name, so it is converted to ASCII first. */
@@ -155,6 +156,11 @@ export function playersMessages(players: SerializedPlayers): PlayersMessage[] {
   }
   if (batch.size > 0) flushBatch()
   return messages
+}
+
+/** Lists the top players, so that a client can drop those who left the top while it was not watching. */
+export function topMessage(ids: readonly string[]): string {
+  return JSON.stringify({ type: 'top', ids })
 }
 
 function playersText(players: SerializedPlayers): string {

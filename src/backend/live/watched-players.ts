@@ -10,7 +10,9 @@ import { playersMessages } from './protocol.ts'
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
 const MAX_PLAYERS_PER_MESSAGE = 100
-const MAX_TRACKED_PLAYERS = 10_000
+const MAX_TRACKED_PLAYERS = 50_000
+/** The oldest entries are evicted in bulk, because finding a map's first entry gets slower with each deletion. */
+const EVICTED_PLAYERS = 5_000
 
 /** The last update that was sent for a player: either a state or a removal. */
 interface NewestState {
@@ -73,15 +75,20 @@ export class WatchedPlayers implements PlayerListener {
   sendSnapshot(feed: Feed, players: Iterable<readonly [string, PlayerState]>): void {
     const serializedPlayers = new Map<string, string>()
     for (const [id, state] of players) {
-      if (this.#isOutdated(id, state)) continue
-      const { timestamp } = this.#newestByPlayer.get(id) ?? { timestamp: -1n }
+      if (!this.acceptState(id, state)) continue
       serializedPlayers.set(id, playerJson(id, state))
-      // An older state must never be sent after this snapshot. If an update is queued, replace it with this state. If
-      // not, record the timestamp, so that older updates are dropped.
+      // An older state must never be sent after this snapshot. If an update is queued, replace it with this state.
       if (this.#pendingUpdates.has(id)) this.playerChanged(id, state)
-      else if (timestamp < state.timestamp) this.#record(id, { timestamp: state.timestamp })
     }
     feed.sendPlayers(playersMessages(serializedPlayers))
+  }
+
+  /** Returns false if the state is outdated. Otherwise, records its timestamp, so that older updates are dropped. */
+  acceptState(id: string, state: PlayerState): boolean {
+    if (this.#isOutdated(id, state)) return false
+    if (this.#newestByPlayer.get(id)?.timestamp !== state.timestamp)
+      this.#record(id, { timestamp: state.timestamp })
+    return true
   }
 
   playerChanged(id: string, state: PlayerState): void {
@@ -138,8 +145,8 @@ export class WatchedPlayers implements PlayerListener {
   #record(id: string, newest: NewestState): void {
     this.#newestByPlayer.delete(id)
     this.#newestByPlayer.set(id, newest)
-    const [oldest] = this.#newestByPlayer.keys()
-    if (this.#newestByPlayer.size > MAX_TRACKED_PLAYERS && oldest !== undefined)
+    if (this.#newestByPlayer.size <= MAX_TRACKED_PLAYERS) return
+    for (const oldest of this.#newestByPlayer.keys().take(EVICTED_PLAYERS))
       this.#newestByPlayer.delete(oldest)
   }
 

@@ -192,7 +192,7 @@ describe('a player', () => {
     const { accept } = await upgrade(app, target, headers)
     const client = new Client()
     client.listener = accept?.(client)
-    for (let sent = 0; sent < 4; sent++) client.say({ type: 'watch', players: 'all' })
+    for (let sent = 0; sent < 4; sent++) client.say({ type: 'watch', players: 'top' })
     expect(client.closed).toBeUndefined()
     expect((await get(app, '/game/players', headers)).status).toBe(429)
   })

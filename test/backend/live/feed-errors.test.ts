@@ -14,7 +14,7 @@ describe('an invalid message', () => {
     [{ type: 'watch', players: ['ann', ''] }, 'players.1 must not be empty'],
     [
       { type: 'watch', players: { length: { toString: 1 } } },
-      'players must be "all" or an array of user IDs',
+      'players must be "top", "all" or an array of user IDs',
     ],
   ])('[LIVE-6] closes the socket with the reason: %j', async (message, reason) => {
     const client = await (await createFeeds()).connect()

@@ -12,6 +12,7 @@ import { memoryPlayers } from '../../support/memory-players.ts'
 import { memorySessionStore } from '../../support/memory-session-store.ts'
 
 export const USER = 'alice'
+export const OPERATOR = { kind: 'operator', name: 'ann', readOnly: true } as const
 
 /** The client's end of a feed. */
 export class Client implements ClientSocket {

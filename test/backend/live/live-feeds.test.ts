@@ -7,7 +7,7 @@ import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
-import { type Client, createFeeds, USER } from './feeds-fixture.ts'
+import { type Client, createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
 
 const regions = (client: Client) =>
   client.take('session').map(({ region, version }) => `${String(region)} ${String(version)}`)
@@ -181,7 +181,7 @@ describe('player updates in a live feed', () => {
       )
     await put('bob', 1n)
     await put('chen', 2n)
-    const [byName, all] = [await connect(), await connect()]
+    const [byName, all] = [await connect(), await connect({ caller: OPERATOR })]
     byName.say({ type: 'watch', players: ['bob', 'dora'] })
     all.say({ type: 'watch', players: 'all' })
     await advance(200)
@@ -206,7 +206,7 @@ describe('player updates in a live feed', () => {
         players.write(id, { score, metadata: 'keep' }, { requestId: '', deadline, log: silentLogger }),
       )
     await put('bob', 1n)
-    const [first, second] = [await connect(), await connect()]
+    const [first, second] = [await connect({ caller: OPERATOR }), await connect({ caller: OPERATOR })]
     first.say({ type: 'watch', players: 'all' })
     await advance(200)
     await put('bob', 2n)

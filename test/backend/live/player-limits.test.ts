@@ -44,7 +44,7 @@ describe('the rate limit of one player', () => {
     ['pings', { type: 'ping' }, 92],
     ['scores with 4 KiB of metadata', { type: 'score', score: 1, metadata: { a: 'x'.repeat(4_080) } }, 18],
     ['watches of 100 players', { type: 'watch', players: ids }, 4],
-    ['watches of all players', { type: 'watch', players: 'all' }, 4],
+    ['watches of the top', { type: 'watch', players: 'top' }, 4],
   ])('[HTTP-45] is shared by eight sockets that send %s', async (_kind, message, expected) => {
     const { connect } = await createFeeds()
     const clients = await Promise.all(Array.from({ length: 8 }, () => connect()))

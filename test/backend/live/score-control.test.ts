@@ -5,10 +5,12 @@ import type { LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
 import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
-import { createFeeds, USER } from './feeds-fixture.ts'
+import { createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
+/** Long enough for an update of the top. */
+const UPDATE_MS = 1_200
 const SECRET = '{"note":"suspect"}'
 
 /** Returns the feeds of one server, and a second server that shares its store and sends it change events. */
@@ -43,13 +45,13 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
   }
 }
 
-describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
+describe.each([['top'], ['all'], [['bob']]])('a client that watches %j', (players) => {
   async function watching() {
     const servers = await twoServers()
     const state = await servers.put('bob', 9n)
-    const client = await servers.connect()
+    const client = await servers.connect({ caller: OPERATOR })
     client.say({ type: 'watch', players })
-    await servers.advance(200)
+    await servers.advance(UPDATE_MS)
     expect(client.take('players')).toMatchObject([{ players: [{ id: 'bob' }] }])
     return { ...servers, client, state }
   }
@@ -59,13 +61,13 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     const { client, state, feeds, put, remove, advance } = await watching()
     await remove('bob')
     await remove('never played')
-    await advance(200)
+    await advance(UPDATE_MS)
     expect(client.take('players')).toEqual(REMOVED)
     feeds.players.playerChanged('bob', state)
     await advance(15_000)
     expect(client.take('players')).toEqual([])
     await put('bob', 1n)
-    await advance(200)
+    await advance(UPDATE_MS)
     expect(client.take('players')).toMatchObject([{ players: [{ id: 'bob', score: 1 }] }])
   })
 
@@ -79,11 +81,11 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
 
   it('[PLAYER-11] is notified of a removal whose change event was lost, even if no poll has seen the player', async () => {
     const { put, remove, connect, mesh, advance } = await twoServers()
-    const client = await connect()
+    const client = await connect({ caller: OPERATOR })
     client.say({ type: 'watch', players })
-    await advance(200)
+    await advance(UPDATE_MS)
     await put('bob', 9n)
-    await advance(200)
+    await advance(UPDATE_MS)
     expect(client.take('players').at(-1)).toMatchObject({ players: [{ id: 'bob' }] })
     mesh.isLossy = true
     await remove('bob')
@@ -96,7 +98,7 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     await putProtectedMetadata('bob')
     await putProtectedMetadata('unranked')
     await put('bob', 10n)
-    await advance(200)
+    await advance(UPDATE_MS)
     client.say({ type: 'watch', players })
     await advance(15_000)
     expect(client.messages.at(-1)).toMatchObject({ players: [{ id: 'bob', score: 10 }] })

@@ -86,7 +86,7 @@ describe('a live feed in a cluster', () => {
     atMain.sendJson({ type: 'token', token: signPlayerToken(KEY, 'alice') })
     atUs.sendJson({ type: 'token', token: signPlayerToken(KEY, 'alice') })
     expect(await atUs.next('session')).toMatchObject({ session_id: sessionId, status: 'active' })
-    atUs.sendJson({ type: 'watch', players: 'all' })
+    atUs.sendJson({ type: 'watch', players: 'top' })
     atMain.sendJson({ type: 'score', score: 7, write: 1 })
     expect(await atMain.next('saved')).toEqual({ type: 'saved', write: 1 })
     expect(await atUs.next('players')).toMatchObject({ players: [{ id: 'alice', score: 7 }] })

@@ -243,7 +243,7 @@ describe('a game', () => {
       if (events.includes('reconnecting')) return true
       const greedy = new FeedClient(serverOf(session), session.id)
       greedy.socket.on('open', () => {
-        for (let count = 0; count < 10; count++) greedy.sendJson({ type: 'watch', players: 'all' })
+        for (let count = 0; count < 10; count++) greedy.sendJson({ type: 'watch', players: 'top' })
       })
       await greedy.ended
       round += 1

@@ -136,6 +136,8 @@ it.each([
   expect(await feed.next('saved')).toMatchObject({ write: VALUES['write'] })
   const { players } = await feed.next('players', (message) => (message['players'] as Fields[]).length > 0)
   expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
+  await sendWithRetries('DELETE', `${cluster.url}/game/players/${String(VALUES['user_id'])}`)
+  await feed.next('players', (message) => 'removed' in message)
   for (const method of ['PUT', 'DELETE'])
     await sendWithRetries(
       method,

@@ -17,7 +17,7 @@ const IDLE_TIMEOUT_MS = 10_000
 const REPLY_TIMEOUT_MS = 1_500
 const SCORE_SHARE = 0.7
 const LEAVES_SHARE = 0.03
-const WATCHES_ALL_SHARE = 0.5
+const WATCHES_TOP_SHARE = 0.5
 /** The close code of a feed whose session has ended. */
 const ENDED = 1000
 
@@ -191,8 +191,8 @@ export class LiveClient {
   #opened(feed: Feed): void {
     feed.openedMs = this.#world.trueMs
     this.#lastMessageAtMs = this.#world.scheduler.nowMs
-    const all = this.#random.next() < WATCHES_ALL_SHARE
-    this.#sendMessage({ type: 'watch', players: all ? 'all' : [this.#userId] })
+    const isTop = this.#random.next() < WATCHES_TOP_SHARE
+    this.#sendMessage({ type: 'watch', players: isTop ? 'top' : [this.#userId] })
     if (this.#unsaved) this.#sendScore(this.#unsaved)
   }
 

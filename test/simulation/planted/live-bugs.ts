@@ -45,8 +45,8 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
         withMethods(store, {
           async keepAlive(...args) {
             const kept = await store.keepAlive(...args)
-            // Heartbeats pass a fourth argument (the owner), even if it is undefined. Polls do not.
-            const isPoll = args.length === 3
+            // Only polls pass the session that they already know.
+            const isPoll = args[4] !== undefined
             return isPoll ? undefined : kept
           },
         }),
