@@ -29,8 +29,8 @@ x-server: &server
   image: gamemesh:local
   # Keep this 10 s longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server exits before Docker kills it.
   stop_grace_period: 20s
-  # Enough for 10,000 connected players; see docs/performance.md. Node limits its heap to about half of this.
-  mem_limit: 1g
+  # Enough for the default MAX_WEBSOCKETS; see docs/performance.md. Node limits its heap to about half of this.
+  mem_limit: 2g
   networks: [default, store]
   # MATCH_QUEUES is a path on the host, such as ./queues.json. Without it, the servers use the image's `duel` queue,
   # unless they are public.
@@ -77,6 +77,7 @@ x-server-environment: &server-environment
   MAIN_ACCEPTS_SESSIONS:
   MATCH_WEBHOOK_SECRET:
   MOVES_PER_SECOND:
+  MAX_WEBSOCKETS:
   OTEL_EXPORTER_OTLP_ENDPOINT:
   OTEL_EXPORTER_OTLP_HEADERS:
   OTEL_EXPORTER_OTLP_PROTOCOL:

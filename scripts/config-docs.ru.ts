@@ -77,6 +77,10 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
     description:
       'Сколько сессий в секунду сервер может переносить из недоступных или выводимых из работы регионов',
   },
+  MAX_WEBSOCKETS: {
+    description:
+      'Максимальное число WebSocket-соединений игроков на этом сервере. Остальные игроки подключаются к другому серверу. На каждое соединение нужен файловый дескриптор и около 50 КБ памяти',
+  },
   REQUEST_TIMEOUT_SECONDS: {
     description: 'Тайм-аут обработки запроса, включая пересылку',
     whenUnset: 'CASSANDRA_TIMEOUT_SECONDS',

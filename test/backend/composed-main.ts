@@ -33,6 +33,7 @@ const CONFIG: MainConfig = {
   scoreWriters: 'players',
   failoverAfterMs: 300_000,
   movesPerSecond: 100,
+  maxWebSockets: 20_000,
   logLevel: 'info',
 }
 

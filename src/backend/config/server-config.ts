@@ -151,6 +151,7 @@ function commonConfig(env: CleanEnv) {
     registerIntervalMs: toMs(env.REGISTER_INTERVAL_SECONDS),
     failoverAfterMs: toMs(env.FAILOVER_AFTER_SECONDS),
     movesPerSecond: env.MOVES_PER_SECOND,
+    maxWebSockets: env.MAX_WEBSOCKETS,
     requestTimeoutMs: toMs(env.REQUEST_TIMEOUT_SECONDS ?? env.CASSANDRA_TIMEOUT_SECONDS),
     shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),
     storage: env.STORAGE === 'embedded' ? { kind: env.STORAGE, dataDir: env.DATA_DIR } : cassandraConfig(env),

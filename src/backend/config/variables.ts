@@ -40,6 +40,7 @@ const heartbeatInterval = seconds({ min: 0.1, max: HOUR_SECONDS })
 const failoverDelay = seconds({ min: 1, max: 7 * DAY_SECONDS, allowZero: true })
 const sessionTtl = seconds({ min: 1, max: 30 * DAY_SECONDS, allowZero: true })
 const capacity = integer({ min: 1, max: MAX_CAPACITY })
+const socketLimit = integer({ min: 1, max: 1_000_000 })
 const moveRate = integer({ min: 1, max: 10_000 })
 
 const STORED_WITH_DATA =
@@ -75,6 +76,10 @@ const common = {
   MOVES_PER_SECOND: moveRate({
     default: 100,
     desc: 'Maximum number of sessions per second that this server moves out of draining or unavailable regions.',
+  }),
+  MAX_WEBSOCKETS: socketLimit({
+    default: 20_000,
+    desc: "Maximum number of players' WebSockets on this server. Players beyond the limit connect to another server. Each WebSocket needs a file descriptor and about 50 KB of memory.",
   }),
   REQUEST_TIMEOUT_SECONDS: timeout({
     default: undefined,

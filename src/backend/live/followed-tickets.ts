@@ -26,8 +26,8 @@ const SERIAL_POLL_MS = 10_000
  * If a player has no WebSocket on this server, each HTTP request for the ticket keeps it in the queue for this long.
  */
 const REQUEST_LEASE_MS = 10_000
-/** Twice the maximum number of live feeds. */
-const MAX_FOLLOWED = 20_000
+/** How many tickets a server follows in addition to those of its live feeds, which have their own limit. */
+const MAX_WITHOUT_FEED = 20_000
 const CALL_TIMEOUT_MS = 5_000
 
 /** The versions of a ticket and its match. Comparing two positions shows which snapshot is newer. */
@@ -110,7 +110,7 @@ export class FollowedTickets implements TicketLeases {
 
   checkCapacity(userId: string): void {
     if (!this.#hasRoomFor(userId))
-      throw new OverloadedError(`this server already follows ${MAX_FOLLOWED} tickets`)
+      throw new OverloadedError(`this server already follows ${this.size} tickets`)
   }
 
   renew(state: TicketState): void {
@@ -133,7 +133,7 @@ export class FollowedTickets implements TicketLeases {
   }
 
   #hasRoomFor(userId: string): boolean {
-    return this.#byUser.size < MAX_FOLLOWED || this.#byUser.has(userId)
+    return this.#byUser.size < this.#userIds.size + MAX_WITHOUT_FEED || this.#byUser.has(userId)
   }
 
   #follow(userId: string): Followed {

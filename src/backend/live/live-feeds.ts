@@ -17,7 +17,6 @@ import { PlayerSubscriptions, type PlayerSubscriptionsDeps } from './player-subs
 import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage, type Watch } from './protocol.ts'
 import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 
-const MAX_FEEDS = 10_000
 const TICK_MS = 1_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
@@ -27,7 +26,7 @@ export interface LiveFeedsDeps
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly tickets?: Pick<FollowedTickets, 'add' | 'remove'> | undefined
-  readonly maxFeeds?: number
+  readonly maxFeeds: number
 }
 
 /** Opens and closes the clients' WebSockets, and routes their messages. */
@@ -93,13 +92,13 @@ export class LiveFeeds {
     caller: Caller,
     context: RequestContext,
   ): Promise<AcceptSocket> {
-    const { maxFeeds = MAX_FEEDS } = this.#deps
+    const { maxFeeds } = this.#deps
     if (this.#stop.signal.aborted)
       throw new RequestRejectedError('shutting_down', 'Connect to another server.')
     if (this.#feeds.size >= maxFeeds && !this.#closeUnauthenticated())
       throw new RequestRejectedError(
         'overloaded',
-        `All ${maxFeeds} live feeds are in use. Try another server.`,
+        `All ${maxFeeds} live feeds are in use (MAX_WEBSOCKETS). Try another server.`,
       )
     // Start the probe now, so that it runs while the session is read.
     if (query.unreachable) void this.#deps.isSilent(query.unreachable)

@@ -25,6 +25,7 @@ export function composeLiveFeeds(
     isSilent: (region) => probe.isSilent(region),
     regionUrl: (region) =>
       gameRegionsView(cluster.servers.list()).regions.find((one) => one.region === region)?.url,
+    maxFeeds: config.maxWebSockets,
     ttlMs: config.rules.ttlMs,
     events: sessions.sessionEvents,
     runtime,

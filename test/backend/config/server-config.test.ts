@@ -35,6 +35,7 @@ describe('server configuration', () => {
         mainAcceptsSessions: true,
         failoverAfterMs: 300_000,
         movesPerSecond: 100,
+        maxWebSockets: 20_000,
         logLevel: 'info',
       },
     })
@@ -63,6 +64,7 @@ describe('server configuration', () => {
       MESH_ADDRESS: 'eu-1.example:7946',
       FAILOVER_AFTER_SECONDS: '60',
       MOVES_PER_SECOND: '50',
+      MAX_WEBSOCKETS: '30000',
       LOG_LEVEL: 'WARN',
       CASSANDRA_HOSTS: 'a, b:9043,[::1]',
       CASSANDRA_KEYSPACE: 'Games',
@@ -123,6 +125,7 @@ describe('server configuration', () => {
       meshAddress: 'eu-1.example:7946',
       failoverAfterMs: 60_000,
       movesPerSecond: 50,
+      maxWebSockets: 30_000,
       logLevel: 'warn',
     })
   })

@@ -70,6 +70,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     chooseRegion: () => 'us',
     isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,
+    maxFeeds: Infinity,
     ttlMs: rules.ttlMs,
     events: { sessionMoved: () => {} },
     runtime,

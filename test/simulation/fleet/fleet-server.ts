@@ -295,6 +295,7 @@ const COMMON_CONFIG = {
   placementPolicy: 'round-robin',
   failoverAfterMs: 6_000,
   movesPerSecond: 50,
+  maxWebSockets: 20_000,
   mainAcceptsSessions: true,
   scoreWriters: 'players',
   logLevel: 'debug',
