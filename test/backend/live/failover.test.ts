@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { createFeeds } from './feeds-fixture.ts'
 
 const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =>
@@ -38,4 +38,14 @@ it('[SITE-34] a failover uses the latest region ranking that the player has sent
   unavailable.add('eu')
   await advance(1_000)
   expect((await find())?.region).toBe('asia')
+})
+
+it('[LOAD-10] a session that has nowhere to go is not read again while it waits', async () => {
+  const { connect, store, advance, unavailable } = await createFeeds({ chooseRegion: () => undefined })
+  await connect()
+  await advance(5_000)
+  const keepAlive = jest.spyOn(store, 'keepAlive')
+  unavailable.add('eu')
+  await advance(20_000)
+  expect(keepAlive).not.toHaveBeenCalled()
 })

@@ -1,4 +1,5 @@
-import { expect, it } from '@jest/globals'
+import { expect, it, jest } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
 import { createCluster, player } from './cluster.ts'
 
 const ann = player('ann')
@@ -15,6 +16,23 @@ it('[MATCH-9] an update reaches the other members, and a concurrent update confl
   })
   await advance(1)
   expect(feed.latest()).toMatchObject({ match: { state: 'X', state_version: 1 } })
+})
+
+it('[MATCH-7, LOAD-10] a server polls only the row of a running match, once for all of its players', async () => {
+  const { main, connect, play, advance, faults, runtime } = createCluster()
+  const feeds = [connect('ann'), connect('bob')]
+  const { matchId } = await play('ann', 'bob')
+  faults.dropsEvents = true
+  const read = jest.spyOn(faults.store, 'read')
+  await advance(10_000)
+  expect(read.mock.calls.map(([table]) => table)).toEqual(Array(5).fill('matches'))
+  const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
+  await main.appDeps.matches.update(matchId, ann, { stateVersion: 0, stateJson: '"X"' }, context)
+  await advance(2_500)
+  expect(feeds.map((feed) => feed.latest())).toMatchObject([
+    { match: { state: 'X' } },
+    { match: { state: 'X' } },
+  ])
 })
 
 it('[MATCH-9] only remaining members can write', async () => {

@@ -1,0 +1,56 @@
+import { describe, expect, it } from '@jest/globals'
+import { createRepository, DEADLINE_MS, rulesOf, START_MS } from './repository-fixture.ts'
+
+const TTL_MS = 60_000
+/** By now, only its keep-alives prevent the session from expiring. */
+const NOW_MS = START_MS + TTL_MS + 1_000
+
+/** Returns a server that has looked up a session, and the server that has kept the session alive until now. */
+async function createServers() {
+  const rules = rulesOf({ ttlMs: TTL_MS })
+  const previous = createRepository({ rules })
+  await previous.start('s1')
+  await previous.keepAlive('s1', START_MS + 30_000)
+  const { tables, runtime } = previous
+  const { repository } = createRepository({ rules, runtime }, tables)
+  const deadline = () => runtime.deadline(DEADLINE_MS)
+  const known = await repository.find('s1', NOW_MS, deadline())
+  tables.statements.length = 0
+  return {
+    previous,
+    tables,
+    keepAlive: (nowMs = NOW_MS) => repository.keepAlive('s1', nowMs, deadline(), undefined, known),
+    move: (nowMs = NOW_MS, session = known) =>
+      repository.move('s1', { from: 'eu', to: 'us', nowMs }, deadline(), session),
+  }
+}
+
+describe('a call with a session that the caller already knows', () => {
+  it('[LOAD-10] needs one read to keep an old session alive and then move it', async () => {
+    const { tables, keepAlive, move } = await createServers()
+    const kept = await keepAlive()
+    expect(await move(NOW_MS, kept?.session)).toMatchObject({ hasMoved: true })
+    expect(tables.statements.filter((name) => /plain|quorum|serial/.test(name))).toEqual(['sessions plain'])
+  })
+
+  it.each(['keepAlive', 'move'] as const)('[CAS-24] %s sees an exit that happened since', async (call) => {
+    const servers = await createServers()
+    await servers.previous.exit('s1', NOW_MS)
+    expect(await servers[call]()).toMatchObject({ session: { status: 'exited', region: 'eu' } })
+  })
+
+  it.each(['keepAlive', 'move'] as const)(
+    '[CAS-31] %s sees a keep-alive that arrived since',
+    async (call) => {
+      const servers = await createServers()
+      await servers.previous.keepAlive('s1', NOW_MS)
+      expect(await servers[call](NOW_MS + TTL_MS - 1)).toMatchObject({ session: { status: 'active' } })
+    },
+  )
+
+  it.each(['keepAlive', 'move'] as const)('[SES-25] %s expires the session if it is due', async (call) => {
+    expect(await (await createServers())[call](NOW_MS + TTL_MS)).toMatchObject({
+      session: { status: 'expired' },
+    })
+  })
+})
