@@ -35,6 +35,7 @@ describe('a game in a browser', () => {
     const rejected = await post(app, '/game/start', { user_id: 'u' }, { origin })
     expect([started.status, rejected.status]).toEqual([201, 401])
     for (const { headers } of [started, rejected]) expect(headers['access-control-allow-origin']).toBe('*')
+    expect(rejected.headers['access-control-expose-headers']).toContain('retry-after')
   })
 
   it('[ACC-17] cannot read paths outside /game', async () => {
