@@ -147,9 +147,8 @@ export class Connection {
   }
 
   #reconnect(from: State, code: number): void {
-    // A search that began while the socket was silent or stalled simply continues.
-    if (from.name !== 'live' && this.#dialer.attempts.size > 0) return
-    if (from.link?.isStable) this.#dialer.search(pauseMs(code))
+    // If attempts are in flight, their search continues.
+    if (from.link?.isStable && this.#dialer.attempts.size === 0) this.#dialer.search(pauseMs(code))
     else this.#dialer.retry(pauseMs(code))
   }
 

@@ -108,6 +108,15 @@ describe('a score that is not saved', () => {
     expect([newHosts(), states]).toEqual([['us', 'asia'], []])
   })
 
+  it('[CLIENT-2] does not delay a reconnect if the socket drops during the trials', async () => {
+    downHosts.push('us', 'asia')
+    session.score(1)
+    await pass(6_000)
+    home.closeWith(1006)
+    await pass(200)
+    expect(newHosts()).toEqual(['us', 'asia', 'eu'])
+  })
+
   it('[CLIENT-13] moves the player from a server that is cut off to a server that is busy', async () => {
     session.score(1)
     await pass(2_600)
