@@ -172,6 +172,7 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   hasFeeds: true,
   drainedAt: 1,
   queuesDigest: '0123456789abcdef',
+  retentionMs: 86_400_000,
 })
 
 /** Checks that everything that uses a server descriptor still works. Resolves with whether main lists the server. */

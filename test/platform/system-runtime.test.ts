@@ -52,7 +52,13 @@ function newServer() {
     find: (id: string) => games.find(id, context()),
     list: async (userId: string) => (await games.listByUser({ userId, limit: 10 }, context())).sessions,
     sweep: async () => {
-      const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
+      const sweep = new ExpirySweep({
+        store,
+        ttlMs: RULES.ttlMs,
+        isAssigned: () => true,
+        runtime,
+        log: silentLogger,
+      })
       sweep.start()
       await sweep.stop()
     },

@@ -181,17 +181,19 @@ export class FollowedSessions {
       followedSession.nextPollAtMs = nowMs + Math.min(SECOND_POLL_MS, intervalMs)
     // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
+    const jitteredAtMs = () => nowMs + between(runtime.random('session-polls'), intervalMs / 2, intervalMs)
     const result = await this.#withTimeout((deadline) =>
       store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session),
     ).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
       if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
+      // Retry a little early, so that a keep-alive arrives before expiry resumes after an outage of the store.
+      else followedSession.nextPollAtMs = Math.min(followedSession.nextPollAtMs ?? 0, jitteredAtMs())
       throw error
     })
     // The jitter spreads out the later polls of players who arrive together, as they do after a failover.
     if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
-      followedSession.nextPollAtMs =
-        nowMs + between(runtime.random('session-polls'), intervalMs / 2, intervalMs)
+      followedSession.nextPollAtMs = jitteredAtMs()
     this.update(result?.session ?? this.#asDeleted(followedSession))
   }
 

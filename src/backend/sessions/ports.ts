@@ -147,11 +147,23 @@ export interface SessionStore {
    * remain. Retry the call to delete them.
    */
   eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]>
+  /** Connects the store to this server's view of the cluster. Until then, the store follows `STANDALONE`. */
+  follow(duties: StoreDuties): void
   /** A health check that rejects if the store cannot serve requests. */
   check(deadline: Deadline): Promise<void>
   /** Waits for pending writes, and then closes the store. */
   close(): Promise<void>
 }
+
+/** The decisions that a store leaves to its server, because they depend on the state of the cluster. */
+export interface StoreDuties {
+  /** While this returns false, no method expires a session. */
+  mayExpire(): boolean
+  /** Returns whether this server scans the store for rows that need repair. */
+  shouldRepair(): boolean
+}
+
+export const STANDALONE: StoreDuties = { mayExpire: () => true, shouldRepair: () => true }
 
 export type AcknowledgedSession = Pick<Session, 'sessionId' | 'userId' | 'startedAtMs'>
 

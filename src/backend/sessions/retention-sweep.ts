@@ -17,24 +17,32 @@ const MIN_PAUSE_MS = 50
 
 /**
  * Deletes ended sessions after the retention period. Each pass scans all sessions in the store, so a new or
- * shorter period also applies to existing data. Several servers can sweep at once.
+ * shorter period also applies to existing data. One server runs each pass, but concurrent passes are safe.
  */
 export class RetentionSweep {
   readonly #store: Pick<SessionStore, 'deleteEnded'>
   readonly #retentionMs: number
   readonly #intervalMs: number
+  readonly #isAssigned: () => boolean
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
 
-  constructor(store: Pick<SessionStore, 'deleteEnded'>, retentionMs: number, runtime: Runtime, log: Logger) {
+  constructor(
+    store: Pick<SessionStore, 'deleteEnded'>,
+    retentionMs: number,
+    isAssigned: () => boolean,
+    runtime: Runtime,
+    log: Logger,
+  ) {
     this.#store = store
     this.#retentionMs = retentionMs
     this.#intervalMs = Math.min(
       MAX_INTERVAL_MS,
       Math.max(MIN_INTERVAL_MS, retentionMs * INTERVAL_RETENTION_FRACTION),
     )
+    this.#isAssigned = isAssigned
     this.#runtime = runtime
     this.#log = log
   }
@@ -50,8 +58,13 @@ export class RetentionSweep {
 
   async #run(signal: AbortSignal): Promise<void> {
     const random = this.#runtime.random('retention-sweep')
-    await this.#runtime.sleep(between(random, 0, Math.min(MAX_FIRST_DELAY_MS, this.#intervalMs)), signal)
+    const maxDelayMs = Math.min(MAX_FIRST_DELAY_MS, this.#intervalMs)
+    await this.#runtime.sleep(between(random, 0, maxDelayMs), signal)
     while (!signal.aborted) {
+      if (!this.#isAssigned()) {
+        await this.#runtime.sleep(maxDelayMs, signal)
+        continue
+      }
       await this.#sweep(signal)
       await this.#runtime.sleep(this.#intervalMs, signal)
     }

@@ -4,6 +4,7 @@ import { RegionHealth } from '../regions/failover/region-health.ts'
 import { RegionNames } from '../regions/region-names.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import { ExpiryPause } from '../sessions/expiry-pause.ts'
 import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
 
@@ -14,11 +15,13 @@ export function composeCluster({ config, registry, store, runtime, log }: Compos
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
-  const discovery = new ServerDiscovery({ registry, servers, regionHealth, runtime, log })
+  const expiryPause = new ExpiryPause(config.rules.ttlMs, runtime)
+  const onRenewal = (hasSucceeded: boolean) => expiryPause.recordRenewal(hasSucceeded)
+  const discovery = new ServerDiscovery({ registry, servers, regionHealth, onRenewal, runtime, log })
   const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll))
   events.on('localSessionChange', (type, session) => {
     // A new session has no subscribers yet, so no change event is needed.
     if (type !== 'started') publisher.sessionChanged(session)
   })
-  return { servers, regionHealth, regionNames, discovery, publisher }
+  return { servers, regionHealth, regionNames, discovery, expiryPause, publisher }
 }

@@ -40,7 +40,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const features = { auth, cluster, sessions, role, players, matchmaking, feeds, webConsole }
 
   deps.metrics.observe({
-    activeSessions: () => sessions.activeCount.current,
+    activeSessions: () => sessions.activeCount.current.activeSessions,
     liveFeeds: () => feeds.size,
     storeLimit,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),

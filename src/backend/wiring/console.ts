@@ -33,7 +33,7 @@ export function composeConsole(
       sample,
       audit,
       store: new StoreMonitor(store, storeInfo, storeLimit, runtime),
-      activeSessions: () => activeCount.current,
+      activeSessions: () => activeCount.current.activeSessions,
       runtime,
     })
   const observer = new ClusterObserver({ servers, mesh: discovery, regionHealth, store, runtime })

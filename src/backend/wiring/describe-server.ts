@@ -18,10 +18,7 @@ export function describeServer(
     isAuthenticated: true,
     acceptsBatches: true,
     ...(config.capacity !== undefined && { capacity: config.capacity }),
-    ...(activeCount.current !== undefined && {
-      activeSessions: activeCount.current,
-      countedAt: activeCount.countedAtMs,
-    }),
+    ...activeCount.current,
     ...(config.location && { location: config.location }),
     ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
   }

@@ -132,6 +132,7 @@ function limitSessionStore(store: SessionStore, run: Run, measure: Measure): Ses
       run('delete_ended', 'low', deadline, () => store.deleteEnded(query, deadline)),
     eraseUser: (userId, deadline) =>
       run('erase_user', 'normal', deadline, () => store.eraseUser(userId, deadline)),
+    follow: (duties) => store.follow(duties),
     check: (deadline) => measure('check', deadline, () => store.check(deadline)),
     close: () => store.close(),
   }

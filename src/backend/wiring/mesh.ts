@@ -17,6 +17,7 @@ export function meshParticipant(
       ...describeServer(config, role.baseUrl() ?? origin, sessions.activeCount, isStopping()),
       role: config.role,
       ...matchmaking.descriptor,
+      ...(config.retentionMs > 0 && { retentionMs: config.retentionMs }),
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),

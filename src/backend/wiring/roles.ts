@@ -100,7 +100,7 @@ function composeRegional(
   let baseUrl = config.publicUrl
   const detectBaseUrl = async () => (baseUrl ??= await deps.detectPublicUrl(mainServerUrl))
   const describe = async () => {
-    const [url] = await Promise.all([detectBaseUrl(), activeCount.latest()])
+    const [url] = await Promise.all([detectBaseUrl(), activeCount.refreshForHeartbeat()])
     return describeServer(config, url, activeCount, deps.isStopping())
   }
   return {

@@ -11,16 +11,34 @@ import type { LimitedDeps } from './limited-stores.ts'
 export type SessionsFeature = ReturnType<typeof composeSessions>
 
 /** Builds the session service, and the background work that counts, expires, deletes and moves sessions. */
-export function composeSessions(deps: LimitedDeps, events: ServerEvents, { regionHealth }: ClusterFeature) {
+export function composeSessions(
+  deps: LimitedDeps,
+  events: ServerEvents,
+  { regionHealth, expiryPause }: ClusterFeature,
+) {
   const { config, store, runtime, log } = deps
-  const { region, rules, retentionMs, failoverAfterMs, movesPerSecond } = config
+  const {
+    region,
+    rules: { ttlMs },
+    retentionMs,
+    failoverAfterMs,
+    movesPerSecond,
+  } = config
   const sessionEvents = notifyOfChanges(deps.metrics, (type, session) => {
     events.emit('localSessionChange', type, session)
     if (type === 'moved' && session.lastMove)
       events.sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
     deps.emitSessionEvent?.(type, session)
   })
-  const activeCount = new ActiveCount(store, runtime, region)
+  store.follow({
+    mayExpire: () => !expiryPause.isActive,
+    // A server repairs the rows at its own site, so every region's leader scans the store.
+    shouldRepair: () => regionHealth.isLeaderOf(region),
+  })
+  const isSweeper = (swept: string) => !expiryPause.isActive && regionHealth.isLeaderOf(swept)
+  const isDeleter = () => regionHealth.isRetentionSweeper()
+  const published = () => regionHealth.publishedCount(region)
+  const activeCount = new ActiveCount({ store, runtime, region, published })
   events.on('sessionsMoved', (_from, to, count) => {
     if (to === region) activeCount.recordAdded(count)
   })
@@ -30,8 +48,8 @@ export function composeSessions(deps: LimitedDeps, events: ServerEvents, { regio
     activeCount,
     jobs: [
       activeCount,
-      ...(rules.ttlMs > 0 ? [new ExpirySweep(store, runtime, region, rules, log)] : []),
-      ...(retentionMs > 0 ? [new RetentionSweep(store, retentionMs, runtime, log)] : []),
+      ...(ttlMs > 0 ? [new ExpirySweep({ store, ttlMs, isAssigned: isSweeper, runtime, log })] : []),
+      ...(retentionMs > 0 ? [new RetentionSweep(store, retentionMs, isDeleter, runtime, log)] : []),
       new Evacuation({
         store,
         regions: regionHealth,

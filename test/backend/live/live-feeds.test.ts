@@ -93,6 +93,23 @@ describe('a live feed', () => {
     expect((await find())?.status).toBe('expired')
   })
 
+  it('[SES-34] retries failed keep-alives at random times, between half an interval and a whole one', async () => {
+    const { connect, store, runtime, advance } = await createFeeds({}, { ...DEFAULT_RULES, ttlMs: 30_000 })
+    const client = await connect()
+    await advance(5_000)
+    const attemptsMs: number[] = []
+    store.keepAlive = () => {
+      attemptsMs.push(runtime.monotonicNowMs())
+      return Promise.reject(new StoreUnavailableError('the store is down'))
+    }
+    await advance(100_000)
+    const delaysMs = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0))
+    expect(client.closed).toBeUndefined()
+    expect(Math.min(...delaysMs)).toBeGreaterThanOrEqual(5_000)
+    expect(Math.max(...delaysMs)).toBeLessThanOrEqual(10_000)
+    expect(new Set(delaysMs).size).toBeGreaterThan(2)
+  })
+
   it('[LIVE-4] moves its session when the region is unavailable', async () => {
     const { connect, unavailable, advance, find } = await createFeeds()
     const client = await connect()

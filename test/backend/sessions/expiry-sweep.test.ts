@@ -21,7 +21,7 @@ function createSweep() {
     rules: RULES,
     events: { sessionExpired: () => recorded.push('expired') },
   })
-  const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
+  const sweep = new ExpirySweep({ store, ttlMs: TTL_MS, isAssigned: () => true, runtime, log: silentLogger })
   const start = async (region: string) => {
     const deadline = runtime.deadline(1_000)
     const sessionId = runtime.newId()

@@ -15,6 +15,7 @@ function startSweep(...steps: (RetentionStep | Error | number)[]) {
   const { runtime, advance } = manualRuntime()
   const calls: (RetentionQuery & { atMs: number })[] = []
   const lines: LogLine[] = []
+  const assignment = { isHere: true }
   const sweep = new RetentionSweep(
     {
       async deleteEnded(query, deadline) {
@@ -27,11 +28,12 @@ function startSweep(...steps: (RetentionStep | Error | number)[]) {
       },
     },
     RETENTION_MS,
+    () => assignment.isHere,
     runtime,
     recordingLog(lines),
   )
   sweep.start()
-  return { sweep, runtime, advance, calls, lines }
+  return { sweep, runtime, advance, calls, lines, assignment }
 }
 
 describe('the retention sweep', () => {
@@ -44,6 +46,16 @@ describe('the retention sweep', () => {
     expect(calls.map(({ after }) => after)).toEqual([undefined, 'a', undefined])
     for (const { atMs, endedBeforeMs } of calls)
       expect(endedBeforeMs).toBe(atMs - RETENTION_MS - runtime.clockUncertaintyMs())
+  })
+
+  it('[REG-10] runs only on the assigned server, and starts within a minute of a handover', async () => {
+    const { advance, calls, assignment } = startSweep()
+    assignment.isHere = false
+    await advance(2 * HOUR_MS)
+    expect(calls).toEqual([])
+    assignment.isHere = true
+    await advance(MINUTE_MS)
+    expect(calls).toHaveLength(1)
   })
 
   it('[DEL-6] retries a failed page, and logs an error only for an unexpected failure', async () => {

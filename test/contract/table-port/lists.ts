@@ -126,12 +126,21 @@ export function listRules({ call, newSession }: Tables): void {
           tables.write([{ table: 'active_session_hours', region, hour, present }], timestampUs),
         )
       for (const hour of [5, 7, 6]) await mark(hour, true, 100)
-      const hours = () => call((tables) => tables.readHours(region))
+      const hours = async () => (await call((tables) => tables.readHours(region))).map(({ hour }) => hour)
       expect(await hours()).toEqual([7, 6, 5])
       await mark(6, false, 99)
       await mark(5, false, 101)
       expect(await hours()).toEqual([7, 6])
       expect(await call((tables) => tables.readRegions())).toContain(region)
+    })
+
+    it("[SIM-10] an hour's change time and saved count are independent of each other", async () => {
+      const key = { table: 'active_session_hours', region: newSession().region, hour: 5 } as const
+      await call((tables) => tables.write([{ ...key, sessions: 3 }], 2_000))
+      await call((tables) => tables.write([{ ...key, present: true }], 1_000))
+      expect(await call((tables) => tables.readHours(key.region))).toEqual([
+        { hour: 5, changedAtMs: 1, sessions: 3, countedAtMs: 2 },
+      ])
     })
   })
 }

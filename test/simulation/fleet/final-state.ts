@@ -200,7 +200,7 @@ export class FinalState {
       if (session.status !== 'active') continue
       const { region, hour, shard } = bucketFor(session)
       expected.push(`${region} ${hour} ${shard} ${session.startedAtMs} ${session.sessionId}`)
-      if (!this.#database.hours(region, { replicas, nowMs }).includes(hour))
+      if (!this.#database.hours(region, { replicas, nowMs }).some((indexed) => indexed.hour === hour))
         yield ['an hour with active sessions is not in the index', `${region} ${hour}`]
     }
     const actual = this.#database.activeEntries(this.#view)

@@ -45,7 +45,7 @@ export interface Studio {
   allocator(simProcess: SimProcess): Allocator
 }
 
-const NO_STUDIO: Studio = {
+export const NO_STUDIO: Studio = {
   queues: new Map(),
   allocator: () => ({ allocate: () => Promise.reject(new Error('no queue has an allocator')) }),
 }

@@ -163,23 +163,38 @@ export class KnownServers {
   #putEntry(reportedDescriptor: ServerDescriptor, state: Entry['state'], node: string | undefined): Entry {
     const key = serverKey(reportedDescriptor)
     const knownEntry = this.#entries.get(key)
-    const descriptor = knownEntry
-      ? withNewestCount(reportedDescriptor, knownEntry.descriptor)
-      : reportedDescriptor
+    const counted = this.#findNewestCount(reportedDescriptor) ?? knownEntry
+    const descriptor = counted ? withNewestCount(reportedDescriptor, counted.descriptor) : reportedDescriptor
     const nowMs = this.#runtime.monotonicNowMs()
     const isRepeated =
-      descriptor.countedAt !== undefined && descriptor.countedAt === knownEntry?.descriptor.countedAt
+      descriptor.countedAt !== undefined && descriptor.countedAt === counted?.descriptor.countedAt
     const entry: Entry = {
       descriptor,
       state,
       ...(node !== undefined && { node }),
       seenAtMs: nowMs,
       seenAtWallMs: this.#runtime.wallNowMs(),
-      countedAtMs: isRepeated && knownEntry ? knownEntry.countedAtMs : nowMs,
+      countedAtMs: isRepeated && counted ? counted.countedAtMs : nowMs,
     }
     if (!knownEntry) this.#sortedKeys = undefined
     this.#entries.set(key, entry)
     return entry
+  }
+
+  /**
+   * Finds the entry with the newest count of an authenticated server's region. All of a region's servers repeat
+   * their leader's count, and a repetition must not appear to be a new count.
+   */
+  #findNewestCount({ region, isAuthenticated }: ServerDescriptor): Entry | undefined {
+    if (!isAuthenticated) return undefined
+    let newest: Entry | undefined
+    for (const entry of this.#entries.values()) {
+      const { descriptor } = entry
+      if (descriptor.region !== region || !descriptor.isAuthenticated) continue
+      if (descriptor.countedAt !== undefined && (!newest || entry.countedAtMs > newest.countedAtMs))
+        newest = entry
+    }
+    return newest
   }
 
   #removeEntry(key: string): void {

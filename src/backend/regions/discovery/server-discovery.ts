@@ -42,6 +42,8 @@ export interface ServerDiscoveryDeps {
   readonly registry: ServerRegistry
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
+  /** Called after each attempt to renew this server's lease. */
+  readonly onRenewal?: (hasSucceeded: boolean) => void
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -182,14 +184,10 @@ export class ServerDiscovery {
   }
 
   async #syncRegistry(participant: MeshParticipant): Promise<void> {
-    const { registry, runtime, log } = this.#deps
+    const { log } = this.#deps
     try {
       this.#mesh ??= await this.#openMesh(participant)
-      await this.#withTimeout(
-        REGISTRY_TIMEOUT_MS,
-        registry.renewLease(this.#buildLease(this.#mesh), LEASE_TTL_MS),
-      )
-      this.leaseRenewedAtMs = runtime.monotonicNowMs()
+      await this.#renewLease(this.#mesh)
       await this.readRegistry()
       this.#hasFailed = false
     } catch (error) {
@@ -204,6 +202,18 @@ export class ServerDiscovery {
           remedy: 'set MESH_ADDRESS to a port that no other program uses, or remove that variable',
         })
       this.#hasFailed = true
+    }
+  }
+
+  async #renewLease(mesh: Mesh): Promise<void> {
+    const { registry, onRenewal, runtime } = this.#deps
+    try {
+      await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.renewLease(this.#buildLease(mesh), LEASE_TTL_MS))
+      this.leaseRenewedAtMs = runtime.monotonicNowMs()
+      onRenewal?.(true)
+    } catch (error) {
+      onRenewal?.(false)
+      throw error
     }
   }
 

@@ -16,6 +16,8 @@ export interface ServerDescriptor extends RegionRegistration {
   readonly drainedAt?: number
   /** A hash of the server's MATCH_QUEUES file. Absent if matchmaking is off. */
   readonly queuesDigest?: string
+  /** How long the server keeps ended sessions. Absent if it keeps them forever. */
+  readonly retentionMs?: number
 }
 
 /** A server's entry in the registry. Each server writes only its own lease. */
@@ -158,6 +160,7 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   hasFeeds: optional(isBoolean),
   drainedAt: optional(Number.isFinite),
   queuesDigest: optional(isString),
+  retentionMs: optional(Number.isFinite),
 })
 
 const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({

@@ -1,5 +1,6 @@
 import { fnv1a } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import type { SessionCount } from '../../sessions/active-count.ts'
 import type { KnownServers } from '../discovery/known-servers.ts'
 import {
   type RegistryContent,
@@ -205,17 +206,51 @@ export class RegionHealth {
     return this.#runningServers().filter(({ descriptor }) => !this.drained.includes(descriptor.region))
   }
 
-  /**
-   * Returns whether this server is responsible for evacuating the region. The choice uses rendezvous hashing, so all
-   * servers agree as long as they read the same registry.
-   */
+  /** Returns whether this server is responsible for evacuating the region. */
   isAssignedHere(region: string): boolean {
-    let [assignee, highest] = ['', -1]
-    for (const { name } of this.#runningServers()) {
-      const rank = fnv1a(`${region} ${name}`)
-      if (rank > highest) [assignee, highest] = [name, rank]
-    }
-    return assignee === this.#snapshot?.localLease.name
+    return this.#isLocal(assignee(region, this.#runningServers()))
+  }
+
+  /** Returns whether this server deletes old sessions. Only servers with the shortest retention period qualify. */
+  isRetentionSweeper(): boolean {
+    const byPeriod = Map.groupBy(
+      this.#runningServers(),
+      ({ descriptor }) => descriptor.retentionMs ?? Infinity,
+    )
+    return this.#isLocal(assignee('retention', byPeriod.get(Math.min(...byPeriod.keys())) ?? []))
+  }
+
+  /**
+   * Returns whether this server is the region's leader, which sweeps and counts the region's sessions. The leader is
+   * one of the region's own servers, or any other server if the region has none.
+   */
+  isLeaderOf(region: string): boolean {
+    const leader = this.#leaderIn(region)
+    return leader ? this.#isLocal(leader) : this.isAssignedHere(region)
+  }
+
+  /**
+   * Returns the session count in the lease of the region's leader. Returns undefined if no other server in the region
+   * is known to be the leader.
+   */
+  publishedCount(region: string): SessionCount | undefined {
+    // A slow store must not make every server start counting.
+    if (this.#lastContent && !this.#freshSnapshot()) return {}
+    const leader = this.#leaderIn(region)
+    if (!leader || this.#isLocal(leader)) return undefined
+    const { activeSessions, countedAt } = leader.descriptor
+    return activeSessions === undefined || countedAt === undefined ? {} : { activeSessions, countedAt }
+  }
+
+  #leaderIn(region: string): ServerLease | undefined {
+    return assignee(
+      region,
+      this.#runningServers().filter(({ descriptor }) => descriptor.region === region),
+    )
+  }
+
+  #isLocal(server: ServerLease | undefined): boolean {
+    return server !== undefined && server.name === this.#snapshot?.localLease.name
   }
 
   #updateOutages(): void {
@@ -281,6 +316,12 @@ export class RegionHealth {
     const snapshot = this.#snapshot
     return snapshot && this.#runtime.monotonicNowMs() - snapshot.atMs < SNAPSHOT_TTL_MS ? snapshot : undefined
   }
+}
+
+/** Chooses a server by rendezvous hashing, so all servers agree as long as they read the same registry. */
+function assignee(task: string, servers: readonly ServerLease[]): ServerLease | undefined {
+  const rank = ({ name }: ServerLease) => fnv1a(`${task} ${name}`)
+  return servers.reduce((best, server) => (best && rank(best) >= rank(server) ? best : server), servers[0])
 }
 
 /** Counts each server's missed lease renewals, by lease name. */

@@ -16,19 +16,21 @@ import {
   type StartCommand,
 } from '../../sessions/decide.ts'
 import { ActiveSessionExistsError, StoreUnavailableError } from '../../sessions/errors.ts'
-import type {
-  ActiveSessionsQuery,
-  ExitResult,
-  ExpiryQuery,
-  ExpiryStep,
-  KeepAliveResult,
-  MoveResult,
-  RetentionQuery,
-  RetentionStep,
-  SessionPage,
-  StartResult,
-  StoreEvents,
-  UserSessionsQuery,
+import {
+  type ActiveSessionsQuery,
+  type ExitResult,
+  type ExpiryQuery,
+  type ExpiryStep,
+  type KeepAliveResult,
+  type MoveResult,
+  type RetentionQuery,
+  type RetentionStep,
+  type SessionPage,
+  STANDALONE,
+  type StartResult,
+  type StoreDuties,
+  type StoreEvents,
+  type UserSessionsQuery,
 } from '../../sessions/ports.ts'
 import {
   type ActiveSession,
@@ -99,6 +101,7 @@ class EmbeddedSessionStore implements OpenedStore {
   readonly #rules: SessionRules
   readonly #events: StoreEvents
   readonly #runtime: Runtime
+  #duties = STANDALONE
   #closing: Promise<void> | undefined
 
   constructor(
@@ -122,6 +125,10 @@ class EmbeddedSessionStore implements OpenedStore {
     this.#deleter = new SessionDeleter(this.#tables, markers, this.#commits, this.#read.bind(this), runtime)
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
+  }
+
+  follow(duties: StoreDuties): void {
+    this.#duties = duties
   }
 
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
@@ -321,7 +328,7 @@ class EmbeddedSessionStore implements OpenedStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return nowMs - this.#runtime.clockUncertaintyMs()
+    return this.#duties.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
   }
 
   /** Throws if the stored rules have changed, so that servers never apply conflicting rules. */

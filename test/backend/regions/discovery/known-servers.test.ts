@@ -38,6 +38,16 @@ describe('the list of known servers', () => {
     expect(servers.list()[0]).toMatchObject({ region: 'asia', baseUrl: 'http://two:2' })
   })
 
+  it("[REG-10] does not treat a repetition of the leader's count as a new count", async () => {
+    const { servers, advance } = newServers()
+    servers.register(registration('eu', { instance: 'leader', activeSessions: 5, countedAt: 20_000 }))
+    const countedAtMs = servers.list()[0]?.countedAtMs
+    await advance(2_000)
+    servers.register(registration('eu', { instance: 'prompt', activeSessions: 5, countedAt: 20_000 }))
+    servers.register(registration('eu', { instance: 'late', activeSessions: 1, countedAt: 10_000 }))
+    for (const server of servers.list()) expect(server).toMatchObject({ activeSessions: 5, countedAtMs })
+  })
+
   it('[REG-1] keeps separate entries for the instances of one region', () => {
     const { servers } = newServers()
     servers.register(registration('eu', { instance: 'b' }))

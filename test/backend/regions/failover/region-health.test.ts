@@ -16,6 +16,32 @@ import {
   Servers,
 } from '../../../support/shared-store-servers.ts'
 
+describe('the assignment of background work', () => {
+  it('[REG-10] gives a region one leader among its own servers, and replaces a dead leader within 10 s', async () => {
+    const world = new Servers()
+    const main = world.start('main')
+    const eu = ['a', 'b', 'c'].map((name) => world.start(name, 0, { region: 'eu', instance: name }))
+    await world.play(6_000)
+    for (let alive = eu; alive.length > 0;) {
+      const leaders = [main, ...alive].filter(({ regionHealth }) => regionHealth.isLeaderOf('eu'))
+      expect(leaders.map((leader) => alive.includes(leader))).toEqual([true])
+      leaders[0]?.simProcess.kill()
+      alive = alive.filter((server) => !leaders.includes(server))
+      await world.play(10_000)
+    }
+    expect(main.regionHealth.isLeaderOf('eu')).toBe(true)
+  })
+
+  it('[DEL-6] gives the retention sweep to one server with the shortest period', async () => {
+    const world = new Servers()
+    const periods = [{}, { retentionMs: 9_000 }, { retentionMs: 5_000 }, { retentionMs: 5_000 }, {}]
+    const servers = periods.map((period, index) => world.start(`region${index}`, 0, period))
+    await world.play(6_000)
+    const sweepers = periods.filter((_, index) => servers[index]?.regionHealth.isRetentionSweeper())
+    expect(sweepers).toEqual([{ retentionMs: 5_000 }])
+  })
+})
+
 describe('region failure detection', () => {
   it('[DISC-5] marks a killed region unavailable within 5 s, but not a drained, healthy or local region', async () => {
     const { world, main, eu, us } = await fleet()

@@ -8,6 +8,7 @@ import {
   type Bucket,
   type DeletionWrite,
   isDeletionWrite,
+  type IndexedHour,
   type ListRows,
   type OwnerRow,
   type PlainWrite,
@@ -99,8 +100,11 @@ export class SimDatabase {
         return put(this.#moves, sessionId, String(epoch), { epoch, ...lastMove })
       }
       default: {
-        const { region, hour, present } = row
-        return put(this.#hours, region, String(hour), present ? { hour } : undefined)
+        const { region, hour } = row
+        const atMs = Math.floor(timestampUs / 1_000)
+        if ('sessions' in row)
+          return put(this.#hours, region, String(hour), { hour, sessions: row.sessions, countedAt: atMs })
+        return put(this.#hours, region, String(hour), row.present ? { hour, changedAt: atMs } : undefined)
       }
     }
   }
@@ -241,9 +245,16 @@ export class SimDatabase {
     return count
   }
 
-  hours(region: string, { replicas, nowMs }: ReadView): number[] {
+  hours(region: string, { replicas, nowMs }: ReadView): IndexedHour[] {
     const rows = [...this.#hours.rows(region, replicas, nowMs)]
-    return rows.map((cells) => number(cells['hour']) ?? 0).sort((a, b) => b - a)
+    return rows
+      .map((cells) => ({
+        hour: number(cells['hour']) ?? 0,
+        changedAtMs: number(cells['changedAt']) ?? 0,
+        sessions: number(cells['sessions']) ?? 0,
+        countedAtMs: number(cells['countedAt']) ?? 0,
+      }))
+      .sort((a, b) => b.hour - a.hour)
   }
 
   regions(view: ReadView): string[] {

@@ -8,6 +8,7 @@ import {
   type Decision,
   type DecisionOutcome,
   type DeletionPort,
+  type IndexedHour,
   type ListRows,
   needsGlobalWrite,
   type PlainWrite,
@@ -157,7 +158,7 @@ export class SimTables implements TablePort {
     return this.#read('count active', 'quorum', (view) => this.#database.countActive(bucket, view))
   }
 
-  readHours(region: string): Promise<readonly number[]> {
+  readHours(region: string): Promise<readonly IndexedHour[]> {
     return this.#read('read hours', 'quorum', (view) => this.#database.hours(region, view))
   }
 

@@ -75,6 +75,6 @@ describe('the list rows of a lost site', () => {
     sites.lose('dc1', scheduler.nowMs)
     const view = { replicas: sites.survivingReplicas, nowMs: scheduler.nowMs }
     expect(database.moves(ID, view)).toMatchObject([{ to: 'asia' }, { to: 'us' }])
-    expect(database.hours('eu', view)).toEqual([bucketFor(session).hour])
+    expect(database.hours('eu', view)).toMatchObject([{ hour: bucketFor(session).hour }])
   })
 })

@@ -32,7 +32,7 @@ export interface ConsistencyLevels {
    * - Unconditional session inserts, because a conditional start must detect those sessions.
    * - Session owners, because a lookup treats a missing row as a nonexistent session.
    * - A moved session's index rows, because they cannot be rebuilt after the session's next move.
-   * - `active_session_hours`, because a server writes each row only once.
+   * - `active_session_hours`, because a server does not repeat its writes.
    *
    * `active_sessions` is read at this level, because its hints expire within seconds. After a network
    * partition, a data center can be missing rows until the next repair. `ClusterValues` also reads at this level.

@@ -4,7 +4,7 @@ import { SESSION_CQL } from '../sessions/session-columns.ts'
  * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
  * is tagged, edit the one step below and raise this number instead of adding a step.
  */
-export const FORMAT = 1
+export const FORMAT = 2
 
 /**
  * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
@@ -76,6 +76,7 @@ function sessionTables(keyspace: string): string[] {
       'PRIMARY KEY ((region, hour, shard), started_at, session_id)) ' +
       `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${FAST_TOMBSTONE_PURGE}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.active_session_hours (region text, hour int, ` +
+      'changed_at timestamp, sessions int, counted_at timestamp, ' +
       'PRIMARY KEY (region, hour)) WITH CLUSTERING ORDER BY (hour DESC)',
     `CREATE TABLE IF NOT EXISTS ${keyspace}.session_keep_alives (session_id text PRIMARY KEY, seen_at timestamp)`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.session_moves (session_id text, epoch int, moved_from text, ` +

@@ -111,9 +111,10 @@ export function statements(keyspace: string) {
       `INSERT INTO ${active} (region, hour, shard, started_at, session_id, user_id) VALUES (?, ?, ?, ?, ?, ?) ` +
       'USING TIMESTAMP ?',
     removeActive: `DELETE FROM ${active} USING TIMESTAMP ? WHERE ${bucket} AND started_at = ? AND session_id = ?`,
-    readHours: `SELECT hour FROM ${hours} WHERE region = ?`,
+    readHours: `SELECT hour, changed_at, sessions, counted_at FROM ${hours} WHERE region = ?`,
     readRegions: `SELECT DISTINCT region FROM ${hours}`,
-    putHour: `INSERT INTO ${hours} (region, hour) VALUES (?, ?) USING TIMESTAMP ?`,
+    putHour: `INSERT INTO ${hours} (region, hour, changed_at) VALUES (?, ?, ?) USING TIMESTAMP ?`,
+    putHourCount: `INSERT INTO ${hours} (region, hour, sessions, counted_at) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`,
     removeHour: `DELETE FROM ${hours} USING TIMESTAMP ? WHERE region = ? AND hour = ?`,
   }
 }
@@ -186,7 +187,10 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
     }
     case 'active_session_hours': {
       const { region, hour } = row
-      if (row.present) return { query: cql.putHour, params: [region, hour, at] }
+      const time = new Date(timestampUs / 1_000)
+      if ('sessions' in row)
+        return { query: cql.putHourCount, params: [region, hour, row.sessions, time, at] }
+      if (row.present) return { query: cql.putHour, params: [region, hour, time, at] }
       return { query: cql.removeHour, params: [at, region, hour] }
     }
     case 'active_sessions': {

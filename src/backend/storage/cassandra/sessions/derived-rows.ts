@@ -123,6 +123,7 @@ export class DerivedRows {
         { table: 'sessions_by_region_and_user', session },
         ...moveWrites(session),
       ]
+      if (session.lastMove) await this.#active.recordRemoval({ ...session, region: session.lastMove.from })
       await this.#tables.write(rows, timestampUs)
     }, session)
     await this.#writeWithRetry(

@@ -38,6 +38,7 @@ import {
   type DecisionOutcome,
   type DeletionPort,
   EMPTY_SLOT,
+  type IndexedHour,
   type ListRows,
   needsGlobalWrite,
   type PlainWrite,
@@ -218,9 +219,14 @@ export class DriverTables implements TablePort {
     return countColumn(row, 'members')
   }
 
-  async readHours(region: string): Promise<number[]> {
+  async readHours(region: string): Promise<IndexedHour[]> {
     const rows = await this.#readRows(this.#cql.readHours, [region], this.#levels.global)
-    return rows.map((row) => countColumn(row, 'hour'))
+    return rows.map((row) => ({
+      hour: countColumn(row, 'hour'),
+      changedAtMs: timestampColumn(row, 'changed_at') ?? 0,
+      sessions: countColumn(row, 'sessions'),
+      countedAtMs: timestampColumn(row, 'counted_at') ?? 0,
+    }))
   }
 
   async readRegions(): Promise<string[]> {

@@ -199,6 +199,8 @@ const PAGE_DEADLINE_MS = 60_000
 interface SweepDeps {
   readonly tables: TablePort
   readonly check: (row: AuthorityRow, call: Call) => Promise<void>
+  /** Returns whether this server should run the next pass. */
+  readonly isAssigned: () => boolean
   readonly pace: SweepOptions
   readonly runtime: Runtime
   readonly log: Logger
@@ -222,7 +224,8 @@ export class RepairSweep {
     await this.#deps.runtime.sleep(between(random, 0, passIntervalMs), signal)
     let after: ScanCursor | undefined
     while (!signal.aborted) {
-      const page = await this.#readPage(after)
+      const shouldScan = after !== undefined || this.#deps.isAssigned()
+      const page = shouldScan ? await this.#readPage(after) : { next: undefined, isLast: true }
       after = page.next
       await this.#deps.runtime.sleep(page.isLast ? passIntervalMs : pauseMs, signal)
     }

@@ -12,21 +12,23 @@ import {
   type StartCommand,
 } from '../../../sessions/decide.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
-import type {
-  AcknowledgedSession,
-  ActiveSessionsQuery,
-  ExitResult,
-  ExpiryQuery,
-  ExpiryStep,
-  KeepAliveResult,
-  MoveResult,
-  RetentionQuery,
-  RetentionStep,
-  SessionPage,
-  SessionStore,
-  StartResult,
-  StoreEvents,
-  UserSessionsQuery,
+import {
+  type AcknowledgedSession,
+  type ActiveSessionsQuery,
+  type ExitResult,
+  type ExpiryQuery,
+  type ExpiryStep,
+  type KeepAliveResult,
+  type MoveResult,
+  type RetentionQuery,
+  type RetentionStep,
+  type SessionPage,
+  type SessionStore,
+  STANDALONE,
+  type StartResult,
+  type StoreDuties,
+  type StoreEvents,
+  type UserSessionsQuery,
 } from '../../../sessions/ports.ts'
 import {
   type ActiveSession,
@@ -93,6 +95,7 @@ export class SessionRepository implements SessionStore {
   readonly #retryBudget = new RetryBudget()
   readonly #inFlight = new Set<Promise<unknown>>()
   readonly #stop = new AbortController()
+  #duties = STANDALONE
   #loops: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
@@ -126,13 +129,18 @@ export class SessionRepository implements SessionStore {
     this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
       this.#resolver.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
-    this.#sweep = sweep && new RepairSweep({ tables, check, pace: sweep, runtime, log })
+    const isAssigned = () => this.#duties.shouldRepair()
+    this.#sweep = sweep && new RepairSweep({ tables, check, isAssigned, pace: sweep, runtime, log })
   }
 
   /** Starts the background tasks, which run until the store is closed. */
   run(): void {
     const { signal } = this.#stop
     this.#loops = Promise.all([this.#rulesWatcher?.run(signal), this.#sweep?.run(signal)])
+  }
+
+  follow(duties: StoreDuties): void {
+    this.#duties = duties
   }
 
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
@@ -306,9 +314,13 @@ export class SessionRepository implements SessionStore {
   }
 
   eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]> {
-    return this.#runCall('erasing the user', deadline, async (call) =>
-      isUserId(userId) ? new Erasure(this.#tables, this.#deleter, userId, call).run() : [],
-    )
+    return this.#runCall('erasing the user', deadline, async (call) => {
+      if (!isUserId(userId)) return []
+      const active = await new Erasure(this.#tables, this.#deleter, userId, call).run()
+      // If this fails, a later recount corrects the region's count.
+      await Promise.allSettled(active.map((session) => this.#active.recordRemoval(session)))
+      return active
+    })
   }
 
   wasDeleted(session: AcknowledgedSession, deadline: Deadline): Promise<boolean> {
@@ -356,6 +368,6 @@ export class SessionRepository implements SessionStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return nowMs - this.#runtime.clockUncertaintyMs()
+    return this.#duties.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
   }
 }

@@ -55,7 +55,7 @@ export interface TablePort {
   readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<readonly ActiveEntry[]>
   countActive(bucket: Bucket): Promise<number>
   /** Returns the hours in which the region may have active sessions, newest first. */
-  readHours(region: string): Promise<readonly number[]>
+  readHours(region: string): Promise<readonly IndexedHour[]>
   /** Returns the regions that may have active sessions. */
   readRegions(): Promise<readonly string[]>
   /** Returns one page of a full scan of `user_sessions`, in no particular order. Rows can repeat. */
@@ -159,6 +159,16 @@ export interface Bucket {
   readonly shard: number
 }
 
+/** A row of `active_session_hours`. Columns that were never written are 0. */
+export interface IndexedHour {
+  readonly hour: number
+  /** When a server last announced a change to the hour's buckets. */
+  readonly changedAtMs: number
+  /** The hour's saved session count, which was taken at `countedAtMs`. */
+  readonly sessions: number
+  readonly countedAtMs: number
+}
+
 export interface ListRows {
   readonly isInUserList: boolean
   readonly isInActiveList: boolean
@@ -206,6 +216,14 @@ export type PlainWrite =
       readonly table: 'session_moves'
       readonly deleted: { readonly sessionId: string; readonly epoch: number }
     }
+  /** Saves an hour's session count. The write timestamp is also stored as `counted_at`. */
+  | {
+      readonly table: 'active_session_hours'
+      readonly region: string
+      readonly hour: number
+      readonly sessions: number
+    }
+  /** Adds or removes an hour. When it adds an hour, the write timestamp is also stored as `changed_at`. */
   | {
       readonly table: 'active_session_hours'
       readonly region: string
