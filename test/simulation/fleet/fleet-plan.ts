@@ -29,6 +29,7 @@ export const WORLD_FAULTS = [
   'client partitioned',
   'split',
   'site cut off',
+  'database stall',
 ] as const
 export type WorldFault = (typeof WORLD_FAULTS)[number]
 
@@ -63,6 +64,8 @@ export interface FleetPlan {
   readonly links: LinkQuality
   readonly requests: RequestFaults
   readonly database: DatabaseFaults
+  /** The capacity of the database. Unlike a fault, it lasts for the whole run. */
+  readonly statementsPerSecond: number
   readonly worldFaults: readonly WorldFault[]
   /** The mean time between two faults of the same kind. */
   readonly worldFaultEveryMs: number
@@ -99,6 +102,7 @@ const ERASURE_INTERVALS_MS = [0, 0, 0, 0, 1_000, 3_000]
 const SKEWS_MS = [0, 40, 400]
 const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'LOCAL_QUORUM', 'ONE']
 const SITE_LATENCIES_MS = [0, 40, 160]
+const STATEMENTS_PER_SECOND = [500, 2_000, 10_000]
 const MAX_CRASHES = 10
 const MAX_PASSES = 4
 /** These statements are rare, so their crash points are selected four times as often as other crash points. */
@@ -164,6 +168,8 @@ function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {
   const isOn = () => random.next() < SHARE_OF_SEEDS && !isQuiet
   const loss = seededStream(seed, 'loss')
   const hasLoss = loss.next() < SHARE_WITH_LOSS && !isQuiet
+  const capacity = seededStream(seed, 'capacity')
+  const hasStalls = capacity.next() < SHARE_OF_SEEDS && !isQuiet
   const clientsPerUser = 1 + integerBelow(random, 3)
   const target = isQuiet ? undefined : targetCrashPoint(seed)
   const settings = randomSettings(seededStream(seed, 'settings'), target)
@@ -187,7 +193,8 @@ function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {
       siteLatencyMs: pick(random, SITE_LATENCIES_MS),
       latestMs: pick(random, [4_000, 20_000]),
     },
-    worldFaults: WORLD_FAULTS.filter(() => isOn()),
+    statementsPerSecond: pick(capacity, STATEMENTS_PER_SECOND),
+    worldFaults: WORLD_FAULTS.filter((fault) => (fault === 'database stall' ? hasStalls : isOn())),
     worldFaultEveryMs: between(random, 3_000, 12_000),
     crashes: [
       ...targetCrashes,

@@ -12,6 +12,7 @@ import type { RegistryTable } from './database/sim-registry.ts'
 import { MatchTables } from './database/sim-matches.ts'
 import { PlayerTable } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
+import { StatementQueue } from './database/statement-queue.ts'
 import type { FleetPlan } from './fleet-plan.ts'
 import { LiveHistory } from './history/feeds.ts'
 import { History, type Input } from './history/history.ts'
@@ -66,7 +67,8 @@ export class FleetWorld {
   readonly players = new PlayerTable()
   readonly matches = new MatchTables()
   readonly database = new SimDatabase()
-  readonly health = new DatabaseHealth()
+  readonly queue: StatementQueue
+  readonly health: DatabaseHealth
   readonly history = new History()
   readonly live = new LiveHistory()
   readonly injectedFaults = new Tally()
@@ -85,6 +87,8 @@ export class FleetWorld {
     this.seed = seed
     this.plan = plan
     const { scheduler, injectedFaults } = this
+    this.queue = new StatementQueue(scheduler, plan.statementsPerSecond)
+    this.health = new DatabaseHealth(this.queue)
     this.trace = new Trace(() => scheduler.nowMs, show)
     this.links = new Links(this.random('links'), plan.links)
     this.mesh = new MeshLinks(scheduler, this.links, this.random('mesh links'))

@@ -9,6 +9,7 @@ import { randomPlan, type FleetPlan } from './fleet-plan.ts'
 import { createServers, type FleetServer, type Sabotage } from './fleet-server.ts'
 import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
+import type { Operation } from './history/history.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
 
@@ -175,7 +176,9 @@ class SessionFleet {
     health.sites.repair(scheduler.nowMs)
     await scheduler.runUntil(scheduler.nowMs + SETTLE_MS)
     await this.#readAllLists()
-    await this.#readAllLists()
+    for (const { output, server } of await this.#readAllLists())
+      if (output.kind === 'unknown')
+        this.#addViolation('a request failed long after the faults ended', `${server}: ${output.why}`)
     for (const { url } of this.#world.network.inProgress)
       this.#addViolation('a server never finished handling a request', url)
     await this.#checkMains()
@@ -197,8 +200,9 @@ class SessionFleet {
   }
 
   /** Reads every session list from every server, to trigger read repair. */
-  async #readAllLists(): Promise<void> {
-    const { scheduler } = this.#world
+  async #readAllLists(): Promise<readonly Operation[]> {
+    const { scheduler, history } = this.#world
+    const earlier = history.operations.length
     const ofUsers = new Map(this.#clients.map((client) => [client.userId, client]))
     for (const server of this.#survivors) {
       for (const client of ofUsers.values()) void client.request({ kind: 'user list' }, server)
@@ -206,6 +210,7 @@ class SessionFleet {
       for (const { region } of this.#servers) void client?.request({ kind: 'active list', region }, server)
     }
     await scheduler.runUntil(scheduler.nowMs + READ_REPAIR_MS)
+    return history.operations.slice(earlier)
   }
 
   #addViolation(rule: string, detail: string): void {

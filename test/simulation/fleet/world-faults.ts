@@ -109,6 +109,9 @@ export class WorldFaults {
         return this.#split()
       case 'site cut off':
         return this.#afterNextWrite(server.dc, () => this.#cutOffSite(server.dc))
+      case 'database stall':
+        this.#world.fault(fault)
+        return this.#later(this.#world.queue.stall())
       case 'database outage':
         return this.#outage(fault, DATA_CENTERS)
       default:

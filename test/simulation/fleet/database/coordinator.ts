@@ -133,10 +133,10 @@ export class Coordinator {
     name: StatementName,
     run: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
   ): Promise<T> {
-    const { simProcess, crashes } = this.#deps
+    const { simProcess, crashes, health } = this.#deps
     return new Promise((resolve, reject) => {
       if (!simProcess.isAlive || crashes.pass(simProcess, 'before', name)) return
-      run(resolve, reject)
+      health.admit(() => run(resolve, reject))
       if (simProcess.isAlive) crashes.pass(simProcess, 'after', name)
     })
   }

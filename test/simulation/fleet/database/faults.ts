@@ -1,6 +1,7 @@
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { Tally } from '../../../../src/lab/simulator/world/trace.ts'
 import { type DataCenter, type Lag, Sites } from './sites.ts'
+import type { StatementQueue } from './statement-queue.ts'
 
 /** Faults that affect conditional statements. */
 export const DECISION_FAULTS = [
@@ -48,6 +49,18 @@ export class DatabaseHealth {
   /** The sites whose servers cannot reach any database node. */
   readonly out = new Set<DataCenter>()
   readonly sites = new Sites()
+  /** Without a queue, the database has unlimited capacity. */
+  readonly #queue: StatementQueue | undefined
+
+  constructor(queue?: StatementQueue) {
+    this.#queue = queue
+  }
+
+  /** Runs a statement when the database has time for it. */
+  admit(statement: () => void): void {
+    if (this.#queue) this.#queue.add(statement)
+    else statement()
+  }
 }
 
 /** Statements that are sent only when a user is erased. */

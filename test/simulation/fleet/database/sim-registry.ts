@@ -50,14 +50,15 @@ export function runStatement<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     if (!simProcess.isAlive) return
-    scheduler.after(RESPONSE_MS, () => {
+    const run = () => {
       if (health.out.has(dc) || !health.sites.hasQuorum(dc)) {
         const error = new StoreUnavailableError('no database node is reachable')
         return simProcess.deliver(() => reject(error))
       }
       const result = execute(scheduler.nowMs)
       simProcess.deliver(() => resolve(result))
-    })
+    }
+    health.admit(() => scheduler.after(RESPONSE_MS, run))
   })
 }
 
