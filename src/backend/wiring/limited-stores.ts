@@ -4,6 +4,7 @@ import type { MatchStore } from '../matches/ports.ts'
 import type { PlayerStore } from '../players/player-store.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
+import type { SessionRules } from '../sessions/session.ts'
 import { type StoreCall, StoreLimit } from '../storage/store-limit.ts'
 import type { Metrics, StoreOutcome } from '../telemetry/metrics.ts'
 import type { ComposeDeps } from './deps.ts'
@@ -23,7 +24,7 @@ type Run = <T>(operation: string, priority: Priority, deadline: Deadline, call: 
  * readiness probe, healthy servers would be taken out of service, and moving their players would add to the load.
  */
 export function limitStores(deps: ComposeDeps): LimitedDeps {
-  const { store, auditStore, players, matchmaking, metrics, runtime, log } = deps
+  const { config, store, auditStore, players, matchmaking, metrics, runtime, log } = deps
   const storeLimit = new StoreLimit(runtime, log)
   const measure = createMeasure(runtime, metrics)
   const run: Run = (operation, priority, deadline, call) =>
@@ -33,7 +34,7 @@ export function limitStores(deps: ComposeDeps): LimitedDeps {
   return {
     ...deps,
     storeLimit,
-    store: limitSessionStore(store, run, measure),
+    store: limitSessionStore(store, config.rules, run, measure),
     players: limitPlayerStore(players, run),
     matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run) },
     ...(auditStore && {
@@ -103,11 +104,37 @@ function limitMatchStore(store: MatchStore, run: Run): MatchStore {
   }
 }
 
-function limitSessionStore(store: SessionStore, run: Run, measure: Measure): SessionStore {
+function limitSessionStore(
+  store: SessionStore,
+  { policy }: SessionRules,
+  run: Run,
+  measure: Measure,
+): SessionStore {
+  const busyUsers = new Set<string | undefined>()
+  /**
+   * The store runs a user's starts and exits one at a time, so together they take one slot. Otherwise, a single player
+   * could fill every slot with calls that only wait for each other.
+   */
+  const runForUser = <T>(
+    operation: string,
+    userId: string | undefined,
+    deadline: Deadline,
+    call: () => Promise<T>,
+  ) =>
+    userId !== undefined && busyUsers.has(userId)
+      ? measure(operation, deadline, call)
+      : run(operation, 'normal', deadline, () => {
+          busyUsers.add(userId)
+          return call().finally(() => busyUsers.delete(userId))
+        })
   return {
-    start: (command, deadline) => run('start', 'normal', deadline, () => store.start(command, deadline)),
+    start: (command, deadline) =>
+      // Under the `allow` policy, a user's starts run concurrently.
+      runForUser('start', policy === 'allow' ? undefined : command.userId, deadline, () =>
+        store.start(command, deadline),
+      ),
     exit: (sessionId, nowMs, deadline, owner) =>
-      run('exit', 'normal', deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
+      runForUser('exit', owner, deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
     keepAlive: (sessionId, nowMs, deadline, owner, known) =>
       // The store compares this time with the session's expiry to detect a race, so the time must be current.
       run('keep_alive', 'high', deadline, (waitedMs) =>

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { Readiness } from '../api/ports.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 
@@ -28,9 +28,14 @@ export function readiness(
   isDiscovering: () => boolean,
 ): Readiness {
   let lastFailure: string | undefined
+  let pending: Promise<void> | undefined
   const checkStore = async (deadline: Deadline) => {
+    // Concurrent probes share one check. Anyone can send probes, and checks bypass the store's limit.
+    pending ??= withDeadline(runtime, deadline.remainingMs(), (shared) => store.check(shared)).finally(
+      () => (pending = undefined),
+    )
     try {
-      await store.check(deadline)
+      await within(deadline, 'checking the store', pending)
       return undefined
     } catch (error) {
       return errorMessage(error)

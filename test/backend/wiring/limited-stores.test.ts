@@ -5,6 +5,7 @@ import {
   StoreUnavailableError,
 } from '../../../src/backend/sessions/errors.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { INITIAL_LIMIT } from '../../../src/backend/storage/adaptive-limit.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import type { ComposeDeps } from '../../../src/backend/wiring/deps.ts'
@@ -22,6 +23,7 @@ function limited(change: Partial<SessionStore>) {
   const metrics = createMetrics('eu')
   metrics.storeOperationFinished = (operation, outcome) => void reported.push([operation, outcome])
   const deps: Partial<ComposeDeps> = {
+    config: { rules: DEFAULT_RULES } as ComposeDeps['config'],
     store: Object.assign(memorySessionStore(runtime), change),
     matchmaking: memoryMatchPorts(),
     metrics,
@@ -47,6 +49,26 @@ describe('a store call', () => {
     const { store, reported, deadline } = limited({ find: () => Promise.reject(error) })
     await expect(store.find('any', 0, deadline())).rejects.toBe(error)
     expect(reported).toEqual([['find', outcome]])
+  })
+
+  it("[LOAD-2] does not wait for one user's flood of starts and exits", async () => {
+    const stuck = () => new Promise<never>(() => {})
+    const { store, reported, advance, deadline } = limited({ start: stuck, exit: stuck })
+    const start = {
+      sessionId: SESSION_ID,
+      userId: 'eve',
+      region: 'eu',
+      nowMs: 0,
+      idFrom: 'here',
+      mayRepeat: false,
+    } as const
+    for (let index = 0; index < INITIAL_LIMIT; index++) {
+      void store.start(start, deadline())
+      void store.exit(SESSION_ID, 0, deadline(), 'eve')
+    }
+    void store.find('any', 0, deadline())
+    await advance(0)
+    expect(reported).toEqual([['find', 'ok']])
   })
 
   it('[LOAD-2, CAS-31] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {

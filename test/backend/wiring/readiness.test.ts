@@ -54,6 +54,19 @@ describe('readiness', () => {
     expect(loggedMessages()).toEqual(expected)
   })
 
+  it('[LOAD-4] a flood of probes causes one store check at a time', async () => {
+    const { app, store, advance } = newServer()
+    const checked = Promise.withResolvers<void>()
+    let checks = 0
+    store.check = () => (checks++, checked.promise)
+    const server = serveInMemory(app)
+    const probe = () => server.handle({ method: 'GET', target: '/ready', headers: {} })
+    const responses = Promise.all(Array.from({ length: 100 }, probe))
+    await advance(1)
+    checked.resolve()
+    expect([new Set((await responses).map(({ status }) => status)), checks]).toEqual([new Set([200]), 1])
+  })
+
   it('[HTTP-28] a server with an unhealthy store is not ready, and logs the reason once per change', async () => {
     const { failure, ready, loggedMessages, lines } = newServer()
     failure.reason = new StoreUnavailableError('db-7.internal refuses the connection')
