@@ -129,9 +129,12 @@ function limitSessionStore(
         })
   return {
     start: (command, deadline) =>
-      // Under the `allow` policy, a user's starts run concurrently.
-      runForUser('start', policy === 'allow' ? undefined : command.userId, deadline, () =>
-        store.start(command, deadline),
+      // Under the `allow` policy, a user's starts without an idempotency key run concurrently.
+      runForUser(
+        'start',
+        policy === 'allow' && !command.mayRepeat ? undefined : command.userId,
+        deadline,
+        () => store.start(command, deadline),
       ),
     exit: (sessionId, nowMs, deadline, owner) =>
       runForUser('exit', owner, deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
