@@ -18,6 +18,8 @@ const POLLS_PER_TTL = 3
  * that opens before then is polled a second time after this delay, and so is a feed whose first poll failed.
  */
 export const SECOND_POLL_MS = 2_000
+/** Starting the moves of a full server all at once would delay its pongs, and its players would reconnect. */
+const MAX_MOVES_PER_TICK = 4_000
 const CALL_TIMEOUT_MS = 5_000
 
 export interface FollowedSessionsDeps extends FailoverDeps {
@@ -123,11 +125,13 @@ export class FollowedSessions {
    */
   tick(nowMs: number): void {
     const unavailable = new Map<string, boolean>()
+    let moves = 0
     for (const [sessionId, followedSession] of this.#sessionsById) {
       const { region } = followedSession.session
       const isUnavailable = unavailable.get(region) ?? this.#deps.regions.isUnavailable(region)
       unavailable.set(region, isUnavailable)
-      if (needsRead(followedSession, nowMs) || isUnavailable) this.#requestPoll(sessionId)
+      const shouldMove = isUnavailable && !followedSession.isPolling && moves++ < MAX_MOVES_PER_TICK
+      if (shouldMove || needsRead(followedSession, nowMs)) this.#requestPoll(sessionId)
     }
   }
 

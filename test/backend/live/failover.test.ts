@@ -1,5 +1,10 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { createFeeds } from './feeds-fixture.ts'
+import { Feed } from '../../../src/backend/live/feed.ts'
+import { FollowedSessions } from '../../../src/backend/live/followed-sessions.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { ANONYMOUS } from '../../../src/platform/http/callers.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { Client, createFeeds } from './feeds-fixture.ts'
 
 const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =>
   nearest.find((name) => name !== region)
@@ -48,4 +53,35 @@ it('[LOAD-10] a session that has nowhere to go is not read again while it waits'
   unavailable.add('eu')
   await advance(20_000)
   expect(keepAlive).not.toHaveBeenCalled()
+})
+
+it('[LIVE-4] a full server moves all of its sessions, but not in one burst', async () => {
+  let moved = 0
+  const { runtime, advance } = manualRuntime()
+  const inEu = { region: 'eu', startedAtMs: 0, status: 'active', epoch: 0, version: 1 } as const
+  const sessionOf = (sessionId: string) => ({ ...inEu, sessionId, userId: sessionId })
+  let isEuUnavailable = false
+  const sessions = new FollowedSessions({
+    store: {
+      keepAlive: async (id) => ({ session: sessionOf(id) }),
+      move: async (id) => ({ hasMoved: true, session: { ...sessionOf(id), region: 'us', version: 2 } }),
+    },
+    regions: { isUnavailable: (region) => isEuUnavailable && region === 'eu' },
+    chooseRegion: () => 'us',
+    isSilent: async () => false,
+    regionUrl: () => undefined,
+    ttlMs: 0,
+    events: { sessionMoved: () => void moved++ },
+    runtime,
+    log: silentLogger,
+  })
+  for (let index = 0; index < 4_100; index++)
+    sessions.add(new Feed(new Client(), `${index}`, ANONYMOUS, { after: 0 }, 0), sessionOf(`${index}`))
+  await advance(1)
+  isEuUnavailable = true
+  for (const expected of [4_000, 4_100]) {
+    sessions.tick(runtime.monotonicNowMs())
+    await advance(1)
+    expect(moved).toBe(expected)
+  }
 })

@@ -226,12 +226,13 @@ export class Evacuation {
   }
 
   /** Returns true if the session has moved. */
-  async #moveSession({ sessionId, region: from }: Session, targetServer: RankedServer): Promise<boolean> {
+  async #moveSession(session: Session, targetServer: RankedServer): Promise<boolean> {
     const { store, events, runtime, log } = this.#deps
+    const { sessionId, region: from } = session
     const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
     const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
     try {
-      const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
+      const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline, session))
       if (result?.hasMoved) events.sessionMoved(result.session)
       else undo()
       return result?.hasMoved ?? false
