@@ -101,6 +101,8 @@ export const abandonedSessions: Scenario = async (directory) => {
   }
   await inParallel(hoursAgo, abandon, 16)
   await store.close()
+  // Seeding has just changed every hour, which real abandoned sessions do not. Such hours are recounted for 30 s.
+  await sleep(30_000)
   const main = await proxied.cluster.addServer('main')
   await sleep(20_000)
   const perSecond = await measureStatements(proxied.proxy, 30)

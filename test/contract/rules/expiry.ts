@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { STANDALONE } from '../../../src/backend/sessions/ports.ts'
 import { type OpenStores, type Servers, useServers } from '../contract-servers.ts'
 import { times } from './parallel.ts'
 
@@ -41,6 +42,25 @@ function timeRules(servers: () => Servers): void {
       second.start(command({ sessionId, userId, nowMs })),
     "the user's list": ({ second }, _id, userId, nowMs) => second.userSessions(userId, nowMs),
   }
+  it('[SES-34] no call expires a session while expiry is paused, and a late keep-alive extends it', async () => {
+    const { first, second, command } = servers()
+    second.store.follow({ ...STANDALONE, mayExpire: () => false })
+    try {
+      for (const [name, read] of Object.entries(reads)) {
+        const { session } = await first.start(command())
+        const lateMs = session.startedAtMs + 2 * TTL_MS
+        await read(servers(), session.sessionId, session.userId, lateMs)
+        const found = await first.find(
+          session.sessionId,
+          name === 'a keep-alive' ? lateMs : session.startedAtMs,
+        )
+        expect([name, found?.status]).toEqual([name, name === 'an exit' ? 'exited' : 'active'])
+      }
+    } finally {
+      second.store.follow(STANDALONE)
+    }
+  })
+
   for (const [name, read] of Object.entries(reads)) {
     it(`[SES-25] ${name} detects an expired session and ends it as of its expiry time`, async () => {
       const { first, second, command } = servers()
