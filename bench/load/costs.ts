@@ -60,7 +60,7 @@ export const roundTrips: Scenario = async () => {
   const rig = await Rig.start()
   try {
     await rig.startServers(SITE_SETTINGS)
-    const score = (await measureRoundTrips(rig))('score')
+    const { score = Infinity } = await measureRoundTrips(rig)
     return { checks: [atMost('Round trips per score between sites', score, 1.5)] }
   } finally {
     await rig.stop()

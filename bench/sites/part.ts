@@ -5,7 +5,7 @@ import { Players } from '../../test/support/sites/players.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import type { Part } from '../part.ts'
 import { Client } from './client.ts'
-import { createReport, ROUND_TRIP_MS, roundTrips, type Sample } from './report.ts'
+import { createReport, ROUND_TRIP_MS, type Sample } from './report.ts'
 
 const TTL_SECONDS = 30
 const CLIENTS_PER_SITE = 2
@@ -41,12 +41,22 @@ export const sites: Part = async ({ rounds }) => {
   }
 }
 
-/** A shorter measurement, with new sessions only. Returns a function that gives an operation's round trips. */
-export async function measureRoundTrips(rig: Rig): Promise<(operation: Sample['operation']) => number> {
-  await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
+/**
+ * Returns the round trips of each operation on new sessions. It uses the fastest request at the slowest site, because a
+ * busy machine can delay a request but cannot save it a round trip.
+ */
+export async function measureRoundTrips(rig: Rig): Promise<Readonly<Record<string, number>>> {
+  await measure(rig, (client) => client.warmUp(5))
   rig.network.roundTrips = uniformRoundTrips(ROUND_TRIP_MS)
-  const samples = await measure(rig, (client) => client.playNewSessions(4))
-  return (operation) => roundTrips(samples, operation)
+  const samples = await measure(rig, (client) => client.playNewSessions(3))
+  const byOperation = Map.groupBy(samples, ({ operation }) => operation)
+  return Object.fromEntries(
+    byOperation.entries().map(([operation, ofOperation]) => {
+      const bySite = Map.groupBy(ofOperation, ({ site }) => site).values()
+      const fastestMs = bySite.map((ofSite) => Math.min(...ofSite.map(({ ms }) => ms)))
+      return [operation, Math.max(...fastestMs) / ROUND_TRIP_MS]
+    }),
+  )
 }
 
 async function measure(rig: Rig, play: (client: Client) => Promise<void>): Promise<Sample[]> {

@@ -78,7 +78,7 @@ export function createReport({ fresh, aged, realistic }: Samples): PartResult {
   }
 }
 
-export function roundTrips(samples: readonly Sample[], operation: Sample['operation']): number {
+function roundTrips(samples: readonly Sample[], operation: Sample['operation']): number {
   return Math.round((100 * medianMs(samples, operation)) / ROUND_TRIP_MS) / 100
 }
 

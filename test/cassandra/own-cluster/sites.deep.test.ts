@@ -7,6 +7,7 @@ import { erasureTests } from './erasure.ts'
 import { evacuationTests } from './evacuation.ts'
 import { keepAliveTests } from './keep-alives.ts'
 import { migrationTests } from './migration.ts'
+import { roundTripTests } from './round-trips.ts'
 import { rig } from './shared-rig.ts'
 import { siteLossTests } from './site-loss.ts'
 
@@ -22,6 +23,7 @@ describe('three distant sites', () => {
   describe('under load', siteLossTests)
 })
 
+describe('three equally distant sites', roundTripTests)
 describe('a store in three data centers', dataCenterTests)
 describe('the commit level of conditional writes', commitLevelTests)
 describe('a schema migration', migrationTests)
