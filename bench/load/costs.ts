@@ -1,51 +1,43 @@
 // Scenarios that count what an operation costs, and whether that cost grows with the cluster.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inTime, runtime } from '../../test/cassandra/keyspaces.ts'
-import { sumCounts } from '../../test/support/capacity-proxy.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import { Cluster, inParallel, sumMetric } from '../server-cluster.ts'
-import { waitUntil } from '../server-process.ts'
 import { measureRoundTrips, SITE_SETTINGS } from '../sites/part.ts'
-import {
-  logStatements,
-  measureStatements,
-  startDeployment,
-  startProxiedCluster,
-  startServers,
-} from './deployment.ts'
-import { Population } from './population.ts'
+import { measureStatements, startDeployment, startProxiedCluster, startServers } from './deployment.ts'
+import { Population, SCORE_INTERVAL_MS } from './population.ts'
 import { atLeast, atMost, report, type Scenario } from './scenario.ts'
 
 /** Matches every statement except each server's lease and token polls. */
 const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
 const HOUR_MS = 3_600_000
+/** A server reads each connected session this often, so every period of this length has the same idle load. */
+const POLL_CYCLE_SECONDS = 30
 
 /** Each figure is the number of statements beyond those that the same players cause while they are idle. */
 export const statements: Scenario = async (directory) => {
-  await using deployment = await startDeployment(directory, { size: 400, isIdle: true })
+  await using deployment = await startDeployment(directory, { size: 400 })
   const { proxy, population, eu } = deployment
-  await sleep(5_000)
-  const idlePerSecond = await measureStatements(proxy, 30)
+  // A player's first score is cheaper than later ones, and a new socket is more expensive than an old one.
+  await sleep(SCORE_INTERVAL_MS)
+  population.scorePacer.speed = 0
+  await sleep(POLL_CYCLE_SECONDS * 1_000)
+  const idlePerSecond = await measureStatements(proxy, POLL_CYCLE_SECONDS)
   async function measure(work: () => Promise<number>): Promise<number> {
-    const startMs = performance.now()
-    const operations = await work()
-    // Count the work that follows the acknowledgments too.
-    await sleep(5_000)
-    const counts = proxy.takeCounts()
-    logStatements(counts, operations)
-    return (sumCounts(counts) - (idlePerSecond * (performance.now() - startMs)) / 1_000) / operations
+    const [perSecond, operations] = await Promise.all([measureStatements(proxy, POLL_CYCLE_SECONDS), work()])
+    return ((perSecond - idlePerSecond) * POLL_CYCLE_SECONDS) / operations
   }
   const perScore = await measure(async () => {
+    const scoresBefore = population.scores.length
     population.scorePacer.speed = 1
-    await sleep(25_000)
+    await sleep(2 * SCORE_INTERVAL_MS)
     population.scorePacer.speed = 0
-    return population.scores.length
+    return population.scores.length - scoresBefore
   })
   const perMove = await measure(async () => {
-    const stranded = population.players.filter(({ home }) => home === 'eu')
     await eu.stop()
-    await waitUntil('every player has moved', async () => stranded.every(({ movedAtMs }) => movedAtMs))
-    return stranded.length
+    await sleep(20_000)
+    return population.players.filter(({ movedAtMs }) => movedAtMs !== undefined).length
   })
   return {
     checks: [

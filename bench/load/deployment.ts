@@ -51,12 +51,10 @@ export async function measureStatements(proxy: CapacityProxy, seconds: number, p
   proxy.takeCounts()
   await sleep(seconds * 1_000)
   const counts = proxy.takeCounts()
-  logStatements(counts, seconds)
+  // The breakdown helps to explain a missed target.
+  const rates = [...counts]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, count]) => `${name}: ${(count / seconds).toFixed(1)}`)
+  console.error(`  ${rates.join(', ')}`)
   return sumCounts(counts, pattern) / seconds
-}
-
-/** Prints the counts, largest first, so that a missed target can be explained. */
-export function logStatements(counts: ReadonlyMap<string, number>, divisor: number): void {
-  const sorted = [...counts].sort(([, a], [, b]) => b - a)
-  console.error(`  ${sorted.map(([name, count]) => `${name}: ${(count / divisor).toFixed(1)}`).join(', ')}`)
 }
