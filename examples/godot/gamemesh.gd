@@ -36,8 +36,10 @@ var _ping_at := 0
 var _heard_at := 0
 var _score := 0
 var _write := 0
-var _sent_write := 0
-var _saved_write := 0
+var _highest_stamp := 0
+var _clock_offset := 0
+var _is_sent := true
+var _is_saved := true
 
 
 func _ready() -> void:
@@ -61,15 +63,16 @@ func start(user_id: String) -> bool:
 ## Sets the player's score. You can call it while reconnecting, because the latest score is resent.
 func set_score(score: int) -> void:
 	_score = score
-	# The sequence number is based on the clock, so that it keeps increasing when the game restarts.
-	_write = maxi(_write + 1, int(Time.get_unix_time_from_system() * 1000))
+	_write = 0
+	_is_sent = false
+	_is_saved = false
 
 
 ## Waits for the latest score to be saved, and then ends the session. You can also call it after `ended`.
 ## Returns false if the score is not stored within 30 s or no server confirms the exit.
 func exit() -> bool:
 	var deadline := Time.get_ticks_msec() + 30_000
-	while _saved_write < _write and is_processing():
+	while not _is_saved and is_processing():
 		if Time.get_ticks_msec() > deadline:
 			return false
 		await get_tree().process_frame
@@ -135,12 +138,17 @@ func _talk(now: int) -> void:
 	if not _is_live:
 		_is_live = true
 		_attempt = 0
-		_sent_write = _saved_write
+		_is_sent = _is_saved
+		_clock_offset = 0
 		_send({"type": "watch", "players": "top"})
 		live_changed.emit(true)
-	if _sent_write < _write and now > _send_at:
+	if not _is_sent and now > _send_at:
 		_send_at = now + 100
-		_sent_write = _write
+		_is_sent = true
+		# A score is stamped once, with the server's time. Until that time is known, the stamp 0 requests it.
+		if _write == 0 and _clock_offset != 0:
+			_highest_stamp = maxi(_highest_stamp + 1, now + _clock_offset)
+			_write = _highest_stamp
 		_send({"type": "score", "score": _score, "write": _write})
 	if now > _ping_at:
 		_ping_at = now + 4_000
@@ -200,6 +208,16 @@ func _urls() -> Array[String]:
 	return urls
 
 
+func _set_saved(message: Dictionary) -> void:
+	_clock_offset = int(message.time) - Time.get_ticks_msec()
+	_highest_stamp = maxi(_highest_stamp, int(message.get("superseded_by", 0)))
+	if _is_saved or int(message.write) != _write:
+		return
+	_is_saved = not message.get("resend", false)
+	_is_sent = _is_saved
+	_write = 0
+
+
 func _receive(message: Dictionary) -> void:
 	match message.type:
 		"session":
@@ -207,7 +225,7 @@ func _receive(message: Dictionary) -> void:
 		"ticket":
 			_set_ticket(message)
 		"saved":
-			_saved_write = int(message.write)
+			_set_saved(message)
 		"players":
 			for player in message.players:
 				_top[player.id] = true

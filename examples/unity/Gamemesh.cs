@@ -43,7 +43,9 @@ public sealed class Gamemesh : MonoBehaviour
     ClientWebSocket socket;
     Task sending = Task.CompletedTask;
     readonly ScoreMessage score = new ScoreMessage();
-    long sentWrite, savedWrite;
+    bool isSent = true, isSaved = true;
+    readonly System.Diagnostics.Stopwatch clock = System.Diagnostics.Stopwatch.StartNew();
+    long clockOffset, highestStamp;
     float nextSendTime, nextPingTime;
 
     /// <summary>Starts a session, or resumes the player's active session.</summary>
@@ -62,8 +64,8 @@ public sealed class Gamemesh : MonoBehaviour
     public void SetScore(long value)
     {
         score.score = value;
-        // The sequence number is based on the clock, so that it keeps increasing when the game restarts.
-        score.write = Math.Max(score.write + 1, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        score.write = 0;
+        isSent = isSaved = false;
     }
 
     /// <summary>Waits for the latest score to be saved, and then ends the session. You can also call it after <see cref="Ended"/>.</summary>
@@ -71,7 +73,7 @@ public sealed class Gamemesh : MonoBehaviour
     public async Task Exit()
     {
         var deadline = Time.unscaledTime + 30;
-        while (savedWrite < score.write && isRunning)
+        while (!isSaved && isRunning)
         {
             if (Time.unscaledTime > deadline) throw new IOException("No server stored the last score.");
             await Task.Yield();
@@ -124,9 +126,12 @@ public sealed class Gamemesh : MonoBehaviour
     {
         if (socket?.State != WebSocketState.Open || !sending.IsCompleted || Time.unscaledTime < nextSendTime) return;
         nextSendTime = Time.unscaledTime + 0.1f;
-        if (sentWrite < score.write)
+        if (!isSent)
         {
-            sentWrite = score.write;
+            isSent = true;
+            // A score is stamped once, with the server's time. Until that time is known, the stamp 0 requests it.
+            if (score.write == 0 && clockOffset != 0)
+                score.write = highestStamp = Math.Max(highestStamp + 1, clock.ElapsedMilliseconds + clockOffset);
             sending = Send(socket, score);
         }
         else if (Time.unscaledTime > nextPingTime)
@@ -158,7 +163,8 @@ public sealed class Gamemesh : MonoBehaviour
                 await next.ConnectAsync(new Uri($"ws{url.Substring(4)}/game/sessions/{session.session_id}/live"), opening.Token);
                 await Send(next, new WatchMessage());
                 socket = next;
-                sentWrite = savedWrite;
+                isSent = isSaved;
+                clockOffset = 0;
                 attempt = 0;
                 LiveChanged?.Invoke(true);
                 while (next.State == WebSocketState.Open) Receive(await Read(next));
@@ -179,12 +185,21 @@ public sealed class Gamemesh : MonoBehaviour
         }
     }
 
+    void SetSaved(Message message)
+    {
+        clockOffset = message.time - clock.ElapsedMilliseconds;
+        highestStamp = Math.Max(highestStamp, message.superseded_by);
+        if (isSaved || message.write != score.write) return;
+        isSent = isSaved = !message.resend;
+        score.write = 0;
+    }
+
     void Receive(string json)
     {
         // A close frame has no text, so its message is null.
         var message = JsonUtility.FromJson<Message>(json);
         if (message?.type == "ticket") SetTicket(json);
-        if (message?.type == "saved") savedWrite = message.write;
+        if (message?.type == "saved") SetSaved(message);
         if (message?.type == "session") SetSession(message);
         if (message?.type == "top") RemovePlayers(top.Except(message.ids).ToArray());
         if (message?.type != "players") return;
@@ -307,7 +322,7 @@ public sealed class Gamemesh : MonoBehaviour
     [Serializable] class RegionList { public Region[] regions; }
     [Serializable] class Region { public string region; public string url; }
     [Serializable] class Session { public string session_id; public string user_id; public string region; public string status; public string url; }
-    [Serializable] class Message : Session { public string type; public long write; public Player[] players; public string[] removed; public string[] ids; }
+    [Serializable] class Message : Session { public string type; public long write; public long time; public long superseded_by; public bool resend; public Player[] players; public string[] removed; public string[] ids; }
     [Serializable] public class Player { public string id; public long score; }
     [Serializable] class Problem { public string code; }
     [Serializable] class Team { public string[] members; }

@@ -30,7 +30,7 @@ type Message = ScoreMessage | WatchMessage
 /** Throttles messages to stay within the server's rate limit. Only the latest queued message of each type is sent. */
 export class Outbox {
   readonly #send: (message: Message) => boolean
-  readonly #queuedByType = new Map<Message['type'], Message>()
+  readonly #queuedByType = new Map<Message['type'], () => Message | undefined>()
   #timer: ReturnType<typeof setTimeout> | undefined
   /** The time at which the rate limit budget will be full again. */
   #refilledAtMs = 0
@@ -44,8 +44,9 @@ export class Outbox {
     this.#send = send
   }
 
-  add(message: Message): void {
-    this.#queuedByType.set(message.type, message)
+  /** `build` runs when it is time to send the message. */
+  add(type: Message['type'], build: () => Message | undefined): void {
+    this.#queuedByType.set(type, build)
     this.#timer ??= setTimeout(() => this.flush(), Math.max(0, this.#nextFlushMs - performance.now()))
   }
 
@@ -53,7 +54,7 @@ export class Outbox {
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    const sentMessages = [...this.#queuedByType.values()].filter(this.#send)
+    const sentMessages = [...this.#queuedByType.values()].flatMap((build) => build() ?? []).filter(this.#send)
     this.#queuedByType.clear()
     const nowMs = performance.now()
     const units = sentMessages.reduce((sum, message) => sum + messageCost(message), 0)

@@ -1,10 +1,11 @@
-import { check, checkMetadata, checkPlayers } from './arguments.ts'
+import { checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match } from './match.ts'
-import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
+import { Outbox, type WatchMessage } from './outbox.ts'
+import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 import { type PlayOptions, type Ticket, Tickets } from './tickets.ts'
@@ -68,15 +69,13 @@ interface ExitResponse {
   readonly status: 'exited' | 'expired'
 }
 
-interface Message {
+interface Message extends ScoreResponse {
   readonly type: string
   readonly players?: readonly Player[]
   readonly removed?: readonly string[]
   readonly ids?: readonly string[]
   readonly code: string
   readonly detail: string
-  readonly write?: number
-  readonly superseded_by?: number
 }
 
 /**
@@ -121,14 +120,7 @@ export class GameSession {
   #watch: WatchMessage | undefined
   /** The top players that the listeners have received. */
   readonly #topIds = new Set<string>()
-  /** The latest score, kept until the server acknowledges it. */
-  #pendingScore: ScoreMessage | undefined
-  #sequence = 0
-  /** The latest metadata. The client attaches it to every score until the server acknowledges one of those scores. */
-  #metadata: { readonly value: object; readonly write: number } | undefined
-  #savedSequence = 0
-  /** The last score that the server rejected. */
-  #rejection: { readonly write: number; readonly error: GamemeshError } | undefined
+  readonly #scores = new Scores()
   /** Resolvers of pending `saved()` calls. They run when a score is acknowledged or the client stops. */
   #saveWaiters: (() => void)[] = []
   /** When the connection last dropped, and when it was restored. */
@@ -157,7 +149,7 @@ export class GameSession {
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
-      unsavedScore: () => this.#pendingScore,
+      unsavedScore: () => this.#scores.message(),
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),
       dropped: (atMs) => {
@@ -215,7 +207,7 @@ export class GameSession {
     const message: WatchMessage = { type: 'watch', players: checkPlayers(players) }
     if (JSON.stringify(message) === JSON.stringify(this.#watch)) return
     this.#watch = message
-    this.#enqueue(message)
+    this.#sendWatch()
   }
 
   /**
@@ -223,18 +215,8 @@ export class GameSession {
    * is reconnecting, because only the latest score is sent.
    */
   score(score: number, metadata?: object): void {
-    check(Number.isSafeInteger(score), 'score', 'be a safe integer')
-    // The sequence number is based on the clock, so that it keeps increasing across page reloads.
-    const write = Math.max(Date.now(), this.#sequence + 1)
-    if (metadata !== undefined) this.#metadata = { value: checkMetadata(metadata), write }
-    this.#sequence = write
-    this.#pendingScore = {
-      type: 'score',
-      score,
-      write,
-      ...(this.#metadata && { metadata: this.#metadata.value }),
-    }
-    this.#enqueue(this.#pendingScore)
+    this.#scores.set(score, metadata)
+    this.#sendScore()
   }
 
   /**
@@ -242,12 +224,13 @@ export class GameSession {
    * first. Rejects with a `GamemeshError` if the server rejects the score.
    */
   async saved(): Promise<boolean> {
-    const write = this.#sequence
-    while (this.#savedSequence < write && !this.#isStopped) {
-      if (this.#rejection && this.#rejection.write >= write) throw this.#rejection.error
+    const scores = this.#scores
+    const { count } = scores
+    while (scores.savedCount < count && !this.#isStopped) {
+      if (scores.rejection && scores.rejection.count >= count) throw scores.rejection.error
       await new Promise<void>((resolve) => this.#saveWaiters.push(resolve))
     }
-    return this.#savedSequence >= write
+    return scores.savedCount >= count
   }
 
   /**
@@ -292,8 +275,8 @@ export class GameSession {
   }
 
   #handleOpen(): void {
-    this.#enqueue(this.#watch)
-    this.#enqueue(this.#pendingScore)
+    this.#sendWatch()
+    this.#sendScore()
     if (this.#isLive) return
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
@@ -308,27 +291,11 @@ export class GameSession {
     else if (message.type === 'top') this.#applyTop(message.ids ?? [])
     else if (message.type === 'saved' || message.type === 'error') {
       this.#connection.scoreSaved()
-      if (message.superseded_by !== undefined) return this.#resendScore(message.superseded_by)
-      const { write = 0 } = message
-      if (message.type === 'saved') this.#savedSequence = write
-      else {
-        this.#rejection = { write, error: new GamemeshError(message.code, message.detail) }
-        this.#events.emit('error', this.#rejection.error)
-      }
-      if (write === this.#sequence) this.#pendingScore = undefined
-      if (this.#metadata && write >= this.#metadata.write) this.#metadata = undefined
+      const error = message.type === 'error' ? new GamemeshError(message.code, message.detail) : undefined
+      if (this.#scores.settle(message, error)) this.#sendScore()
+      if (error) this.#events.emit('error', error)
       this.#wakeSaveWaiters()
     }
-  }
-
-  /**
-   * Resends the pending score with a higher sequence number. The server ignores a score if it has already seen a higher
-   * sequence number. That can happen when another device's clock is ahead.
-   */
-  #resendScore(write: number): void {
-    if (!this.#pendingScore || this.#sequence >= write) return
-    this.#sequence = write
-    this.score(this.#pendingScore.score, this.#metadata?.value)
   }
 
   /** Removes the players who left the top while this client was not watching it, for example during a reconnect. */
@@ -383,8 +350,12 @@ export class GameSession {
     for (const resolve of this.#saveWaiters.splice(0)) resolve()
   }
 
-  #enqueue(message: ScoreMessage | WatchMessage | undefined): void {
-    if (message && !this.#isStopped) this.#outbox.add(message)
+  #sendScore(): void {
+    if (this.#scores.isUnsaved && !this.#isStopped) this.#outbox.add('score', () => this.#scores.message())
+  }
+
+  #sendWatch(): void {
+    if (this.#watch && !this.#isStopped) this.#outbox.add('watch', () => this.#watch)
   }
 
   #markEnded(why: SessionEvents['ended']['why']): void {

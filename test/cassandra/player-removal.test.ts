@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { hashId, PlayerRemovedError } from '../../src/backend/players/player-removal.ts'
+import { hashId } from '../../src/backend/players/player-row.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import {
@@ -9,7 +9,7 @@ import {
   keyspace,
   laggingServer,
   NOW,
-  numbered,
+  stamped,
   RED,
   SECOND,
   server,
@@ -54,14 +54,14 @@ function serverWithoutScans() {
 async function populate(id: string): Promise<void> {
   await server().write(id, 1n, { metadata: RED })
   await server().writeProtectedMetadata(id, JSON.stringify({ name: id }))
-  await server().write(id, 2n, { metadata: BLUE, ...numbered(5, `session of ${id}`) })
+  await server().write(id, 2n, { metadata: BLUE, ...stamped(5) })
   await expect(crashingServer(2).write(id, 3n, {}, HOUR_AHEAD)).rejects.toBeInstanceOf(OutcomeUnknownError)
 }
 
 describe('erasing a player', () => {
   it('[PLAYER-11] leaves no trace, including stale ranking entries', async () => {
     await populate('ann')
-    expect((await traces('ann')).length).toBeGreaterThanOrEqual(4)
+    expect(await traces('ann')).toHaveLength(3)
     await server().erase('ann')
     expect(await traces('ann')).toEqual([])
   })
@@ -127,76 +127,62 @@ describe('removing a score', () => {
   it('[PLAYER-11] does not scan the ranking, and the next query deletes the stale entry', async () => {
     await server().write('stale', 1n)
     await expect(crashingServer(2).write('stale', 2n)).rejects.toBeInstanceOf(OutcomeUnknownError)
-    await serverWithoutScans().remove('stale', [], NOW + SECOND)
+    await serverWithoutScans().remove('stale', NOW + SECOND)
     expect(await traces('stale')).toEqual([expect.stringContaining('"score":"2"')])
     expect(await server().ranked('stale')).toEqual([])
     await untilNoTraces('stale')
   })
 
-  it.each([0, 1, 2, 3])(
-    '[PLAYER-11, PLAYER-14] can be retried after a crash at statement %d',
-    async (count) => {
-      const id = `interrupted ${count}`
-      await server().write(id, 9n, { metadata: RED, ...numbered(5) })
-      await server().writeProtectedMetadata(id, BLUE.text)
-      await expect(crashingServer(count).remove(id)).rejects.toThrow()
-      await server().remove(id)
-      expect(await traces(id)).toEqual([])
-      expect(await server().readProtectedMetadata(id)).toBe(BLUE.text)
-    },
-  )
+  it.each([0, 1, 2])('[PLAYER-11, PLAYER-14] can be retried after a crash at statement %d', async (count) => {
+    const id = `interrupted ${count}`
+    await server().write(id, 9n, { metadata: RED, ...stamped(5) })
+    await server().writeProtectedMetadata(id, BLUE.text)
+    await expect(crashingServer(count).remove(id)).rejects.toThrow()
+    await server().remove(id)
+    expect([await server().read(id), await server().ranked(id)]).toEqual([undefined, []])
+    await untilNoTraces(id)
+    expect(await server().readProtectedMetadata(id)).toBe(BLUE.text)
+  })
 
-  it('[PLAYER-11] hides and then deletes the copy on a replica that missed the removal', async () => {
-    await server().write('zombie', 9n, { metadata: RED, ...numbered(5) })
-    // The marker is stored but no tombstones are, as after `gc_grace_seconds`.
-    await expect(crashingServer(2).remove('zombie')).rejects.toBeInstanceOf(OutcomeUnknownError)
-    expect(await traces('zombie')).toHaveLength(2)
-    expect(await server().ranked('zombie')).toEqual([])
-    await untilNoTraces('zombie')
+  it('[PLAYER-11] keeps its tombstones for two weeks, for replicas that missed the removal', async () => {
+    const query =
+      "SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'players'"
+    expect((await keyspace.cql(query, [keyspace.name]))[0]?.['gc_grace_seconds']).toBe(14 * 86_400)
   })
 
   it.each([
     ['remove', NOW],
-    // An erasure finds the write's ranking entry, so it also covers a clock that is ahead.
+    // An erasure also covers a clock that is up to a minute ahead.
     ['erase', NOW + 60n * SECOND],
   ] as const)('[PLAYER-11] hides and then deletes a write that was in flight (%s)', async (method, now) => {
     const id = `in flight ${method}`
     const distant = distantServer()
-    const write = distant.write(id, 9n, { metadata: RED, ...numbered(5) }, now)
+    const write = distant.write(id, 9n, { metadata: RED, stamp: now })
     await distant.sent
     await server()[method](id)
     distant.release()
     await write
-    expect(await server().read(id)).toBeUndefined()
+    expect([await server().read(id), await server().ranked(id)]).toEqual([undefined, []])
     await untilNoTraces(id)
   })
 
-  it('[PLAYER-12] makes a lagging site discard a write from an ended session', async () => {
-    const session = { sessionId: 'session', startedAtMs: 1 }
-    await server().remove('erased', [session])
-    for (const more of [{ session, metadata: RED, ...numbered(5) }, { session }]) {
-      const write = laggingServer().write('erased', 9n, more, HOUR_AHEAD)
-      await expect(write).rejects.toBeInstanceOf(PlayerRemovedError)
-      await untilNoTraces('erased')
-    }
-  })
+  it.each(['remove', 'erase'] as const)(
+    '[PLAYER-12] is not undone by a resend at a lagging site (%s)',
+    async (method) => {
+      const id = `duplicate ${method}`
+      await server().write(id, 9n, stamped(5))
+      await server()[method](id)
+      await laggingServer().write(id, 9n, stamped(5), HOUR_AHEAD)
+      expect([await server().read(id), await server().ranked(id)]).toEqual([undefined, []])
+      await untilNoTraces(id)
+    },
+  )
 
-  it('[PLAYER-12] makes a lagging site discard a duplicate write', async () => {
-    await server().write('duplicate', 9n, numbered(5))
-    await server().remove('duplicate')
-    const write = laggingServer().write('duplicate', 9n, numbered(5), HOUR_AHEAD)
-    await expect(write).rejects.toBeInstanceOf(PlayerRemovedError)
-    await untilNoTraces('duplicate')
-  })
-
-  it.each([
-    ['over HTTP', {}],
-    ['over a socket', numbered(6)],
-  ])('[PLAYER-12] does not stop a lagging site from saving a new score %s', async (id, more) => {
-    await server().write(id, 9n, { metadata: RED, ...numbered(5) })
-    await server().remove(id, [], HOUR_AHEAD)
-    const state = await laggingServer().write(id, 1n, more)
-    expect(await server().read(id)).toEqual({ score: 1n, timestamp: state.timestamp })
-    expect(await server().ranked(id)).toEqual([1n])
+  it('[PLAYER-12] does not stop a lagging site from saving a new score', async () => {
+    await server().write('anew', 9n, { metadata: RED, ...stamped(5) })
+    await server().remove('anew', HOUR_AHEAD)
+    const { timestamp } = await laggingServer().write('anew', 1n)
+    expect(await server().read('anew')).toEqual({ score: 1n, timestamp })
+    expect(await server().ranked('anew')).toEqual([1n])
   })
 })

@@ -1,9 +1,10 @@
 import cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import type { PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
+import type { PlayerWrite } from '../../src/backend/players/player-row.ts'
 import { connect, type Connection } from '../../src/backend/storage/cassandra/connection/connect.ts'
 import { consistencyLevels } from '../../src/backend/storage/cassandra/connection/levels.ts'
+import { DriverPlayerTables } from '../../src/backend/storage/cassandra/players/driver-tables.ts'
 import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/players/player-store.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
@@ -41,24 +42,21 @@ type Intercept = (statement: Statement, send: () => Promise<unknown>) => Promise
 
 /** Returns the player store of a server that runs with LOCAL_QUORUM. Its statements pass through `intercept`. */
 export function server(intercept: Intercept = (_, send) => send(), forWrites = connection) {
-  const wrap =
-    (method: 'execute' | 'batch') =>
-    (...args: unknown[]) => {
-      const { consistency } = args.at(-1) as cassandra.QueryOptions
-      const isLocal = consistency === cassandra.types.consistencies.localQuorum
-      const isRead = String(args[0]).startsWith('SELECT')
-      const isScan = String(args[0]).endsWith('ALLOW FILTERING')
-      const { client } = isRead ? connection : forWrites
-      return intercept(
-        { isRead, isScan, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
-        () => Reflect.apply(client[method], client, args),
-      )
-    }
+  const execute = (query: string, params: unknown[], options: cassandra.QueryOptions) => {
+    const { consistency } = options
+    const isLocal = consistency === cassandra.types.consistencies.localQuorum
+    const isRead = query.startsWith('SELECT')
+    const isScan = query.endsWith('ALLOW FILTERING')
+    const { client } = isRead ? connection : forWrites
+    return intercept(
+      { isRead, isScan, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
+      () => client.execute(query, params, options),
+    )
+  }
   let skippedMs = 0
+  const levels = consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' })
   const store = new CassandraPlayerStore({
-    client: { execute: wrap('execute'), batch: wrap('batch') } as unknown as cassandra.Client,
-    keyspace: keyspace.name,
-    levels: consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' }),
+    tables: new DriverPlayerTables({ execute } as unknown as cassandra.Client, keyspace.name, levels),
     runtime: { ...runtime, monotonicNowMs: () => runtime.monotonicNowMs() + skippedMs },
     log: silentLogger,
   })
@@ -68,9 +66,9 @@ export function server(intercept: Intercept = (_, send) => send(), forWrites = c
     skipTime: (ms: number) => (skippedMs += ms),
     write: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) =>
       inTime(DEADLINE_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
-    remove: (id: string, endedSessions: SessionRef[] = [], now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.removeScore(id, endedSessions, now, deadline)),
-    erase: (id: string) => inTime(DEADLINE_MS, (deadline) => store.erase(id, [], NOW, deadline)),
+    remove: (id: string, now = NOW) =>
+      inTime(DEADLINE_MS, (deadline) => store.removeScore(id, now, deadline)),
+    erase: (id: string) => inTime(DEADLINE_MS, (deadline) => store.erase(id, NOW, NOW, deadline)),
     writeProtectedMetadata: (id: string, json: string, now = NOW) =>
       inTime(DEADLINE_MS, (deadline) => store.writeProtectedMetadata(id, json, now, deadline)),
     readProtectedMetadata: (id: string) =>
@@ -104,4 +102,4 @@ export function laggingServer() {
   )
 }
 
-export const numbered = (number: number, sessionId = 'session') => ({ order: { sessionId, number } })
+export const stamped = (seconds: number) => ({ stamp: NOW + BigInt(seconds) * SECOND })

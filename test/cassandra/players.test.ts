@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../src/base/rng.ts'
+import { toState } from '../../src/backend/players/player-row.ts'
 import { StatementFaults } from '../support/cassandra/statement-faults.ts'
 import {
   BLUE,
@@ -9,7 +10,7 @@ import {
   keyspace,
   laggingServer,
   NOW,
-  numbered,
+  stamped,
   RED,
   SECOND,
   server,
@@ -21,9 +22,9 @@ usePlayerKeyspace()
 describe('writes from several sites', () => {
   it('[PLAYER-4] a delayed older score does not replace a newer score', async () => {
     const distant = distantServer()
-    const older = distant.write('delayed', 7n, { ...numbered(7), metadata: RED }, NOW + SECOND)
+    const older = distant.write('delayed', 7n, { ...stamped(7), metadata: RED }, NOW + SECOND)
     await distant.sent
-    await server().write('delayed', 8n, { ...numbered(8), metadata: BLUE })
+    await server().write('delayed', 8n, { ...stamped(8), metadata: BLUE })
     distant.release()
     await older
     expect(await server().read('delayed')).toMatchObject({ score: 8n, metadata: BLUE.text })
@@ -41,32 +42,16 @@ describe('writes from several sites', () => {
     expect(await server().read('both')).toMatchObject({ score: 3n, metadata: BLUE.text })
   })
 
-  it.each([
-    [1n, 2n],
-    [2n, -1n],
-  ])('[PLAYER-8] the higher score wins when %d and %d have the same timestamp', async (late, early) => {
-    const id = `tie ${late}`
-    const distant = distantServer()
-    const write = distant.write(id, late, { metadata: late > early ? RED : BLUE })
-    await distant.sent
-    await server().write(id, early, { metadata: late > early ? BLUE : RED })
-    distant.release()
-    await write
-    expect(await server().read(id)).toMatchObject({ score: 2n, metadata: RED.text })
-  })
-
-  it('[PLAYER-4] a lagging site reports that a write was superseded', async () => {
-    await server().write('superseded', 8n, numbered(8))
-    const result = await laggingServer().write('superseded', 7n, numbered(7), NOW + SECOND)
-    expect(result).toMatchObject({ score: 8n, supersededBy: 8 })
-    expect(await server().ranked('superseded')).toEqual([8n])
+  it('[PLAYER-8] a lagging site gives a client the stamp that another site stored', async () => {
+    const { timestamp } = await server().write('floor', 8n, {}, HOUR_AHEAD)
+    expect(await laggingServer().write('floor', 7n, { stamp: 0n })).toMatchObject({ timestamp })
   })
 
   it('[PLAYER-2] a lagging site keeps metadata that it has not received yet', async () => {
     await server().write('unseen', 9n, { metadata: RED })
     const state = await laggingServer().write('unseen', 2n, {}, NOW + SECOND)
     expect(state).toMatchObject({ score: 2n, metadata: RED.text })
-    expect(await server().read('unseen')).toEqual(state)
+    expect(await server().read('unseen')).toEqual(toState(state))
   })
 
   it('[PLAYER-8] a lagging site overwrites a score from a clock that is an hour ahead', async () => {
@@ -74,15 +59,10 @@ describe('writes from several sites', () => {
     const second = await laggingServer().write('clock', 1n)
     expect(second).toMatchObject({ score: 1n, metadata: RED.text })
     expect(second.timestamp).toBeGreaterThan(first.timestamp)
-    expect(await server().read('clock')).toEqual(second)
+    expect(await server().read('clock')).toEqual(toState(second))
   })
 
-  it('[PLAYER-8] a write without a sequence number does not replace a write that arrived while it was in flight', async () => {
-    await server().write('overtaken', 2n, {}, NOW + 1_000n)
-    expect(await laggingServer().write('overtaken', 1n)).toMatchObject({ score: 2n })
-  })
-
-  it('[SITE-1] a write waits for one round trip to another site', async () => {
+  it('[SITE-1] a write without a stamp waits for one round trip to another site', async () => {
     await server().write('fast', 1n, { metadata: RED })
     // No other site responds until both statements are in flight, so sequential ones would time out.
     const bothSent = Promise.withResolvers<void>()
@@ -92,35 +72,30 @@ describe('writes from several sites', () => {
       if (++crossSite === 2) bothSent.resolve()
       return bothSent.promise.then(send)
     })
-    await counted.write('fast', 2n, numbered(1))
+    await counted.write('fast', 2n)
     expect(crossSite).toBe(2)
   })
 
-  it('[SITE-1] a write and its retry do not wait for a QUORUM read from an unresponsive site', async () => {
+  it('[SITE-1] a stamped write takes three statements, of which one waits for another site', async () => {
+    await server().write('cheap', 1n, { metadata: RED })
+    const areLocal: boolean[] = []
+    const counted = server(({ isLocal }, send) => {
+      areLocal.push(isLocal)
+      return send()
+    })
+    await counted.write('cheap', 2n, stamped(1))
+    await counted.write('cheap', 0n, stamped(2))
+    expect(areLocal).toEqual([true, true, false, true, false, true])
+    const entries = await keyspace.cql('SELECT player_id FROM KS.players_by_score')
+    expect(entries.filter((entry) => entry['player_id'] === 'cheap')).toHaveLength(1)
+  })
+
+  it('[SITE-1] writes do not wait for a QUORUM read from an unresponsive site', async () => {
     const store = server(({ isRead, isQuorum }, send) =>
       isRead && isQuorum ? new Promise(() => {}) : send(),
     )
-    expect(await store.write('hedged', 5n, numbered(1))).toMatchObject({ score: 5n })
-    expect(await store.write('hedged', 5n, numbered(1))).toMatchObject({ score: 5n })
-  })
-
-  it('[PLAYER-4] a player’s row does not grow with the number of sessions', async () => {
-    for (let session = 0; session < 8; session++)
-      await server().write('veteran', 1n, { ...numbered(1, `session ${session}`), metadata: RED })
-    const [row] = await keyspace.cql("SELECT scores, metadata FROM KS.players WHERE player_id = 'veteran'")
-    expect([row?.['scores'], row?.['metadata']].map((cells) => Object.keys(cells).length)).toEqual([4, 2])
-    expect(await server().write('veteran', 2n, numbered(2, 'session 0'))).toEqual(
-      await server().read('veteran'),
-    )
-  })
-
-  it('[PLAYER-4] a late score from an evicted session changes neither the score nor the ranking', async () => {
-    const store = server()
-    await store.best()
-    for (let session = 0; session < 5; session++)
-      await store.write('evicted', 1n, numbered(100, `session ${session}`))
-    expect(await store.write('evicted', 999n, numbered(50, 'session 0'))).toMatchObject({ score: 1n })
-    expect(await store.ranked('evicted')).toEqual([1n])
+    expect(await store.write('hedged', 5n)).toMatchObject({ score: 5n })
+    expect(await store.write('hedged', 6n, { stamp: 0n })).toMatchObject({ score: 5n })
   })
 })
 
@@ -132,7 +107,8 @@ describe('the ranking', () => {
     const failures: unknown[] = []
     await Promise.all(
       ids.map(async (id) => {
-        for (const score of [20n, 10n]) await faulty.write(id, score).catch((error) => failures.push(error))
+        for (const score of [20n, 10n, 30n])
+          await faulty.write(id, score).catch((error) => failures.push(error))
       }),
     )
     await faults.heal()

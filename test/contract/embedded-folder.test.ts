@@ -71,15 +71,15 @@ describe('the embedded store and its data folder', () => {
       await root.close()
       return rows
     }
-    await store.players.write('ann', { ...write, order: { sessionId: 'ann 1', number: 1 } }, 0n, deadline())
+    await store.players.write('ann', write, 0n, deadline())
     await store.players.writeProtectedMetadata('ann', '{"coins":5}', 0n, deadline())
-    await store.players.erase('ann', [], 0n, deadline())
+    await store.players.erase('ann', 0n, 0n, deadline())
     await store.close()
     expect(await readRows()).toEqual([expect.stringMatching(/^player-removals [-\da-f :]+$/)])
 
     for (const [day, markers] of [
       [13n, 1],
-      [14n, 0],
+      [15n, 0],
     ] as const) {
       const later = await openStore()
       await later.players.write('bob', write, day * DAY_NANOS, deadline())

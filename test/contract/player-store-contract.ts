@@ -2,13 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { fnv1a } from '../../src/base/rng.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../src/backend/players/player.ts'
-import { PlayerRemovedError } from '../../src/backend/players/player-removal.ts'
-import {
-  type PlayerStore,
-  type PlayerWrite,
-  type SessionRef,
-  writerId,
-} from '../../src/backend/players/player-store.ts'
+import { type PlayerWrite, SessionErasedError, toState } from '../../src/backend/players/player-row.ts'
+import type { PlayerStore } from '../../src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
   readonly runtime: Runtime
@@ -21,6 +16,8 @@ const CASSANDRA_SHARDS = 16
 const CALL_TIMEOUT_MS = 20_000
 const NOW = 1_700_000_000_000_000_000n
 const HOUR = 3_600_000_000_000n
+const MS = 1_000_000n
+const BLUE = { text: '{"team":"blue"}' }
 const RED = { text: '{"team":"red"}' }
 const BANNED = '{"banned":true}'
 const COINS = '{"coins":250}'
@@ -41,16 +38,16 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
         opened.stores[at].write(id, { score, metadata: 'keep', ...more }, nowNanos, deadline),
       )
     const read = (at: 0 | 1, ...ids: string[]) => call((deadline) => opened.stores[at].read(ids, deadline))
-    const remove = (at: 0 | 1, id: string, endedSessions: SessionRef[] = [], nowNanos = NOW) =>
-      call((deadline) => opened.stores[at].removeScore(id, endedSessions, nowNanos, deadline))
-    const erase = (at: 0 | 1, id: string, endedSessions: SessionRef[] = []) =>
-      call((deadline) => opened.stores[at].erase(id, endedSessions, NOW, deadline))
+    const remove = (at: 0 | 1, id: string, nowNanos = NOW) =>
+      call((deadline) => opened.stores[at].removeScore(id, nowNanos, deadline))
+    const erase = (at: 0 | 1, id: string) =>
+      call((deadline) => opened.stores[at].erase(id, NOW, NOW, deadline))
     const putProtectedMetadata = (at: 0 | 1, id: string, json: string | undefined, nowNanos = NOW) =>
       call((deadline) => opened.stores[at].writeProtectedMetadata(id, json, nowNanos, deadline))
     const readProtectedMetadata = (id: string) =>
       call((deadline) => opened.stores[0].readProtectedMetadata(id, deadline))
     const readOne = async (id: string) => (await read(0, id)).get(id)
-    const numbered = (sessionId: string, number: number) => ({ order: { sessionId, number } })
+    const stamped = (ms: number) => ({ stamp: NOW + BigInt(ms) * MS })
     const best = async (at: 0 | 1, limit: number) => {
       const ranked = await call((deadline) => opened.stores[at].best(limit, deadline))
       return ranked.map(({ rank, id, state }) => `${rank} ${id} ${state.score}`)
@@ -77,31 +74,72 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     it('[PLAYER-8] the last write wins, even after a write from a clock that is an hour ahead', async () => {
       await put(0, 'clock', 1n, {}, NOW + 3_600_000_000_000n)
       const written = await put(1, 'clock', 2n)
-      expect(await read(0, 'clock')).toEqual(new Map([['clock', written]]))
+      expect(await read(0, 'clock')).toEqual(new Map([['clock', toState(written)]]))
       expect(written.score).toBe(2n)
     })
 
-    it('[PLAYER-4] a superseded write reports the newer sequence number, but a duplicate write does not', async () => {
-      const sessionId = opened.runtime.newId()
-      const write = async (number: number) =>
-        (await put(0, 'two devices', 1n, { order: { sessionId, number } })).supersededBy
-      expect([await write(8), await write(8), await write(7)]).toEqual([undefined, undefined, 8])
+    it('[PLAYER-7] metadata is returned verbatim, without being parsed', async () => {
+      const text = '{"z": 1.0, "a": 1e400, "line": "\u2028"}'
+      await put(0, 'verbatim', 1n, { metadata: { text } })
+      expect((await readOne('verbatim'))?.metadata).toBe(text)
     })
 
-    it('[PLAYER-4] an out-of-order write from the same session has no effect', async () => {
-      const order = (number: number) => ({ order: { sessionId: opened.runtime.newId(), number } })
-      const { order: last } = order(8)
-      await put(0, 'late', 8n, { order: last })
-      await put(1, 'late', 7n, { order: { ...last, number: 7 } })
-      expect((await read(0, 'late')).get('late')?.score).toBe(8n)
+    it('[PLAYER-4] a delayed or repeated write has no effect, and returns the stored score', async () => {
+      const row = await put(0, 'late', 8n, { ...stamped(8), metadata: BLUE })
+      expect(await put(1, 'late', 9n, { ...stamped(7), metadata: RED }, NOW + HOUR)).toMatchObject(row)
+      expect(await put(1, 'late', 8n, stamped(8), NOW + HOUR)).toMatchObject(row)
+      expect(await readOne('late')).toEqual({ score: 8n, timestamp: NOW + 8n * MS, metadata: BLUE.text })
     })
 
-    it('[PLAYER-8] the highest sequence number wins among a session’s concurrent writes', async () => {
-      const sessionId = opened.runtime.newId()
-      const write = (at: 0 | 1, number: number, nowNanos: bigint) =>
-        put(at, 'racing', BigInt(number), { order: { sessionId, number } }, nowNanos)
-      await Promise.all([write(0, 8, NOW), write(1, 7, NOW + 300_000_000n)])
-      expect((await read(0, 'racing')).get('racing')?.score).toBe(8n)
+    it('[PLAYER-8] the highest stamp wins among concurrent writes', async () => {
+      await Promise.all([put(0, 'racing', 1n, stamped(8)), put(1, 'racing', 2n, stamped(7), NOW + HOUR)])
+      expect((await readOne('racing'))?.score).toBe(1n)
+    })
+
+    it.each([
+      [1n, 2n, 2n],
+      [2n, 1n, 2n],
+      [-1n, 1n, -1n],
+      [1n, -1n, -1n],
+    ])(
+      '[PLAYER-8] if %d and %d have the same stamp, every server keeps %d',
+      async (first, second, winner) => {
+        const id = `tie ${first} ${second}`
+        await put(0, id, first, { ...stamped(1), metadata: first > second ? RED : BLUE })
+        const row = await put(1, id, second, { ...stamped(1), metadata: first > second ? BLUE : RED })
+        const state = { score: winner, timestamp: NOW + MS, metadata: RED.text }
+        expect([toState(row), await readOne(id)]).toEqual([state, state])
+        expect((await best(0, 100)).filter((line) => line.includes(id))).toHaveLength(1)
+      },
+    )
+
+    it('[PLAYER-8] a delayed write sets the metadata unless a later write set or deleted it', async () => {
+      await put(0, 'cells', 5n, stamped(5))
+      await put(1, 'cells', 2n, { ...stamped(2), metadata: RED })
+      expect(await readOne('cells')).toMatchObject({ score: 5n, metadata: RED.text })
+      await put(0, 'cells', 4n, { ...stamped(4), metadata: { text: undefined } })
+      const row = await put(1, 'cells', 3n, { ...stamped(3), metadata: BLUE })
+      const state = { score: 5n, timestamp: NOW + 5n * MS }
+      expect([toState(row), await readOne('cells')]).toEqual([state, state])
+    })
+
+    it('[PLAYER-8] a write with the stamp 0 only returns the stored stamp', async () => {
+      expect(await put(0, 'probe', 1n, { stamp: 0n, metadata: RED })).toMatchObject({ timestamp: 0n })
+      expect(await readOne('probe')).toBeUndefined()
+      const { timestamp } = await put(0, 'probe', 2n)
+      await put(1, 'probe', 3n, { stamp: 0n, metadata: RED })
+      expect(await readOne('probe')).toEqual({ score: 2n, timestamp })
+    })
+
+    it('[PLAYER-8, PLAYER-11] a stamp that is a day ahead stops neither a write without a stamp nor a removal', async () => {
+      const cheat = () => put(0, 'ahead', 9n, { stamp: NOW + 24n * HOUR, metadata: RED })
+      await cheat()
+      await put(1, 'ahead', 1n, { metadata: BLUE })
+      await cheat()
+      expect(await readOne('ahead')).toMatchObject({ score: 1n, metadata: BLUE.text })
+      await remove(1, 'ahead')
+      await cheat()
+      expect(await readOne('ahead')).toBeUndefined()
     })
 
     it('[PLAYER-8] a score write does not undo a concurrent metadata change', async () => {
@@ -109,22 +147,6 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       const metadata = { text: '{"team":"blue"}' }
       await Promise.all([put(0, 'mixed', 2n, { metadata }), put(1, 'mixed', 3n, {}, NOW + 300_000_000n)])
       expect((await read(0, 'mixed')).get('mixed')?.metadata).toBe(metadata.text)
-    })
-
-    it('[PLAYER-4] sequence numbers order writes only within one session', async () => {
-      const [first, second] = [opened.runtime.newId(), opened.runtime.newId()]
-      const scores = []
-      for (const [score, more] of [
-        [1n, { order: { sessionId: first, number: Number.MAX_SAFE_INTEGER } }],
-        [2n, { order: { sessionId: second, number: 0 } }],
-        [3n, {}],
-        [4n, { order: { sessionId: second, number: 1 } }],
-        [5n, { order: { sessionId: first, number: 9 } }],
-      ] as const) {
-        await put(0, 'sessions', score, more)
-        scores.push((await read(1, 'sessions')).get('sessions')?.score)
-      }
-      expect(scores).toEqual([1n, 2n, 3n, 4n, 4n])
     })
 
     it('[PLAYER-11] a removed player is missing from reads and from the ranking', async () => {
@@ -137,66 +159,46 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     })
 
     it.each([
-      ['without a session', {}],
-      ['from the same session', numbered('first', 6)],
-      ['from a new session', numbered('second', 0)],
+      ['without a stamp', {}],
+      ['with a higher stamp', { stamp: NOW + 2n * HOUR + MS }],
     ])(
       '[PLAYER-12] a removed player can save a score %s, even if the clocks were ahead',
       async (id, more) => {
         await put(0, id, 1n, { metadata: RED }, NOW + HOUR)
-        await put(0, id, 2n, { metadata: RED, ...numbered('first', 5) })
-        const removedAt = await remove(1, id, [], NOW + 2n * HOUR)
+        const removedAt = await remove(1, id, NOW + 2n * HOUR)
         const { timestamp } = await put(0, id, -3n, more)
         expect(timestamp).toBeGreaterThan(removedAt ?? timestamp)
         expect(await readOne(id)).toEqual({ score: -3n, timestamp })
       },
     )
 
-    it('[PLAYER-12] a delayed duplicate does not restore a removed score', async () => {
-      const write = (number: number) => put(0, 'duplicate', 9n, numbered('old', number), NOW + HOUR)
-      await write(5)
-      await remove(1, 'duplicate')
-      await remove(1, 'duplicate')
-      await expect(write(5)).rejects.toBeInstanceOf(PlayerRemovedError)
-      await expect(write(4)).rejects.toMatchObject({ supersededBy: 5 })
-      expect(await readOne('duplicate')).toBeUndefined()
-      await put(1, 'duplicate', 1n, numbered('new', 1))
-      await expect(write(5)).rejects.toBeInstanceOf(PlayerRemovedError)
-      expect((await readOne('duplicate'))?.score).toBe(1n)
-    })
-
     it.each([
       ['removal', remove],
       ['erasure', erase],
-    ])("[PLAYER-12] a session that was ended by the player's %s can never write again", async (id, end) => {
-      const session = { sessionId: 'ended', startedAtMs: 1 }
-      await end(0, id, [session])
-      for (const more of [{ session, ...numbered('ended', 7) }, { session }])
-        await expect(put(1, id, 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(PlayerRemovedError)
-      expect(await readOne(id)).toBeUndefined()
-    })
-
-    it.each([true, false])(
-      '[PLAYER-12] a later session with the same ID can restart its sequence numbers (ended with the removal: %s)',
-      async (isEnded) => {
-        const id = `reused ${isEnded}`
-        const first = { sessionId: 'reused', startedAtMs: 1 }
-        const second = { ...first, startedAtMs: Number((NOW + HOUR) / 1_000_000n) }
-        const write = (session: SessionRef, number: number, nowNanos = NOW + HOUR) =>
-          put(0, id, BigInt(number), { session, ...numbered(writerId(session), number) }, nowNanos)
-        await write(first, 5, NOW)
-        await remove(1, id, isEnded ? [first] : [])
-        await write(second, 2)
-        expect(await write(second, 1)).toMatchObject({ supersededBy: 2 })
-        await expect(write(first, 5)).rejects.toBeInstanceOf(PlayerRemovedError)
-        expect((await readOne(id))?.score).toBe(2n)
-
-        await remove(1, id, [], NOW + 2n * HOUR)
-        await expect(write(second, 2)).rejects.toBeInstanceOf(PlayerRemovedError)
-        await write(second, 3)
-        expect((await readOne(id))?.score).toBe(3n)
+    ])(
+      '[PLAYER-12] a delayed duplicate restores neither the score nor the metadata after its %s',
+      async (id, end) => {
+        const write = () => put(0, id, 9n, { ...stamped(5), metadata: RED }, NOW + HOUR)
+        await write()
+        await end(1, id)
+        await end(1, id)
+        await write()
+        expect(await readOne(id)).toBeUndefined()
+        const { timestamp } = await put(1, id, 1n)
+        await write()
+        expect(await readOne(id)).toEqual({ score: 1n, timestamp })
       },
     )
+
+    it('[DEL-8] an erased session can never write again, but a later session can', async () => {
+      const sessionStartedAtMs = Number(NOW / MS)
+      await erase(0, 'ended')
+      await remove(0, 'ended')
+      await put(1, 'ended', 1n, { sessionStartedAtMs: sessionStartedAtMs + 1 })
+      for (const stamp of [undefined, 0n, NOW + HOUR])
+        await expect(put(1, 'ended', 2n, { stamp, sessionStartedAtMs })).rejects.toThrow(SessionErasedError)
+      expect((await readOne('ended'))?.score).toBe(1n)
+    })
 
     it('[PLAYER-14] protected metadata neither creates nor changes a score', async () => {
       await putProtectedMetadata(1, 'flagged', BANNED)
@@ -204,13 +206,16 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       expect((await best(0, 100)).join()).not.toContain('flagged')
       const state = await put(1, 'flagged', 7n, { metadata: RED })
       await putProtectedMetadata(0, 'flagged', undefined)
-      expect([await readProtectedMetadata('flagged'), await readOne('flagged')]).toEqual([undefined, state])
+      expect([await readProtectedMetadata('flagged'), await readOne('flagged')]).toEqual([
+        undefined,
+        toState(state),
+      ])
     })
 
     it('[PLAYER-14] protected metadata survives concurrent and later score writes and removals', async () => {
       const changeScore = async () => {
         await put(1, 'kept', 7n, { metadata: RED }, NOW + HOUR)
-        await remove(1, 'kept', [], NOW + HOUR)
+        await remove(1, 'kept', NOW + HOUR)
       }
       await Promise.all([putProtectedMetadata(0, 'kept', COINS), changeScore()])
       await changeScore()
@@ -232,7 +237,10 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       expect(await erase(1, 'erased')).toBeUndefined()
       await putProtectedMetadata(0, 'erased', BANNED)
       const state = await put(0, 'erased', 1n)
-      expect([await readProtectedMetadata('erased'), await readOne('erased')]).toEqual([BANNED, state])
+      expect([await readProtectedMetadata('erased'), await readOne('erased')]).toEqual([
+        BANNED,
+        toState(state),
+      ])
     })
 
     it("[PLAYER-5] the ranking lists each player's latest score, highest first, with ties going to the earlier score", async () => {

@@ -26,6 +26,7 @@ playerStoreContract('embedded', async () => {
 })
 
 playerStoreContract('simulated', async () => {
-  const players = memoryPlayers()
-  return { runtime: systemRuntime(), stores: [players, players], dispose: async () => {} }
+  const runtime = systemRuntime()
+  const players = memoryPlayers(runtime)
+  return { runtime, stores: [players, players], dispose: async () => {} }
 })

@@ -26,7 +26,7 @@ export function memorySessionStore(runtime: Runtime, overrides: Partial<Reposito
 const VIEW: ReadView = { replicas: ALL_REPLICAS, nowMs: 0 }
 const everywhere = () => ALL_REPLICAS.map(() => VIEW.nowMs)
 
-const immediately: StatementRunner = {
+export const immediately: StatementRunner = {
   read: async (_name, _consistency, evaluate) => evaluate(VIEW),
   write: async (_name, _consistency, rows) => rows.forEach((row) => row.store(everywhere(), VIEW.nowMs)),
   decide: async (_name, _commit, round) => round.decide(VIEW.replicas, VIEW.nowMs, everywhere),

@@ -6,13 +6,14 @@ import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
 import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
+import { toState } from '../players/player-row.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Middleware } from './middleware.ts'
 import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from './schemas/player.ts'
 import { noQuery, validate } from './validate.ts'
 
 export interface PlayersRouterDeps {
-  readonly players: Omit<PlayerService, 'blockSessions' | 'erase'>
+  readonly players: Omit<PlayerService, 'erase'>
   readonly scoreWriters: ScoreWriters
 }
 
@@ -48,7 +49,7 @@ export function playersRouter(
       const state =
         score === undefined
           ? (await players.read([id], context)).get(id)
-          : await players.write(id, { score, metadata }, context)
+          : toState(await players.write(id, { score, metadata }, context))
       res.type('json').send(playerJson(id, state, protectedMetadata))
     })
     .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {

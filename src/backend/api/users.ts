@@ -1,5 +1,4 @@
 import type { Router } from 'express'
-import type { RequestContext } from '../../base/request-context.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import type { TicketService } from '../matches/ticket-service.ts'
 import type { PlayerService } from '../players/player-service.ts'
@@ -12,15 +11,10 @@ import { validate } from './validate.ts'
 const MIN_ERASURE_TIMEOUT_MS = 30_000
 /** Extends the socket's idle timeout past the erasure's deadline, so that the client gets the timeout response. */
 const RESPONSE_MARGIN_MS = 10_000
-/**
- * An erasure blocks score writes from the user's most recent sessions, up to this number. Ended sessions are included,
- * because they can still have a write in flight.
- */
-const RECENT_SESSIONS = 8
 
 export interface UsersRouterDeps {
-  readonly sessions: Pick<SessionsPort, 'listByUser' | 'eraseUser'>
-  readonly players: Pick<PlayerService, 'blockSessions' | 'erase'>
+  readonly sessions: Pick<SessionsPort, 'eraseUser'>
+  readonly players: Pick<PlayerService, 'erase'>
   readonly tickets: Pick<TicketService, 'erase'>
   readonly requestTimeoutMs: number
 }
@@ -34,24 +28,12 @@ export function usersRouter(deps: UsersRouterDeps, { allow, shedLoad }: Middlewa
       const { user_id: userId } = validate(userParams, req.params)
       res.locals.timeoutMs = Math.max(MIN_ERASURE_TIMEOUT_MS, deps.requestTimeoutMs)
       res.setTimeout(res.locals.timeoutMs + RESPONSE_MARGIN_MS)
-      await eraseUser(deps, userId, res.locals.context)
+      const { context } = res.locals
+      await deps.players.erase(userId, () => deps.sessions.eraseUser(userId, context), context)
+      await deps.tickets.erase(userId, context)
       res.status(204).end()
     })
     .all(methodNotAllowed)
 
   return router
-}
-
-async function eraseUser(
-  { sessions, players, tickets }: UsersRouterDeps,
-  userId: string,
-  context: RequestContext,
-) {
-  const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
-  // Block score writes before deleting the sessions. Blocking needs the session IDs, and a retried erasure could not
-  // look up the IDs of deleted sessions.
-  if (recent.some(({ status }) => status === 'active')) await players.blockSessions(userId, recent, context)
-  const ended = await sessions.eraseUser(userId, context)
-  await players.erase(userId, [...ended, ...recent], context)
-  await tickets.erase(userId, context)
 }

@@ -1,9 +1,8 @@
 import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import type { PlayerState } from '../players/player.ts'
+import { type PlayerState, stateJsonFields } from '../players/player.ts'
 import type { PlayerListener } from '../players/player-service.ts'
-import { parseStoredPlayer, serializePlayer } from '../players/player-store.ts'
 import type { TicketPosition } from './followed-tickets.ts'
 import type { Session } from '../sessions/session.ts'
 import { Throttle } from '../../base/throttle.ts'
@@ -28,9 +27,11 @@ export interface ChangeListener extends PlayerListener {
   ticketChanged(userId: string, position: TicketPosition): void
 }
 
+const PLAYER_STATE = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(?:,"metadata":(\{.*\}))?\}$/s
+
 const changeBatch = z.object({
   sessions: z.array(z.tuple([z.string(), z.int()])),
-  /** Pairs of a player ID and the output of `serializePlayer`. */
+  /** Pairs of a player ID and its state, in the format of `PLAYER_STATE`. */
   players: z.array(z.tuple([z.string(), z.string()])),
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
@@ -69,7 +70,7 @@ export class ChangePublisher implements PlayerListener {
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    if (this.#players.size < MAX_PENDING) this.#players.set(id, serializePlayer({ state, writes: [] }))
+    if (this.#players.size < MAX_PENDING) this.#players.set(id, `{${stateJsonFields(state)}}`)
     this.#throttle.schedule()
   }
 
@@ -119,10 +120,14 @@ export function dispatchChanges(json: string, listener: ChangeListener): void {
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
-  for (const [id, stored] of players) {
-    // Ignore a player whose JSON is invalid, because the metadata is later copied into client messages without
-    // escaping.
-    const player = tryParseJson(stored) === undefined ? undefined : parseStoredPlayer(stored)
-    if (player) listener.playerChanged(id, player.state)
+  for (const [id, state] of players) {
+    const [, score, timestamp, metadata] = PLAYER_STATE.exec(state) ?? []
+    // Ignore invalid metadata, because it is later copied into client messages without escaping.
+    if (!score || !timestamp || tryParseJson(metadata ?? '{}') === undefined) continue
+    listener.playerChanged(id, {
+      score: BigInt(score),
+      timestamp: BigInt(timestamp),
+      ...(metadata && { metadata }),
+    })
   }
 }

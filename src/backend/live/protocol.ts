@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
-import { type PlayerWrite, type SessionRef, writerId } from '../players/player-store.ts'
+import { msToNanos, nanosToMs } from '../../mesh/crdt/hlc.ts'
+import { holdsScore, needsNewStamp, type PlayerRow, type PlayerWrite } from '../players/player-row.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { scoreUpdate } from '../api/schemas/player.ts'
@@ -37,11 +38,11 @@ export const CLOSE = {
 export const MAX_MESSAGE_BYTES = 16 * 1024
 export const MAX_WATCHED_PLAYERS = 100
 
-const WRITE_NUMBER_ERROR = `must be an integer from 0 to ${Number.MAX_SAFE_INTEGER}`
+const STAMP_ERROR = `must be an integer from 0 to ${Number.MAX_SAFE_INTEGER}`
 
-const writeNumber = z
-  .bigint(WRITE_NUMBER_ERROR)
-  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, WRITE_NUMBER_ERROR)
+const stampMs = z
+  .bigint(STAMP_ERROR)
+  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, STAMP_ERROR)
   .transform(Number)
 
 /**
@@ -54,11 +55,11 @@ const clientMessage = z.discriminatedUnion(
   [
     tokenMessage,
     /**
-     * Sets the player's score. `write` is a sequence number, which the server echoes once the score is saved.
+     * Sets the player's score. `write` is its stamp in milliseconds, which the server echoes once the score is saved.
      */
     scoreUpdate.extend({
       type: z.literal('score'),
-      write: writeNumber.optional(),
+      write: stampMs.optional(),
       /**
        * Protected metadata cannot be set over a WebSocket. The schema keeps the field, so that the server can reject it.
        */
@@ -104,14 +105,12 @@ export function parseTokenMessage(text: string): string | undefined {
   return tokenMessage.safeParse(tryParseJson(text)).data?.token
 }
 
-export function toPlayerWrite(message: ScoreMessage, session: SessionRef): PlayerWrite {
-  const { score, write: number } = message
-  const metadata = 'metadata' in message ? { text: message.metadata } : 'keep'
+export function toPlayerWrite(message: ScoreMessage, { startedAtMs }: Session): PlayerWrite {
   return {
-    score,
-    metadata,
-    session,
-    ...(number !== undefined && { order: { sessionId: writerId(session), number } }),
+    score: message.score,
+    metadata: 'metadata' in message ? { text: message.metadata } : 'keep',
+    stamp: message.write === undefined ? undefined : msToNanos(message.write),
+    sessionStartedAtMs: startedAtMs,
   }
 }
 
@@ -170,8 +169,14 @@ function playersText(players: SerializedPlayers): string {
   return `{"type":"players","players":[${changed.join(',')}]${removedField}}`
 }
 
-export function savedMessage(write: number, supersededBy: number | undefined): string {
-  return JSON.stringify({ type: 'saved', write, superseded_by: supersededBy })
+/** Builds the response to a score with the stamp `write`. `row` is the player's row after the write. */
+export function savedMessage(write: number, score: bigint, row: PlayerRow, nowMs: number): string {
+  const stamp = msToNanos(write)
+  const ifLost = !holdsScore(row, score, stamp) && {
+    superseded_by: Math.floor(nanosToMs(row.timestamp)),
+    resend: needsNewStamp(row, stamp, msToNanos(nowMs)) || undefined,
+  }
+  return JSON.stringify({ type: 'saved', write, time: Math.ceil(nowMs), ...ifLost })
 }
 
 /** Builds the message that rejects a score. The client must not resend the score. */

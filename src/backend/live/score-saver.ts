@@ -5,7 +5,7 @@ import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { problemCode } from '../../platform/http/problems.ts'
 import { scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
-import { PlayerRemovedError } from '../players/player-removal.ts'
+import { SessionErasedError } from '../players/player-row.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
@@ -29,6 +29,8 @@ const WRITE_EVIDENCE_MS = 3_000
  * server was cut off would otherwise delay its players' switch to another server.
  */
 const MIN_BUSY_WAIT_MS = 250
+const MAX_STAMP_LEAD_MS = 86_400_000
+const TOO_FAR_AHEAD = 'write must be a time in milliseconds, at most one day ahead of the server.'
 const HTTP_ONLY = 'A socket cannot write protected_metadata. Use PUT /game/players/{id}.'
 
 export interface ScoreSaverDeps {
@@ -56,7 +58,8 @@ export class ScoreSaver {
     if (isReadOnly(feed.caller)) return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
     const rejection =
       scoreWriteError(feed.caller, this.#deps.scoreWriters, message)?.message ??
-      ('protected_metadata' in message ? HTTP_ONLY : undefined)
+      ('protected_metadata' in message ? HTTP_ONLY : undefined) ??
+      ((message.write ?? 0) > this.#deps.runtime.wallNowMs() + MAX_STAMP_LEAD_MS ? TOO_FAR_AHEAD : undefined)
     if (rejection !== undefined) return feed.send('error', rejectedMessage(message.write, rejection))
     feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
     if (feed.savingSinceMs === undefined && session) return this.#saveAll(feed, session)
@@ -84,11 +87,10 @@ export class ScoreSaver {
     while (feed.score) {
       const message: ScoreMessage = feed.score
       try {
-        const { supersededBy } = await this.#save(session, message)
+        await this.#save(feed, session, message)
         this.#savedAtMs = feed.savingSinceMs = runtime.monotonicNowMs()
         retryMs = FIRST_RETRY_MS
         if (feed.score === message) feed.score = undefined
-        if (message.write !== undefined) feed.send('saved', savedMessage(message.write, supersededBy))
       } catch (error) {
         // Retrying after an unexpected error would hide the bug.
         if (problemCode(error) === 'internal') throw error
@@ -102,23 +104,21 @@ export class ScoreSaver {
     feed.savingSinceMs = undefined
   }
 
-  async #save(
-    session: Session,
-    message: ScoreMessage,
-  ): Promise<{ readonly supersededBy?: number | undefined }> {
+  async #save(feed: Feed, session: Session, message: ScoreMessage): Promise<void> {
     const { players, runtime, log } = this.#deps
+    const { write, score } = message
     try {
-      return await withDeadline(runtime, SAVE_TIMEOUT_MS, (deadline) =>
+      const row = await withDeadline(runtime, SAVE_TIMEOUT_MS, (deadline) =>
         players.write(session.userId, toPlayerWrite(message, session), {
           requestId: runtime.newId(),
           deadline,
           log,
         }),
       )
+      if (write !== undefined) feed.send('saved', savedMessage(write, score, row, runtime.wallNowMs()))
     } catch (error) {
-      // The player was removed. Acknowledge the write anyway, so that the client stops resending it.
-      if (error instanceof PlayerRemovedError) return error
-      throw error
+      if (!(error instanceof SessionErasedError)) throw error
+      feed.send('error', rejectedMessage(write, error.message))
     }
   }
 }

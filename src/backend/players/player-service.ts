@@ -2,7 +2,8 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from './player.ts'
-import type { PlayerStore, PlayerWrite, WriteResult, SessionRef } from './player-store.ts'
+import { type PlayerRow, type PlayerWrite, toState } from './player-row.ts'
+import type { PlayerStore } from './player-store.ts'
 
 export interface PlayerListener {
   playerChanged(id: string, state: PlayerState): void
@@ -22,29 +23,33 @@ export class PlayerService {
     this.#listeners = listeners
   }
 
-  async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
-    const state = await this.#store.write(id, write, this.#nowNanos(), deadline)
-    for (const listener of this.#listeners) listener.playerChanged(id, state)
-    return state
+  async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<PlayerRow> {
+    const row = await this.#store.write(id, write, this.#nowNanos(), deadline)
+    const state = toState(row)
+    // A score that beat this write may not be durable yet. Its own writer announces it.
+    if (state && state.timestamp === (write.stamp ?? state.timestamp))
+      for (const listener of this.#listeners) listener.playerChanged(id, state)
+    return row
   }
 
   /** Deletes the score and public metadata, but not the protected metadata. Safe to retry. */
   async removeScore(id: string, { deadline }: RequestContext): Promise<void> {
-    this.#notifyRemoved(id, await this.#store.removeScore(id, [], this.#nowNanos(), deadline))
+    this.#notifyRemoved(id, await this.#store.removeScore(id, this.#nowNanos(), deadline))
   }
 
-  /** Removes the score. Also blocks future writes from `sessions`, because their WebSockets may still be open. */
-  async blockSessions(
+  /**
+   * Runs `eraseSessions`, and then deletes all of the player's data. The erased sessions can no longer write, although
+   * their WebSockets may still be open. Safe to retry.
+   */
+  async erase(
     id: string,
-    sessions: readonly SessionRef[],
+    eraseSessions: () => Promise<readonly { readonly startedAtMs: number }[]>,
     { deadline }: RequestContext,
   ): Promise<void> {
-    this.#notifyRemoved(id, await this.#store.removeScore(id, sessions, this.#nowNanos(), deadline))
-  }
-
-  /** Deletes all of the player's data, and blocks `sessions` as `blockSessions` does. Safe to retry. */
-  async erase(id: string, sessions: readonly SessionRef[], { deadline }: RequestContext): Promise<void> {
-    this.#notifyRemoved(id, await this.#store.erase(id, sessions, this.#nowNanos(), deadline))
+    let throughMs = this.#runtime.wallNowMs()
+    // A session may have been started during the erasure, or by a server whose clock is ahead.
+    for (const { startedAtMs } of await eraseSessions()) throughMs = Math.max(throughMs, startedAtMs)
+    this.#notifyRemoved(id, await this.#store.erase(id, msToNanos(throughMs), this.#nowNanos(), deadline))
   }
 
   read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerState>> {

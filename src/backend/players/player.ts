@@ -12,7 +12,7 @@ import { MAX_NANOS, readNanos, writeNanos } from '../../mesh/crdt/hlc.ts'
 export interface PlayerState {
   /** A signed 64-bit integer. */
   readonly score: bigint
-  /** Nanoseconds since the Unix epoch, from the writer's hybrid logical clock. */
+  /** Nanoseconds since the Unix epoch, according to the writer. */
   readonly timestamp: bigint
   /** A JSON object, serialized in canonical form by `readMetadata`. */
   readonly metadata?: string

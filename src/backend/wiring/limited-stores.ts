@@ -70,10 +70,10 @@ function limitPlayerStore(store: PlayerStore, run: Run): PlayerStore {
   return {
     write: (id, write, nowNanos, deadline) =>
       run('write_player', 'normal', deadline, () => store.write(id, write, nowNanos, deadline)),
-    removeScore: (id, endedSessions, nowNanos, deadline) =>
-      run('remove_score', 'normal', deadline, () => store.removeScore(id, endedSessions, nowNanos, deadline)),
-    erase: (id, endedSessions, nowNanos, deadline) =>
-      run('erase_player', 'normal', deadline, () => store.erase(id, endedSessions, nowNanos, deadline)),
+    removeScore: (id, nowNanos, deadline) =>
+      run('remove_score', 'normal', deadline, () => store.removeScore(id, nowNanos, deadline)),
+    erase: (id, throughNanos, nowNanos, deadline) =>
+      run('erase_player', 'normal', deadline, () => store.erase(id, throughNanos, nowNanos, deadline)),
     read: (ids, deadline) => run('read_players', 'normal', deadline, () => store.read(ids, deadline)),
     best: (limit, deadline) => run('best_players', 'normal', deadline, () => store.best(limit, deadline)),
     readProtectedMetadata: (id, deadline) =>

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
-import { toPlayerWrite } from '../../../src/backend/live/protocol.ts'
-import { PlayerRemovedError } from '../../../src/backend/players/player-removal.ts'
+import { SessionErasedError } from '../../../src/backend/players/player-row.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { serveFake } from '../../e2e/backend/fake-server.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { newMain } from '../composed-main.ts'
 import { bearer, fixture, get, post, REQUEST_TIMEOUT_MS } from './fixture.ts'
@@ -61,10 +61,9 @@ describe('DELETE /api/users/{user_id}', () => {
     await request(app).delete('/api/users/ann').expect(503)
     await request(app).delete('/api/users/ann').expect(204)
 
-    const session = { sessionId: body.session_id, startedAtMs: Date.parse(body.started_at) }
-    const write = toPlayerWrite({ type: 'score', score: 7n, write: 1 }, session)
-    const saved = players.write('ann', write, 1n)
-    await expect(saved).rejects.toThrow(PlayerRemovedError)
+    const write = { score: 7n, metadata: 'keep', sessionStartedAtMs: Date.parse(body.started_at) } as const
+    const saved = players.write('ann', write, 1n, manualRuntime().runtime.deadline(1_000))
+    await expect(saved).rejects.toThrow(SessionErasedError)
   })
 
   it('[DEL-1] allows more time than the request timeout', async () => {

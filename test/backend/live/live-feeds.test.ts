@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ANONYMOUS, type Caller } from '../../../src/platform/http/callers.ts'
 import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
+import { NO_ROW } from '../../../src/backend/players/player-row.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
@@ -147,13 +148,13 @@ describe('a live feed', () => {
   it('[LIVE-3] receives a change within 3 s, even if other servers did not yet know that this server had feeds', async () => {
     const store = memoryPlayers()
     const players = new PlayerService(store, manualRuntime().runtime, [])
-    const { connect, move, advance } = await createFeeds({ players })
+    const { connect, move, advance, runtime } = await createFeeds({ players })
     await advance(20_500)
     const client = await connect()
     client.say({ type: 'watch', players: ['bob'] })
     await advance(600)
     await move('us')
-    await store.write('bob', { score: 7n, metadata: 'keep' }, 1_000n)
+    await store.write('bob', { score: 7n, metadata: 'keep' }, 1_000n, runtime.deadline(1_000))
     await advance(2_400)
     expect(client.messages).toMatchObject([{ region: 'eu' }, { region: 'us' }, { players: [{ score: 7 }] }])
   })
@@ -269,7 +270,7 @@ describe('player updates in a live feed', () => {
         async write(_id, { score }) {
           stored.push(score)
           await new Promise<void>((resolve) => (finish = resolve))
-          return { score, timestamp: 1n }
+          return { ...NO_ROW, score, timestamp: 1n }
         },
       },
     })
@@ -290,7 +291,7 @@ describe('player updates in a live feed', () => {
         async write(_id, { score }) {
           writes += 1
           if (writes < 1_000) throw new StoreUnavailableError('away')
-          return { score, timestamp: 1n }
+          return { ...NO_ROW, score, timestamp: 1n }
         },
       },
     })
@@ -313,7 +314,7 @@ describe('player updates in a live feed', () => {
           if (isUnavailable) throw new StoreUnavailableError('away')
           expect(id).toBe(USER)
           stored.push(write.score)
-          return { score: write.score, timestamp: 1n }
+          return { ...NO_ROW, score: write.score, timestamp: 1n }
         },
       },
     })
@@ -323,7 +324,7 @@ describe('player updates in a live feed', () => {
     expect(client.take('saved')).toEqual([])
     isUnavailable = false
     await advance(4_000)
-    expect(client.take('saved')).toEqual([{ type: 'saved', write: 3 }])
+    expect(client.take('saved')).toMatchObject([{ write: 3 }])
     expect(stored).toEqual([3n])
   })
 })

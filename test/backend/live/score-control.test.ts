@@ -39,9 +39,11 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
     ...local,
     mesh,
     put: (id: string, score: bigint) => remote.write(id, { score, metadata: 'keep' }, context()),
+    putMetadata: (text: string) => remote.write(USER, { score: 2n, metadata: { text } }, context()),
     putProtectedMetadata: (id: string) => remote.writeProtectedMetadata(id, SECRET, context()),
     remove: (id: string) => remote.removeScore(id, context()),
-    storedScore: async () => (await store.read([USER])).get(USER)?.score,
+    storedScore: async () => (await remote.read([USER], context())).get(USER)?.score,
+    erase: () => remote.erase(USER, async () => [], context()),
   }
 }
 
@@ -63,7 +65,7 @@ describe.each([['top'], ['all'], [['bob']]])('a client that watches %j', (player
     await remove('never played')
     await advance(UPDATE_MS)
     expect(client.take('players')).toEqual(REMOVED)
-    feeds.players.playerChanged('bob', state)
+    feeds.players.playerChanged('bob', { score: 9n, timestamp: state.timestamp })
     await advance(15_000)
     expect(client.take('players')).toEqual([])
     await put('bob', 1n)
@@ -153,17 +155,68 @@ describe('a score on a socket', () => {
     },
   )
 
-  it('[PLAYER-12] is acknowledged but not saved again after a removal', async () => {
-    const { connect, advance, remove, storedScore } = await twoServers()
-    const client = await connect({ caller: PLAYER })
-    const send = async (write: number) => {
-      client.say({ type: 'score', score: write, write })
-      await advance(200)
-      return [client.take('saved'), await storedScore()]
+  async function scoring() {
+    const servers = await twoServers()
+    const client = await servers.connect({ caller: PLAYER })
+    const send = async (score: number, write: number) => {
+      client.say({ type: 'score', score, write })
+      await servers.advance(200)
+      return { ...client.messages.at(-1), stored: await servers.storedScore() }
     }
-    await send(5)
-    await remove(USER)
-    expect(await send(5)).toEqual([[{ type: 'saved', write: 5 }], undefined])
-    expect(await send(6)).toEqual([[{ type: 'saved', write: 6 }], 6n])
+    return { ...servers, client, send, nowMs: () => servers.runtime.wallNowMs() }
+  }
+  const saved = (write: number, more: object) => ({ type: 'saved', write, time: expect.any(Number), ...more })
+
+  it('[LIVE-8] with the stamp 0 is not stored, and returns the time and the stored stamp', async () => {
+    const { send, nowMs } = await scoring()
+    const time = nowMs()
+    expect(await send(1, 0)).toEqual(saved(0, { time, superseded_by: 0, resend: true }))
+    await send(2, time)
+    expect(await send(3, 0)).toEqual(saved(0, { superseded_by: time, resend: true, stored: 2n }))
+  })
+
+  it.each([0, 3_600_000])(
+    '[PLAYER-12] is acknowledged but not saved again after a removal (stamped %d ms ahead)',
+    async (aheadMs) => {
+      const { send, remove, nowMs } = await scoring()
+      const write = nowMs() + aheadMs
+      await send(5, write)
+      const removedAtMs = Math.max(write, nowMs())
+      await remove(USER)
+      expect(await send(5, write)).toEqual(saved(write, { superseded_by: removedAtMs }))
+      expect(await send(6, removedAtMs + 1)).toEqual(saved(removedAtMs + 1, { stored: 6n }))
+    },
+  )
+
+  it('[PLAYER-4] does not overwrite a later HTTP write when it is resent', async () => {
+    const { send, put, nowMs } = await scoring()
+    const write = nowMs()
+    await send(5, write)
+    await put(USER, 1n)
+    expect(await send(5, write)).toEqual(saved(write, { superseded_by: write + 200, stored: 1n }))
+  })
+
+  it('[PLAYER-8] is rejected if its stamp is over a day ahead', async () => {
+    const { send, nowMs } = await scoring()
+    expect(await send(1, nowMs() + 86_400_001)).toMatchObject({ type: 'error', stored: undefined })
+    expect(await send(1, nowMs() + 86_400_000)).toMatchObject({ type: 'saved', stored: 1n })
+  })
+
+  it('[DEL-8] is rejected after an erasure that the feed has not learned of, whatever its stamp', async () => {
+    const { send, erase, nowMs } = await scoring()
+    await erase()
+    for (const write of [0, nowMs(), nowMs() + 3_600_000])
+      expect(await send(1, write)).toMatchObject({ type: 'error', write, stored: undefined })
+  })
+
+  it('[PLAYER-2] reaches watchers with the metadata that another server wrote', async () => {
+    const { send, client, putMetadata, nowMs } = await scoring()
+    client.say({ type: 'watch', players: [USER] })
+    await send(1, nowMs())
+    await putMetadata('{"team":"red"}')
+    await send(3, nowMs() + 1)
+    expect(client.take('players').at(-1)).toMatchObject({
+      players: [{ score: 3, metadata: { team: 'red' } }],
+    })
   })
 })

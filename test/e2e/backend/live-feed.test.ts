@@ -88,7 +88,7 @@ describe('a live feed in a cluster', () => {
     expect(await atUs.next('session')).toMatchObject({ session_id: sessionId, status: 'active' })
     atUs.sendJson({ type: 'watch', players: 'top' })
     atMain.sendJson({ type: 'score', score: 7, write: 1 })
-    expect(await atMain.next('saved')).toEqual({ type: 'saved', write: 1 })
+    expect(await atMain.next('saved')).toEqual({ type: 'saved', write: 1, time: expect.any(Number) })
     expect(await atUs.next('players')).toMatchObject({ players: [{ id: 'alice', score: 7 }] })
     atMain.socket.close()
     atUs.socket.close()

@@ -95,6 +95,18 @@ export class FleetClient {
     return this.#playing
   }
 
+  /** Sends an operator's request to delete a score. */
+  async deleteScore(userId: string, server: FleetServer): Promise<void> {
+    const deletion = { userId, startedMs: this.#world.trueMs, doneMs: Infinity }
+    this.#world.live.deletions.push(deletion)
+    const url = `${server.origin}/game/players/${userId}`
+    const { signal } = this.#runtime.deadline(CLIENT_TIMEOUT_MS)
+    const response = await this.#network
+      .send({ method: 'DELETE', url, headers: {}, signal, maxResponseBytes: MAX_RESPONSE_BYTES })
+      .catch(() => undefined)
+    if (response?.status === 204) deletion.doneMs = this.#world.trueMs
+  }
+
   async request(input: Input, server: FleetServer, timeoutMs = CLIENT_TIMEOUT_MS): Promise<Operation> {
     const world = this.#world
     const operation = world.history.begin({

@@ -7,6 +7,7 @@ import type { FleetWorld } from './fleet-world.ts'
 const MAX_ATTEMPTS = 8
 const GIVE_UP_PROBABILITY = 0.2
 const MAX_RETRY_DELAY_MS = 1_000
+const MAX_SCORE_DELETION_INTERVAL_MS = 4_000
 /**
  * The delay between the end of fault injection and the final erasure. All clients have stopped by the end of this
  * delay, so the final erasure must leave no rows behind.
@@ -14,8 +15,8 @@ const MAX_RETRY_DELAY_MS = 1_000
 const FINAL_ERASURE_DELAY_MS = 12_000
 
 /**
- * Simulates an operator who erases random users while those users are playing. The operator retries most failed
- * erasures.
+ * Simulates an operator who erases random users and deletes their scores while those users are playing. The operator
+ * retries most failed erasures.
  */
 export class FleetEraser {
   readonly #world: FleetWorld
@@ -34,12 +35,27 @@ export class FleetEraser {
   }
 
   begin(): void {
+    this.#scheduleErasure()
+    this.#scheduleScoreDeletion()
+  }
+
+  #scheduleScoreDeletion(): void {
+    const { scheduler, live } = this.#world
+    scheduler.after(between(this.#random, 0, MAX_SCORE_DELETION_INTERVAL_MS), () => {
+      if (this.#isFinished) return
+      const userId = live.scores.at(-1)?.userId
+      if (userId) void this.#client.deleteScore(userId, pick(this.#random, this.#servers))
+      this.#scheduleScoreDeletion()
+    })
+  }
+
+  #scheduleErasure(): void {
     const { scheduler, plan } = this.#world
     if (plan.erasureIntervalMs === 0) return
     scheduler.after(between(this.#random, 0, 2 * plan.erasureIntervalMs), () => {
       if (this.#isFinished) return
       this.#eraseRandomUser()
-      this.begin()
+      this.#scheduleErasure()
     })
   }
 

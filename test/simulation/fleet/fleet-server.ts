@@ -21,10 +21,11 @@ import type { TablePort } from '../../../src/backend/storage/cassandra/sessions/
 import { SimClock } from '../world/sim-clock.ts'
 import { acceptSimSocket, serveInMemory, type SimHttpServer } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
-import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
+import { SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
 import { SimMatchStore } from './database/sim-matches.ts'
-import { SimPlayerStore } from './database/sim-players.ts'
+import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
+import { SimPlayerTables } from './database/sim-players.ts'
 import type { DataCenter } from './database/sites.ts'
 import { Coordinator } from './database/coordinator.ts'
 import { SimTables } from './database/sim-tables.ts'
@@ -222,9 +223,12 @@ export class FleetServer {
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
     const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
-    const players = new SimPlayerStore(this.#world.players, (execute) =>
-      runStatement({ scheduler, health, dc, simProcess }, execute),
+    const playerTables = new SimPlayerTables(
+      this.#world.players,
+      plan.consistency,
+      new Coordinator(connection),
     )
+    const players = new CassandraPlayerStore({ tables: playerTables, runtime, log })
     const openMesh: OpenMesh = (events) =>
       openMeshNode({
         addresses: { listen: address, advertise: address },

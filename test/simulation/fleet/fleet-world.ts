@@ -10,7 +10,7 @@ import { type Counts, Tally, Trace, type Violation } from '../../../src/lab/simu
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
 import type { RegistryTable } from './database/sim-registry.ts'
 import { MatchTables } from './database/sim-matches.ts'
-import { PlayerTable } from './database/sim-players.ts'
+import { PlayerDatabase } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import { StatementQueue } from './database/statement-queue.ts'
 import type { FleetPlan } from './fleet-plan.ts'
@@ -64,7 +64,7 @@ export class FleetWorld {
   readonly network: SimNetwork
   readonly mesh: MeshLinks
   readonly registry: RegistryTable = new Map()
-  readonly players = new PlayerTable()
+  readonly players = new PlayerDatabase(() => this.trueMs)
   readonly matches = new MatchTables()
   readonly database = new SimDatabase()
   readonly queue: StatementQueue

@@ -242,7 +242,7 @@ class SessionFleet {
         stored: final.stored,
         retentionMs: plan.retentionMs,
         live,
-        players,
+        players: players.states(view),
         tolerance: {
           skewMs: plan.skewMs + CLOCK_TOLERANCE_MS,
           jumpMs: this.#faults.jumpedMs,

@@ -1,6 +1,8 @@
 import { parseBigIntJson } from '../../../src/base/exact-json.ts'
 import { between, type RandomStream } from '../../../src/base/rng.ts'
 import type { SessionStatus } from '../../../src/backend/sessions/session.ts'
+import { GamemeshError } from '../../../src/client/errors.ts'
+import { Scores } from '../../../src/client/scores.ts'
 import type { SimProcess } from '../world/sim-process.ts'
 import { SimSocket } from '../world/sim-socket.ts'
 import { pick } from './fleet-plan.ts'
@@ -16,6 +18,8 @@ const IDLE_TIMEOUT_MS = 10_000
 /** If a score is not acknowledged within this time, the client reconnects and resends it. */
 const REPLY_TIMEOUT_MS = 1_500
 const SCORE_SHARE = 0.7
+/** A score is a random multiple of this number plus its index in the run, so scores are unique, and rise and fall. */
+const SCORE_STEP = 1_000_000
 const LEAVES_SHARE = 0.03
 const WATCHES_TOP_SHARE = 0.5
 /** The close code of a feed whose session has ended. */
@@ -34,7 +38,7 @@ type FeedMessage =
       readonly players: ReadonlyArray<{ readonly id: string; readonly timestamp: bigint }>
       readonly removed?: readonly string[]
     }
-  | { readonly type: 'saved'; readonly write: bigint }
+  | { readonly type: 'saved' | 'error' }
   | { readonly type: 'pong' | 'busy' }
 
 /**
@@ -55,9 +59,8 @@ export class LiveClient {
   #socket: SimSocket | undefined
   #feed: Feed | undefined
   #lastMessageAtMs = 0
-  #writes = 0
-  /** The newest score that has not been saved yet. */
-  #unsaved: SentScore | undefined
+  /** The real client's stamping logic, and the scores that were given to it. Each session starts afresh. */
+  #writer = { scores: new Scores(), sent: new Array<SentScore>() }
   /** When the oldest unacknowledged score was sent. */
   #waitsSinceMs: number | undefined
   #isFinishing = false
@@ -88,7 +91,9 @@ export class LiveClient {
     this.#startedAtMs = startedAtMs
     this.#version = 0
     this.#region = undefined
-    this.#unsaved = undefined
+    const { scheduler } = this.#world
+    const scores = new Scores(() => ({ monotonicMs: scheduler.nowMs, wallMs: scheduler.nowMs }))
+    this.#writer = { scores, sent: [] }
     this.#open()
   }
 
@@ -120,15 +125,22 @@ export class LiveClient {
 
   #score(): void {
     const { trueMs, live } = this.#world
-    const write = ++this.#writes
+    const { scores, sent } = this.#writer
+    const score = Math.floor(between(this.#random, -9, 9)) * SCORE_STEP + live.scores.length
+    scores.set(score)
     const [userId, sessionId = ''] = [this.#userId, this.#sessionId]
-    this.#unsaved = live.send({ userId, sessionId, write, score: write, sentMs: trueMs })
-    this.#sendScore(this.#unsaved)
+    const writer = sent[0]?.writer ?? { sinceMs: trueMs, name: this.name }
+    sent.push(
+      live.send({ userId, sessionId, writer, count: scores.count, score: BigInt(score), sentMs: trueMs }),
+    )
+    this.#sendScore()
   }
 
-  #sendScore({ score, write }: SentScore): void {
+  #sendScore(): void {
+    const message = this.#writer.scores.message()
+    if (!message) return
     this.#waitsSinceMs ??= this.#world.scheduler.nowMs
-    this.#sendMessage({ type: 'score', score, write })
+    this.#sendMessage(message)
   }
 
   #sendMessage(message: object): void {
@@ -193,7 +205,7 @@ export class LiveClient {
     this.#lastMessageAtMs = this.#world.scheduler.nowMs
     const isTop = this.#random.next() < WATCHES_TOP_SHARE
     this.#sendMessage({ type: 'watch', players: isTop ? 'top' : [this.#userId] })
-    if (this.#unsaved) this.#sendScore(this.#unsaved)
+    this.#sendScore()
   }
 
   #closed(feed: Feed, code: number | undefined): void {
@@ -220,10 +232,18 @@ export class LiveClient {
         for (const id of message.removed ?? []) feed.players.delete(id)
         break
       case 'saved':
-        this.#waitsSinceMs = undefined
-        if (this.#unsaved?.write !== Number(message.write)) return
-        this.#unsaved.savedMs = this.#world.trueMs
-        this.#unsaved = undefined
+      case 'error':
+        this.#settleScore(JSON.parse(text))
     }
+  }
+
+  #settleScore(response: { readonly type: string; readonly write: number }): void {
+    const { scores, sent } = this.#writer
+    const { savedCount } = scores
+    this.#waitsSinceMs = undefined
+    const error = response.type === 'error' ? new GamemeshError('forbidden', 'rejected') : undefined
+    if (scores.settle(response, error)) this.#sendScore()
+    const saved = scores.savedCount > savedCount && sent[scores.savedCount - 1]
+    if (saved) Object.assign(saved, { savedMs: this.#world.trueMs, stampMs: response.write })
   }
 }

@@ -53,8 +53,7 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
   {
     name: 'an erasure does not delete the score',
     plant: () => ({
-      players: (players) =>
-        withMethods(players, { removeScore: async () => undefined, erase: async () => undefined }),
+      players: (players) => withMethods(players, { erase: async () => undefined }),
     }),
   },
 ]

@@ -1,5 +1,4 @@
 import type { ClientSocket } from '../../../src/platform/http/sockets.ts'
-import { MAX_TRACKED_SESSIONS } from '../../../src/backend/players/player-store.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer } from '../world/sim-http.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
@@ -29,6 +28,16 @@ function withDelays(socket: ClientSocket, { runtime }: SabotagedServer): ClientS
   })
 }
 
+/** Delays some scores and their responses in transit, while the client turns to another server. */
+const DELAYED_SCORES: NonNullable<PlantedBug['plan']> = {
+  rules: { policy: 'resume', ttlMs: 0 },
+  clientsPerUser: 1,
+  clientCount: 2,
+  worldFaults: ['pause', 'client partitioned'],
+  worldFaultEveryMs: 2_000,
+  crashes: [],
+}
+
 /** Bugs in live feeds and scores. */
 export const LIVE_BUGS: readonly PlantedBug[] = [
   {
@@ -54,28 +63,27 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a late score replaces a newer one',
-    // The bug appears only if one score is delayed in transit while the client sends newer scores to another server.
-    plan: {
-      rules: { policy: 'resume', ttlMs: 0 },
-      clientsPerUser: 1,
-      clientCount: 2,
-      worldFaults: ['pause', 'client partitioned'],
-      worldFaultEveryMs: 2_000,
-      crashes: [],
-    },
+    plan: DELAYED_SCORES,
     plant: () => ({
       players: (players) =>
         withMethods(players, {
-          async write(id, write, nowNanos, deadline) {
-            // Write scores from many other sessions, which evicts this session's sequence number. The store then cannot
-            // check whether this write is out of order.
-            const [known] = (await players.read([id], deadline)).values()
-            if (known)
-              for (let other = 0; other < MAX_TRACKED_SESSIONS; other++) {
-                const order = { sessionId: `other ${other}`, number: 0 }
-                await players.write(id, { score: known.score, metadata: 'keep', order }, nowNanos, deadline)
-              }
-            return players.write(id, write, nowNanos, deadline)
+          // The server replaces the client's stamp with its own.
+          write: (id, write, ...args) =>
+            players.write(id, write.stamp ? { ...write, stamp: undefined } : write, ...args),
+        }),
+    }),
+  },
+  {
+    name: 'a deleted score is sent again with a new stamp',
+    plan: DELAYED_SCORES,
+    plant: () => ({
+      players: (players) =>
+        withMethods(players, {
+          async write(id, write, ...args) {
+            const row = await players.write(id, write, ...args)
+            return write.stamp && row.score === undefined
+              ? players.write(id, { ...write, stamp: undefined }, ...args)
+              : row
           },
         }),
     }),

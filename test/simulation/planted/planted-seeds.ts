@@ -39,6 +39,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a feed sends an older version after a newer one': 2,
   'change events are lost and feeds do not poll': 2,
   'a late score replaces a newer one': 2,
+  'a deleted score is sent again with a new stamp': 1,
   'user_sessions is read at QUORUM instead of SERIAL': 2,
   'a lookup trusts the local sessions row': 1,
   'a lookup that misses locally skips the other sites': 1,

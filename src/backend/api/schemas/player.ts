@@ -71,7 +71,7 @@ const playerFields = {
   timestamp: z.bigint().meta({
     override: INT64,
     description:
-      'The time of the last update, in nanoseconds since the Unix epoch. It never decreases. JavaScript’s `JSON.parse` rounds it.',
+      'The stamp of the last update, in nanoseconds since the Unix epoch. It never decreases, and can be ahead of the actual time. JavaScript’s `JSON.parse` rounds it.',
   }),
   metadata: z.unknown().optional().meta({
     override: ANY_OBJECT,

@@ -22,6 +22,7 @@ import { readNodes } from './checks/node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { SLOW_SWEEP } from './sessions/repair.ts'
 import { Schema } from './schema/schema.ts'
+import { DriverPlayerTables } from './players/driver-tables.ts'
 import { CassandraPlayerStore } from './players/player-store.ts'
 import { CassandraServerRegistry } from './cluster/server-registry.ts'
 import { SessionRepository } from './sessions/session-repository.ts'
@@ -83,7 +84,11 @@ export async function openCassandraSessionStore(
   return Object.assign(repository, {
     clusterValues,
     serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
-    players: new CassandraPlayerStore({ client, keyspace, levels, runtime, log }),
+    players: new CassandraPlayerStore({
+      tables: new DriverPlayerTables(client, keyspace, levels),
+      runtime,
+      log,
+    }),
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
     nodes() {
       const hosts = client.hosts.values()

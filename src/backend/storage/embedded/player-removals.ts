@@ -1,12 +1,5 @@
 import { msToNanos } from '../../../mesh/crdt/hlc.ts'
-import {
-  extendRemoval,
-  hashId,
-  parseRemoval,
-  type Removal,
-  REMOVAL_TTL_SECONDS,
-  serializeRemoval,
-} from '../../players/player-removal.ts'
+import { hashId, latest, type PlayerRow, REMOVAL_TTL_SECONDS } from '../../players/player-row.ts'
 import type { AcknowledgedSession } from '../../sessions/ports.ts'
 import type { Environment } from './environment.ts'
 
@@ -17,7 +10,10 @@ const PRUNE_PAGE_SIZE = 100
 const RETENTION_KEY = 'retention'
 const erasureKey = (userId: string) => `erased ${hashId(userId)}`
 
-/** Stores tombstones for removed players and deleted sessions. Write methods must run inside a transaction. */
+/**
+ * Stores tombstones for removed players and deleted sessions. A tombstone is a list of times, and expires according to
+ * the first. Write methods must run inside a transaction.
+ */
 export class PlayerRemovals {
   readonly #environment: Environment
   #pruneCursor = ''
@@ -27,12 +23,14 @@ export class PlayerRemovals {
     this.#environment = environment
   }
 
-  get(id: string): Removal | undefined {
-    return parseRemoval(this.#environment.tables.playerRemovals.get(hashId(id)))
+  /** Returns the player's row as of its last removal. */
+  get(id: string): PlayerRow {
+    const [timestamp = 0n, deletedAt = 0n, erasedThrough = 0n] = this.#read(hashId(id))
+    return { timestamp, metadataStamp: timestamp, deletedAt, erasedThrough }
   }
 
-  put(id: string, removal: Removal): void {
-    this.#environment.tables.playerRemovals.putSync(hashId(id), serializeRemoval(removal))
+  put(id: string, { timestamp, deletedAt, erasedThrough }: PlayerRow): void {
+    this.#environment.tables.playerRemovals.putSync(hashId(id), `${timestamp} ${deletedAt} ${erasedThrough}`)
   }
 
   /**
@@ -42,15 +40,14 @@ export class PlayerRemovals {
   markSessionsDeleted(throughMs: number, userId?: string): void {
     const { playerRemovals } = this.#environment.tables
     const key = userId === undefined ? RETENTION_KEY : erasureKey(userId)
-    const marker = extendRemoval(parseRemoval(playerRemovals.get(key)), msToNanos(Math.ceil(throughMs)), [])
-    playerRemovals.putSync(key, serializeRemoval(marker))
+    const [previous = 0n] = this.#read(key)
+    playerRemovals.putSync(key, String(latest(previous, msToNanos(Math.ceil(throughMs)))))
   }
 
   /** Returns true if a tombstone shows that the session was deleted on purpose. */
   coversSession({ userId, startedAtMs }: AcknowledgedSession): boolean {
-    const { playerRemovals } = this.#environment.tables
     return [RETENTION_KEY, erasureKey(userId)].some(
-      (key) => (parseRemoval(playerRemovals.get(key))?.at ?? -1n) >= msToNanos(startedAtMs),
+      (key) => (this.#read(key)[0] ?? -1n) >= msToNanos(startedAtMs),
     )
   }
 
@@ -59,9 +56,13 @@ export class PlayerRemovals {
     if (nowNanos >= this.#prunedAtNanos && nowNanos < this.#prunedAtNanos + PRUNE_INTERVAL_NANOS) return
     this.#prunedAtNanos = nowNanos
     const { playerRemovals } = this.#environment.tables
-    const page = [...playerRemovals.getRange({ start: this.#pruneCursor, limit: PRUNE_PAGE_SIZE })]
-    for (const { key, value } of page)
-      if ((parseRemoval(value)?.at ?? 0n) + TTL_NANOS <= nowNanos) playerRemovals.removeSync(key)
-    this.#pruneCursor = page[PRUNE_PAGE_SIZE - 1]?.key ?? ''
+    const page = [...playerRemovals.getKeys({ start: this.#pruneCursor, limit: PRUNE_PAGE_SIZE })]
+    for (const key of page)
+      if ((this.#read(key)[0] ?? 0n) + TTL_NANOS <= nowNanos) playerRemovals.removeSync(key)
+    this.#pruneCursor = page[PRUNE_PAGE_SIZE - 1] ?? ''
+  }
+
+  #read(key: string): bigint[] {
+    return this.#environment.tables.playerRemovals.get(key)?.split(' ').map(BigInt) ?? []
   }
 }

@@ -1,17 +1,15 @@
 import type { Deadline } from '../../../base/runtime-port.ts'
 import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import {
-  decideRemoval,
-  decideWrite,
-  type StoredPlayer,
-  parseStoredPlayer,
-  type PlayerStore,
+  applyRemoval,
+  applyWrite,
+  NO_ROW,
+  type PlayerRow,
   type PlayerWrite,
-  type WriteResult,
-  writeResult,
-  serializePlayer,
-  type SessionRef,
-} from '../../players/player-store.ts'
+  stampFor,
+  toState,
+} from '../../players/player-row.ts'
+import type { PlayerStore } from '../../players/player-store.ts'
 import type { Environment } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { PlayerRemovals } from './player-removals.ts'
@@ -34,57 +32,49 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#removals = new PlayerRemovals(environment)
   }
 
-  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
+  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerRow> {
     const { result } = await this.#commit('the score update', deadline, () => {
-      const { players, ranking } = this.#environment.tables
-      const storedPlayer = this.#readPlayer(id)
-      const removal = this.#removals.get(id)
-      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, removal)
-      if (updatedPlayer === storedPlayer) return { result: writeResult(updatedPlayer, write) }
-      return {
-        result: writeResult(updatedPlayer, write),
-        write: () => {
-          if (storedPlayer) ranking.removeSync(rankingKey(id, storedPlayer.state))
-          ranking.putSync(rankingKey(id, updatedPlayer.state), EMPTY_VALUE)
-          players.putSync(id, serializePlayer(updatedPlayer))
-          this.#removals.prune(nowNanos)
-        },
-      }
+      const row = this.#readRow(id)
+      const updated = applyWrite(row, write, stampFor(row, write, nowNanos))
+      if (updated === row) return { result: row }
+      return { result: updated, write: () => this.#replace(id, row, updated, nowNanos) }
     })
     return result
   }
 
-  removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
-    return this.#remove('score', id, endedSessions, nowNanos, deadline)
+  removeScore(id: string, nowNanos: bigint, deadline: Deadline) {
+    return this.#remove(id, nowNanos, deadline)
   }
 
-  erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
-    return this.#remove('everything', id, endedSessions, nowNanos, deadline)
+  erase(id: string, throughNanos: bigint, nowNanos: bigint, deadline: Deadline) {
+    return this.#remove(id, nowNanos, deadline, throughNanos)
   }
 
-  async #remove(
-    scope: 'score' | 'everything',
-    id: string,
-    endedSessions: readonly SessionRef[],
-    nowNanos: bigint,
-    deadline: Deadline,
-  ): Promise<bigint | undefined> {
+  async #remove(id: string, nowNanos: bigint, deadline: Deadline, erasedThrough?: bigint) {
     const { removedAt } = await this.#commit('the player removal', deadline, () => {
-      const { players, ranking, protectedMetadata } = this.#environment.tables
-      const player = this.#readPlayer(id)
-      const removal = decideRemoval(player, this.#removals.get(id), endedSessions, nowNanos)
+      const row = this.#readRow(id)
+      const removed = applyRemoval(row, nowNanos, erasedThrough)
       return {
-        removedAt: player && removal.at,
+        removedAt: row.score === undefined ? undefined : removed.timestamp,
         write: () => {
-          if (player) ranking.removeSync(rankingKey(id, player.state))
-          players.removeSync(id)
-          if (scope === 'everything') protectedMetadata.removeSync(id)
-          this.#removals.put(id, removal)
-          this.#removals.prune(nowNanos)
+          this.#removals.put(id, removed)
+          this.#replace(id, row, removed, nowNanos)
+          if (erasedThrough !== undefined) this.#environment.tables.protectedMetadata.removeSync(id)
         },
       }
     })
     return removedAt
+  }
+
+  #replace(id: string, old: PlayerRow, row: PlayerRow, nowNanos: bigint): void {
+    const { players, ranking } = this.#environment.tables
+    if (old.score !== undefined) ranking.removeSync(rankingKey(id, old.score, old.timestamp))
+    if (row.score === undefined) players.removeSync(id)
+    else {
+      ranking.putSync(rankingKey(id, row.score, row.timestamp), EMPTY_VALUE)
+      players.putSync(id, `${row.score} ${row.timestamp} ${row.metadataStamp} ${row.metadata ?? ''}`)
+    }
+    this.#removals.prune(nowNanos)
   }
 
   async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
@@ -120,17 +110,29 @@ export class EmbeddedPlayerStore implements PlayerStore {
     return this.#commits.submit(operationName, deadline, decide)
   }
 
-  #readPlayer(id: string): StoredPlayer | undefined {
-    return parseStoredPlayer(this.#environment.tables.players.get(id))
+  #readRow(id: string): PlayerRow {
+    return { ...this.#removals.get(id), ...parseScore(this.#environment.tables.players.get(id)) }
   }
 
   #readStates(ids: readonly string[]): Map<string, PlayerState> {
     const states = new Map<string, PlayerState>()
     for (const id of ids) {
-      const player = this.#readPlayer(id)
-      if (player) states.set(id, player.state)
+      const state = toState({ ...NO_ROW, ...parseScore(this.#environment.tables.players.get(id)) })
+      if (state) states.set(id, state)
     }
     return states
+  }
+}
+
+/** Parses a value of the `players` table. The metadata is not parsed, so even large metadata is cheap to read. */
+function parseScore(text = '') {
+  const [, score, timestamp, metadataStamp, metadata] = /^(\S+) (\S+) (\S+) (.+)?$/s.exec(text) ?? []
+  if (!score || !timestamp || !metadataStamp) return undefined
+  return {
+    score: BigInt(score),
+    timestamp: BigInt(timestamp),
+    metadataStamp: BigInt(metadataStamp),
+    metadata,
   }
 }
 
@@ -141,7 +143,7 @@ const ID_OFFSET = 16
  *
  *     MAX_SCORE - score (8 bytes) | timestamp (8) | player ID (UTF-8)
  */
-function rankingKey(id: string, { score, timestamp }: PlayerState): Buffer {
+function rankingKey(id: string, score: bigint, timestamp: bigint): Buffer {
   const key = Buffer.allocUnsafe(ID_OFFSET + Buffer.byteLength(id))
   key.writeBigUInt64BE(MAX_SCORE - score, 0)
   key.writeBigUInt64BE(timestamp, 8)

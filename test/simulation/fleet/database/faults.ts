@@ -121,7 +121,10 @@ const MATCH_STATEMENTS = [
   'write report',
   'read reports',
 ] as const
-export type StatementName = (typeof STATEMENTS | typeof MATCH_STATEMENTS)[number]
+type PlayerStatement =
+  | `read ${'players' | 'ranking' | 'protected metadata'}`
+  | `write ${'score' | 'removal' | 'ranking' | 'protected metadata'}`
+export type StatementName = (typeof STATEMENTS | typeof MATCH_STATEMENTS)[number] | PlayerStatement
 
 /**
  * A server crashes just before or just after it sends a statement. A statement that was already sent still executes.

@@ -1,118 +1,217 @@
-import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../src/backend/players/player.ts'
+import type { PlayerUpdate } from '../../../../src/backend/players/player.ts'
 import {
-  writeToCells,
-  isRemovedCell,
-  mergeCells,
-  NO_CELLS,
-  obsoleteCells,
-  type PlayerCells,
-  resolvePlayer,
-} from '../../../../src/backend/players/player-cells.ts'
-import type { Removal } from '../../../../src/backend/players/player-removal.ts'
+  latest,
+  NANOS_PER_MICRO,
+  type PlayerRow,
+  toState,
+} from '../../../../src/backend/players/player-row.ts'
 import {
-  decideRemoval,
-  decideWrite,
-  type PlayerStore,
-  type PlayerWrite,
-  type WriteResult,
-  writeResult,
-  type StoredPlayer,
-  type SessionRef,
-} from '../../../../src/backend/players/player-store.ts'
-import { UserQueue } from '../../../../src/backend/storage/cassandra/sessions/user-queue.ts'
+  type Entry,
+  type PlayerTables,
+  shardFor,
+} from '../../../../src/backend/storage/cassandra/players/table-port.ts'
+import type { ReadLevel } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { PlayerStates, StoredScore } from '../history/feeds.ts'
+import type { RowWrite } from './coordinator.ts'
+import type { StatementName } from './faults.ts'
+import { type Cells, ReplicatedRow, ReplicatedTable } from './replicas.ts'
+import type { ReadView } from './sim-database.ts'
+import type { StatementRunner } from './sim-tables.ts'
+import type { Consistency } from './sites.ts'
 
-/** Maps each player ID to the player's past states, oldest first. Removing a player clears that history. */
-export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {
-  readonly removals = new Map<string, Removal>()
-  readonly protectedMetadata = new Map<string, string>()
+/** `players_by_score` has a short `gc_grace_seconds`, which also limits its hints. */
+const RANKING_HINT_TTL_MS = 10_000
+
+/**
+ * The player tables on all replicas. Each cell of `players` and `protected` starts with its stamp, which stands in for
+ * `WRITETIME`.
+ */
+export class PlayerDatabase {
+  readonly players = new ReplicatedTable()
+  readonly protected = new ReplicatedTable()
+  readonly ranking = new ReplicatedTable()
+  /** For the checker: each player's row on an imaginary replica that receives every write at once. */
+  readonly #logs = new Map<string, { readonly row: ReplicatedRow; readonly scores: StoredScore[] }>()
+  readonly #trueMs: () => number
+
+  constructor(trueMs = () => 0) {
+    this.#trueMs = trueMs
+  }
+
+  row(id: string, { replicas, nowMs }: ReadView): PlayerRow {
+    return parseRow(this.players.get('', id, replicas, nowMs))
+  }
+
+  put(id: string, cells: Cells, timestampUs: number, visibleAtMs: number[], nowMs: number): void {
+    this.players.put('', id, { timestampUs, cells, visibleAtMs }, nowMs)
+    const log = this.#logs.get(id) ?? { row: new ReplicatedRow(), scores: [] }
+    this.#logs.set(id, log)
+    log.row.add({ timestampUs, cells, visibleAtMs: [0] }, nowMs)
+    const { score } = parseRow(log.row.read([0], nowMs))
+    if (score !== log.scores.at(-1)?.score)
+      log.scores.push({ score, fromMs: this.#trueMs(), durableMs: Infinity })
+  }
+
+  markDurable(id: string, score: bigint): void {
+    const last = this.#logs.get(id)?.scores.at(-1)
+    if (last?.score === score) last.durableMs = Math.min(last.durableMs, this.#trueMs())
+  }
+
+  states(view: ReadView): PlayerStates {
+    return new Map(
+      [...this.#logs].map(([id, { scores }]) => [id, { scores, final: toState(this.row(id, view)) }]),
+    )
+  }
 }
 
-/** Runs `execute` when a statement reaches the database. Rejects during an outage. */
-export type RunStatement = <T>(execute: () => T) => Promise<T>
+/** Implements `PlayerTables` on the simulated database, at the consistency levels that `DriverPlayerTables` uses. */
+export class SimPlayerTables implements PlayerTables {
+  readonly usesLocalQuorum: boolean
+  readonly #database: PlayerDatabase
+  readonly #coordinator: StatementRunner
+  readonly #plain: Consistency
 
-/** Implements `PlayerStore` on the simulated database, for one server. */
-export class SimPlayerStore implements PlayerStore {
-  readonly #table: PlayerTable
-  readonly #statement: RunStatement
-  readonly #queue = new UserQueue()
-
-  constructor(table: PlayerTable, statement: RunStatement) {
-    this.#table = table
-    this.#statement = statement
+  /** `consistency` is the value of `CASSANDRA_CONSISTENCY`. */
+  constructor(database: PlayerDatabase, consistency: Consistency, coordinator: StatementRunner) {
+    this.#database = database
+    this.#coordinator = coordinator
+    this.usesLocalQuorum = consistency !== 'QUORUM'
+    this.#plain = this.usesLocalQuorum ? 'LOCAL_QUORUM' : 'QUORUM'
   }
 
-  /**
-   * Reads the player and then writes the merged cells, as the Cassandra store does. The result omits any writes that
-   * other servers make between the two statements.
-   */
-  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
-    return this.#queue.run(id, async () => {
-      const [known, removal] = await this.#statement(
-        () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
-      )
-      const player = decideWrite(known, write, nowNanos, removal)
-      if (player === known) return writeResult(player, write)
-      await this.#statement(() => {
-        const states = this.#table.get(id) ?? []
-        const written = writeToCells(write, player.state.timestamp)
-        const latestRemoval = this.#table.removals.get(id)
-        if (latestRemoval && written.cells.some((cell) => isRemovedCell(cell, latestRemoval))) return
-        const merged = mergeCells(states.at(-1) ?? NO_CELLS, written)
-        const obsolete = obsoleteCells(merged)
-        const cells = merged.cells.filter((cell) => !obsolete.includes(cell))
-        this.#table.set(id, [...states, { ...(resolvePlayer(merged) ?? player), ...merged, cells }])
-      })
-      return player.state
-    })
-  }
-
-  removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint) {
-    return this.#statement(() => this.#removeScore(id, endedSessions, nowNanos))
-  }
-
-  erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint) {
-    return this.#statement(() => {
-      this.#table.protectedMetadata.delete(id)
-      return this.#removeScore(id, endedSessions, nowNanos)
-    })
-  }
-
-  #removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint): bigint | undefined {
-    const { removals } = this.#table
-    const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessions, nowNanos)
-    removals.set(id, removal)
-    return this.#table.delete(id) ? removal.at : undefined
-  }
-
-  readProtectedMetadata(id: string): Promise<string | undefined> {
-    return this.#statement(() => this.#table.protectedMetadata.get(id))
-  }
-
-  writeProtectedMetadata(id: string, json: string | undefined): Promise<void> {
-    return this.#statement(() => {
-      if (json === undefined) this.#table.protectedMetadata.delete(id)
-      else this.#table.protectedMetadata.set(id, json)
-    })
-  }
-
-  read(ids: readonly string[]): Promise<Map<string, PlayerState>> {
-    return this.#statement(
-      () =>
-        new Map(
-          ids.flatMap((id) => {
-            const player = this.#table.get(id)?.at(-1)
-            return player ? [[id, player.state] as const] : []
-          }),
-        ),
+  readRows(ids: readonly string[], level: ReadLevel) {
+    return this.#coordinator.read(
+      'read players',
+      level === 'plain' ? this.#plain : 'QUORUM',
+      (view) => new Map(ids.map((id) => [id, this.#database.row(id, view)])),
     )
   }
 
-  best(limit: number): Promise<RankedPlayer[]> {
-    return this.#statement(() =>
-      leaderboard(
-        [...this.#table].flatMap(([id, states]) => states.slice(-1).map(({ state }) => [id, state] as const)),
-        limit,
-      ),
+  scanRows(afterKey: string | undefined, limit: number) {
+    return this.#coordinator.read('read players', 'QUORUM', ({ replicas, nowMs }) => {
+      const page = [...this.#database.players.rows('', replicas, nowMs)]
+        .flatMap((cells) => {
+          const { score, timestamp } = parseRow(cells)
+          return score === undefined ? [] : [{ id: String(cells['id']), score, timestamp }]
+        })
+        .filter(({ id }) => id > (afterKey ?? ''))
+        .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+      return { entries: page.slice(0, limit), lastKey: page[limit - 1]?.id }
+    })
+  }
+
+  async putScore(id: string, { score, metadata }: PlayerUpdate, stamp: bigint) {
+    await this.#putRow('write score', id, stamp, {
+      id,
+      // Cassandra breaks ties by comparing unsigned bytes.
+      score: `${stamp} ${String(BigInt.asUintN(64, score)).padStart(20, '0')}`,
+      metadata: metadata === 'keep' ? undefined : `${stamp} ${metadata.text ?? ''}`,
+    })
+    this.#database.markDurable(id, score)
+  }
+
+  putRemoval(id: string, { timestamp, deletedAt, erasedThrough }: PlayerRow) {
+    const removal = `${timestamp} ${deletedAt} ${erasedThrough}`
+    return this.#putRow('write removal', id, timestamp, { id: null, score: null, metadata: null, removal })
+  }
+
+  readEntries(shard: number, limit: number) {
+    return this.#coordinator.read('read ranking', 'QUORUM', (view) =>
+      this.#entries(shard, view).slice(0, limit),
     )
+  }
+
+  findEntries(id: string) {
+    return this.#coordinator.read('read ranking', 'QUORUM', (view) =>
+      this.#entries(shardFor(id), view).filter((entry) => entry.id === id),
+    )
+  }
+
+  putEntry(entry: Entry, replaced?: Entry) {
+    return this.#changeRanking(this.#plain, entry, replaced)
+  }
+
+  removeEntry(entry: Entry) {
+    return this.#changeRanking('QUORUM', undefined, entry)
+  }
+
+  readProtectedMetadata(id: string) {
+    return this.#coordinator.read('read protected metadata', 'QUORUM', ({ replicas, nowMs }) => {
+      const [stamp, json] = splitCell(this.#database.protected.get('', id, replicas, nowMs)?.['value'])
+      return { json, stamp }
+    })
+  }
+
+  putProtectedMetadata(id: string, json: string | undefined, stamp: bigint) {
+    const mutation = { timestampUs: toMicros(stamp), cells: { value: `${stamp} ${json ?? ''}` } }
+    return this.#write('write protected metadata', stamp, (visibleAtMs, nowMs) =>
+      this.#database.protected.put('', id, { ...mutation, visibleAtMs }, nowMs),
+    )
+  }
+
+  #putRow(name: StatementName, id: string, stamp: bigint, cells: Cells) {
+    return this.#write(name, stamp, (...delivery) =>
+      this.#database.put(id, cells, toMicros(stamp), ...delivery),
+    )
+  }
+
+  #write(name: StatementName, stamp: bigint, store: RowWrite['store']) {
+    return this.#coordinator.write(name, 'QUORUM', [{ hintTtlMs: Infinity, store }], toMicros(stamp))
+  }
+
+  #changeRanking(consistency: Consistency, added: Entry | undefined, removed: Entry | undefined) {
+    const store: RowWrite['store'] = (visibleAtMs, nowMs) => {
+      for (const entry of [added, removed]) {
+        if (!entry) continue
+        const cells = { id: entry.id, score: String(entry.score), stamp: String(entry.timestamp) }
+        const mutation = {
+          timestampUs: toMicros(entry.timestamp),
+          visibleAtMs,
+          ...(entry === added && { cells }),
+        }
+        this.#database.ranking.put(String(shardFor(entry.id)), Object.values(cells).join(), mutation, nowMs)
+      }
+    }
+    return this.#coordinator.write(
+      'write ranking',
+      consistency,
+      [{ hintTtlMs: RANKING_HINT_TTL_MS, store }],
+      0,
+    )
+  }
+
+  #entries(shard: number, { replicas, nowMs }: ReadView): Entry[] {
+    return [...this.#database.ranking.rows(String(shard), replicas, nowMs)]
+      .map(({ id, score, stamp }) => ({
+        id: String(id),
+        score: BigInt(score ?? 0),
+        timestamp: BigInt(stamp ?? 0),
+      }))
+      .toSorted((a, b) => Number(b.score - a.score) || Number(a.timestamp - b.timestamp))
+  }
+}
+
+function toMicros(nanos: bigint): number {
+  return Number(nanos / NANOS_PER_MICRO)
+}
+
+function splitCell(cell: Cells[string]): [stamp: bigint, value: string | undefined] {
+  const [stamp = 0, ...value] = String(cell ?? 0).split(' ')
+  return [BigInt(stamp), value.join(' ') || undefined]
+}
+
+function parseRow(cells: Cells = {}): PlayerRow {
+  const [scoreStamp, score] = splitCell(cells['score'])
+  const [metadataStamp, metadata] = splitCell(cells['metadata'])
+  const [removedAt = 0n, deletedAt = 0n, erasedThrough = 0n] = String(cells['removal'] ?? 0)
+    .split(' ')
+    .map(BigInt)
+  return {
+    timestamp: latest(scoreStamp, removedAt),
+    score: score === undefined ? undefined : BigInt.asIntN(64, BigInt(score)),
+    metadataStamp: latest(metadataStamp, removedAt),
+    metadata,
+    deletedAt,
+    erasedThrough,
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from './check-history.ts'
-import { type Feed, LiveHistory, type SentScore } from './feeds.ts'
+import { type Feed, LiveHistory, type ScoreDeletion, type SentScore } from './feeds.ts'
 import type { Tolerance } from './history.ts'
 import type { HistoryDeps } from './history-index.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
@@ -29,13 +29,15 @@ const tolerance: Tolerance = {
 }
 const first = { atMs: 2, version: 1, status: 'active', region: 'eu' } as const
 const second = { atMs: 30_001, version: 2, status: 'active', region: 'us' } as const
-const score = (write: number, times: Partial<SentScore> = {}): SentScore => ({
+const writer = { sinceMs: 1, name: 'c' }
+const score = (count: number, times: Partial<SentScore> = {}): SentScore => ({
   userId: 'alice',
   sessionId: 'a',
-  write,
-  score: write,
-  sentMs: write,
-  savedMs: write + 1,
+  writer,
+  count,
+  score: BigInt(count),
+  sentMs: count,
+  savedMs: count + 1,
   ...times,
 })
 
@@ -44,9 +46,9 @@ interface Scenario extends Partial<Omit<HistoryDeps, 'final' | 'tolerance' | 'st
   readonly scores?: readonly SentScore[]
   readonly final?: Session
   readonly tolerance?: Partial<Tolerance>
-  /** The sequence numbers of the stored writes, in storage order. */
-  readonly stored?: readonly number[]
-  readonly storedBy?: string
+  /** The stored scores, 100 ms apart. Undefined stands for a removal. */
+  readonly stored?: readonly (bigint | undefined)[]
+  readonly deletion?: Omit<ScoreDeletion, 'userId'>
 }
 
 /** Returns the rules that are violated for a client that has followed the session from its start. */
@@ -61,12 +63,11 @@ function broken(scenario: Scenario = {}) {
     after: 0,
   })
   Object.assign(opened, { openedMs: 1, updates: [first, second] }, scenario.feed)
-  live.scores.push(...(scenario.scores ?? []))
-  const { final = session, stored = [1, 2], storedBy: sessionId = 'a' } = scenario
-  const states = stored.map((number) => ({
-    state: { score: BigInt(number), timestamp: 7n },
-    writes: [{ sessionId, number }],
-  }))
+  live.scores.push(...(scenario.scores ?? [score(1), score(2)]))
+  if (scenario.deletion) live.deletions.push({ userId: 'alice', ...scenario.deletion })
+  const { final = session, stored = [1n, 2n] } = scenario
+  const scores = stored.map((value, index) => ({ score: value, fromMs: 100 * index, durableMs: 100 * index }))
+  const last = stored.at(-1)
   const found = checkHistory({
     operations: [],
     rules: { policy: 'resume', ttlMs: TTL_MS },
@@ -74,7 +75,9 @@ function broken(scenario: Scenario = {}) {
     final: new Map([['a', final]]),
     moves: new Map([['a', final.lastMove ? [final.lastMove] : []]]),
     live,
-    players: new Map([['alice', states]]),
+    players: new Map([
+      ['alice', { scores, final: last === undefined ? undefined : { score: last, timestamp: 7n } }],
+    ]),
   })
   return [...new Set(found.map(({ rule }) => rule))]
 }
@@ -110,8 +113,11 @@ describe('the live feed checker', () => {
     ],
     ["a feed did not deliver a player's latest score", { feed: { players: new Map([['alice', [5n]]]) } }],
     ['a saved score was lost', { scores: [score(2), score(3)] }],
-    ['a saved score was lost', { scores: [score(2), { ...score(5), sessionId: 'b' }] }],
-    ['an older score replaced a newer one', { scores: [score(1), score(2)], stored: [2, 1, 2] }],
+    ['a saved score was lost', { scores: [score(2), score(5, { writer: { sinceMs: 4, name: 'd' } })] }],
+    ['a saved score was lost', { scores: [score(2, { stampMs: 1 })] }],
+    ['a saved score was lost', { stored: [1n, undefined] }],
+    ['a deleted score came back', { stored: [2n, undefined, 2n], deletion: { startedMs: 50, doneMs: 150 } }],
+    ['an older score replaced a newer one', { scores: [score(1), score(2)], stored: [2n, 1n, 2n] }],
     ['a player has a score that was not sent', { scores: [score(1)] }],
   ])('[SIM-22] detects: %s', (rule, scenario) => {
     expect(broken(scenario)).toContain(rule)

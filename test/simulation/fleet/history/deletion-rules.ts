@@ -1,5 +1,4 @@
 import { type StoredSession, erasureEndMs, findErasures } from './deletions.ts'
-import { parseWriterId } from './feeds.ts'
 import {
   describe,
   endTime,
@@ -21,7 +20,6 @@ export function* checkDeletions(history: HistoryDeps): Findings {
     }
   }
   yield* checkFeedsClosed(history)
-  yield* checkScoresErased(history)
 }
 
 function* checkDeletionCause(history: HistoryDeps, stored: StoredSession): Findings {
@@ -103,25 +101,6 @@ function* checkFeedsClosed({ live, stored }: HistoryDeps): Findings {
     const areAllDeleted = sessions.length > 0 && sessions.every(({ deletedMs }) => deletedMs < Infinity)
     if ((wasDeletedWhileOpen || areAllDeleted) && openedMs < Infinity && closedMs === Infinity)
       yield ['the feed of a deleted session is still open', `${client}: ${sessionId}`]
-  }
-}
-
-/**
- * After a successful erasure, any score that the user has must come from a new session. That session must have started
- * after the erasure began.
- */
-function* checkScoresErased({ operations, players, stored }: HistoryDeps): Findings {
-  for (const [userId, states] of players) {
-    const [write] = states.at(-1)?.writes ?? []
-    if (!write) continue
-    const { sessionId, startedAtMs } = parseWriterId(write.sessionId)
-    const writer = stored?.get(sessionId)?.findLast(({ session }) => session.startedAtMs === startedAtMs)
-    if (!writer) continue
-    const erasure = findErasures(operations, userId).find(
-      ({ output, startedMs, endedMs }) =>
-        output.kind === 'done' && writer.insertedMs < startedMs && writer.deletedMs < endedMs,
-    )
-    if (erasure) yield ['an erased user has a score', `${JSON.stringify(write)}: ${describe(erasure)}`]
   }
 }
 

@@ -1,9 +1,9 @@
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { erasureEndMs, findErasures } from './deletions.ts'
-import { type Feed, parseWriterId, type SentScore } from './feeds.ts'
+import type { Feed } from './feeds.ts'
 import type { Findings } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
 import { wasDrained } from './move-rules.ts'
+import { checkScores } from './score-rules.ts'
 
 /** Checks that feeds deliver correct updates in order, keep their sessions alive, and lose no scores. */
 export function* checkFeeds(history: HistoryIndex): Findings {
@@ -88,7 +88,7 @@ function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
   for (const [id, updates] of feed.players) {
     if (updates.some((timestamp, index) => timestamp < (updates[index - 1] ?? 0n)))
       yield ['a feed sent an older score after a newer one', `${id}: ${describe(feed)}`]
-    if (feed.closedMs === Infinity && updates.at(-1) !== players.get(id)?.at(-1)?.state.timestamp)
+    if (feed.closedMs === Infinity && updates.at(-1) !== players.get(id)?.final?.timestamp)
       yield ["a feed did not deliver a player's latest score", `${id}: ${describe(feed)}`]
   }
 }
@@ -112,50 +112,6 @@ function* checkLastFeeds(history: HistoryIndex): Findings {
         `${describe(feed)}; ${JSON.stringify(session)}`,
       ]
   }
-}
-
-/** Within a session, the newest score must win. No saved score may be lost. */
-function* checkScores(history: HistoryIndex): Findings {
-  const { live, players } = history
-  for (const [id, states] of players) {
-    const newest = new Map<string, number>()
-    for (const { writes } of states) {
-      const [order] = writes
-      if (!order) continue
-      const { sessionId, number } = order
-      if (number < (newest.get(sessionId) ?? 0))
-        yield ['an older score replaced a newer one', `${id}: ${sessionId} ${number}`]
-      newest.set(sessionId, number)
-    }
-  }
-  const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
-  for (const sent of live.scores) {
-    if (sent.savedMs === Infinity || mayBeErased(history, sent)) continue
-    const last = players.get(sent.userId)?.at(-1)
-    const [order] = last?.writes ?? []
-    const stored = written.get(`${parseWriterId(order?.sessionId ?? '').sessionId} ${order?.number}`)
-    if (!stored || BigInt(stored.score) !== last?.state.score)
-      yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
-    else if (isBefore(stored, sent)) yield ['a saved score was lost', JSON.stringify({ stored, sent })]
-  }
-}
-
-/**
- * Returns true if an erasure may explain a missing score. The erasure could have removed the score, or could have
- * deleted the session before the score was saved.
- */
-function mayBeErased(
-  { operations, stored }: HistoryIndex,
-  { userId, sessionId, sentMs }: SentScore,
-): boolean {
-  const session = stored?.get(sessionId)?.findLast(({ insertedMs }) => insertedMs <= sentMs)
-  return findErasures(operations, userId).some(
-    (erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure),
-  )
-}
-
-function isBefore(stored: SentScore, sent: SentScore): boolean {
-  return stored.sessionId === sent.sessionId ? stored.write < sent.write : stored.savedMs < sent.sentMs
 }
 
 function describe({ client, sessionId, server, startedMs, closedMs, after, updates }: Feed): string {

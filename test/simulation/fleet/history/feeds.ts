@@ -1,4 +1,4 @@
-import type { StoredPlayer } from '../../../../src/backend/players/player-store.ts'
+import type { PlayerState } from '../../../../src/backend/players/player.ts'
 import type { SessionStatus } from '../../../../src/backend/sessions/session.ts'
 
 /** A session update that a feed delivered. */
@@ -34,18 +34,32 @@ export interface Feed {
 export interface SentScore {
   readonly userId: string
   readonly sessionId: string
-  /** A sequence number that increases within the session. */
-  readonly write: number
-  readonly score: number
+  /** The client, and when it set its first score in the session. One writer's scores share this object. */
+  readonly writer: { readonly sinceMs: number; readonly name: string }
+  /** Increases with each of the writer's scores. */
+  readonly count: number
+  /** Unique within a run. */
+  readonly score: bigint
   readonly sentMs: number
   /** Infinity until a server acknowledges the score. */
   savedMs: number
+  /** The stamp that was acknowledged, in milliseconds. */
+  stampMs?: number
+}
+
+/** An operator's request to delete a score. */
+export interface ScoreDeletion {
+  readonly userId: string
+  readonly startedMs: number
+  /** Infinity unless the deletion succeeded. */
+  doneMs: number
 }
 
 /** Records everything that clients observe through live feeds. */
 export class LiveHistory {
   readonly feeds: Feed[] = []
   readonly scores: SentScore[] = []
+  readonly deletions: ScoreDeletion[] = []
 
   open(feed: Pick<Feed, 'client' | 'sessionId' | 'server' | 'region' | 'startedMs' | 'after'>): Feed {
     const opened = { ...feed, openedMs: Infinity, closedMs: Infinity, updates: [], players: new Map() }
@@ -60,11 +74,16 @@ export class LiveHistory {
   }
 }
 
-/** Maps each player ID to the player's past states, oldest first. */
-export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>
-
-/** Parses the writer ID that is stored with a score, which has the form `<sessionId>@<startedAtMs>`. */
-export function parseWriterId(writer: string): { sessionId: string; startedAtMs: number } {
-  const [sessionId = '', startedAt] = writer.split('@')
-  return { sessionId, startedAtMs: Number(startedAt) }
+/** A period in which a player had one score, or none. */
+export interface StoredScore {
+  readonly score: bigint | undefined
+  readonly fromMs: number
+  /** When a majority of replicas was known to have the score, or Infinity. */
+  durableMs: number
 }
+
+/** Maps each player ID to the player's past scores, oldest first, and to the state on the surviving replicas. */
+export type PlayerStates = ReadonlyMap<
+  string,
+  { readonly scores: readonly StoredScore[]; readonly final: PlayerState | undefined }
+>

@@ -1,3 +1,4 @@
+import { REMOVAL_TTL_SECONDS } from '../../../players/player-row.ts'
 import { SESSION_CQL } from '../sessions/session-columns.ts'
 
 /**
@@ -91,13 +92,12 @@ function sessionTables(keyspace: string): string[] {
 
 function playerTables(keyspace: string): string[] {
   return [
-    // Each of a player's sessions eventually leaves a tombstone in the player's row, and too many tombstones make the
-    // row unreadable. A short `gc_grace_seconds` is safe, because a resurrected cell is harmless.
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.players (player_id text PRIMARY KEY, scores map<text, text>, ` +
-      'metadata map<text, text>, updated_at bigint, removal text) WITH gc_grace_seconds = 60',
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, at bigint, ` +
-      'player_id text, PRIMARY KEY (shard, score, at, player_id)) ' +
-      `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
+    // The key is a hash, because the row of a removed player remains as a marker. Its tombstones last as long.
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.players (player_hash text PRIMARY KEY, player_id text, score bigint, ` +
+      `metadata text, deleted_at bigint, erased_through bigint) WITH gc_grace_seconds = ${REMOVAL_TTL_SECONDS}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, stamp bigint, ` +
+      'player_id text, PRIMARY KEY (shard, score, stamp, player_id)) ' +
+      `WITH CLUSTERING ORDER BY (score DESC, stamp ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.protected_metadata (player_hash text PRIMARY KEY, value text)`,
   ]
 }

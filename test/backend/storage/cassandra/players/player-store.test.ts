@@ -3,10 +3,10 @@ import { describe, expect, it } from '@jest/globals'
 import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { fnv1a } from '../../../../../src/base/rng.ts'
-import { UNNUMBERED } from '../../../../../src/backend/players/player-cells.ts'
+import { hashId } from '../../../../../src/backend/players/player-row.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
 import { consistencyLevels } from '../../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { serializeCell } from '../../../../../src/backend/storage/cassandra/players/player-rows.ts'
+import { DriverPlayerTables } from '../../../../../src/backend/storage/cassandra/players/driver-tables.ts'
 import { CassandraPlayerStore } from '../../../../../src/backend/storage/cassandra/players/player-store.ts'
 import { manualRuntime } from '../../../../support/manual-runtime.ts'
 
@@ -27,7 +27,11 @@ function openPlayers(execute: Execute) {
   })
   const client = { execute } as unknown as cassandra.Client
   const { runtime } = time
-  const players = new CassandraPlayerStore({ client, keyspace: 'ks', levels, runtime, log: silentLogger })
+  const players = new CassandraPlayerStore({
+    tables: new DriverPlayerTables(client, 'ks', levels),
+    runtime,
+    log: silentLogger,
+  })
   return { ...time, players }
 }
 
@@ -61,26 +65,18 @@ describe('players in Cassandra', () => {
 
   it('[PLAYER-5] the leaderboard is complete even if many ranking entries come from interrupted writes', async () => {
     const stored = new Map(Array.from({ length: 5 }, (_, index) => [`player ${index}`, BigInt(index)]))
-    const entries = [...stored].map(([id, score]) => ({ player_id: id, score, at: NOW }))
+    const entries = [...stored].map(([id, score]) => ({ player_id: id, score, stamp: NOW / 1_000n }))
     for (let index = 0; index < 100; index++)
-      entries.push({ player_id: `gone ${index}`, score: 1_000n, at: NOW })
+      entries.push({ player_id: `gone ${index}`, score: 1_000n, stamp: NOW / 1_000n })
     entries.sort((a, b) => Number(b.score - a.score))
     const { players, runtime } = openPlayers(async (query, [first, second]) => {
       if (query.includes('players_by_score')) {
         const shardEntries = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
         return { rows: shardEntries.slice(0, Number(second)) }
       }
-      const rows = (first as string[]).flatMap((id) => {
-        const score = stored.get(id)
-        if (score === undefined) return []
-        const cell = serializeCell({
-          field: 'scores',
-          writer: UNNUMBERED,
-          number: 0,
-          state: { score, timestamp: NOW },
-        })
-        return [{ player_id: id, scores: { [UNNUMBERED]: cell } }]
-      })
+      const rows = entries
+        .filter(({ player_id: id }) => stored.has(id) && (first as string[]).includes(hashId(id)))
+        .map((entry) => ({ ...entry, player_hash: hashId(entry.player_id) }))
       return { rows }
     })
     const deadline = runtime.deadline(1_000)

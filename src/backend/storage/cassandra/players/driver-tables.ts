@@ -1,0 +1,156 @@
+import cassandra from 'cassandra-driver'
+import type { PlayerUpdate } from '../../../players/player.ts'
+import {
+  hashId,
+  latest,
+  NANOS_PER_MICRO,
+  NO_ROW,
+  type PlayerRow,
+  REMOVAL_TTL_SECONDS,
+} from '../../../players/player-row.ts'
+import { toUnavailableError } from '../connection/driver-errors.ts'
+import type { ConsistencyLevels } from '../connection/levels.ts'
+import type { ReadLevel } from '../sessions/table-port.ts'
+import { type Entry, type PlayerTables, shardFor } from './table-port.ts'
+
+/** Implements `PlayerTables` with the Cassandra driver. */
+export class DriverPlayerTables implements PlayerTables {
+  readonly usesLocalQuorum: boolean
+  readonly #client: cassandra.Client
+  readonly #levels: ConsistencyLevels
+  readonly #cql: ReturnType<typeof statements>
+
+  constructor(client: cassandra.Client, keyspace: string, levels: ConsistencyLevels) {
+    this.usesLocalQuorum = levels.write !== levels.global
+    this.#client = client
+    this.#levels = levels
+    this.#cql = statements(keyspace)
+  }
+
+  async readRows(ids: readonly string[], level: ReadLevel) {
+    const keys = ids.map(hashId)
+    const rows = await this.#read(this.#cql.readRows, [keys, keys.length], level)
+    const byKey = new Map(rows.map((row) => [row['player_hash'], parseRow(row)]))
+    return new Map(ids.map((id, index) => [id, byKey.get(keys[index]) ?? NO_ROW]))
+  }
+
+  async scanRows(afterKey: string | undefined, limit: number) {
+    const rows = await (afterKey === undefined
+      ? this.#read(this.#cql.firstRows, [limit])
+      : this.#read(this.#cql.nextRows, [afterKey, limit]))
+    const entries = rows.filter((row) => row['score'] !== null).map(parseEntry)
+    return { entries, lastKey: rows[limit - 1]?.['player_hash'] }
+  }
+
+  /** Deleted metadata is written as an empty value, because the write timestamp of a tombstone cannot be read. */
+  putScore(id: string, { score, metadata }: PlayerUpdate, stamp: bigint) {
+    const text = metadata === 'keep' ? cassandra.types.unset : (metadata.text ?? '')
+    return this.#write(this.#cql.putScore, [toMicros(stamp), id, score, text, hashId(id)])
+  }
+
+  putRemoval(id: string, { timestamp, deletedAt, erasedThrough }: PlayerRow) {
+    return this.#write(this.#cql.putRemoval, [toMicros(timestamp), deletedAt, erasedThrough, hashId(id)])
+  }
+
+  async readEntries(shard: number, limit: number) {
+    return (await this.#read(this.#cql.readEntries, [shard, limit])).map(parseEntry)
+  }
+
+  async findEntries(id: string) {
+    return (await this.#read(this.#cql.findEntries, [shardFor(id), id])).map(parseEntry)
+  }
+
+  putEntry(entry: Entry, replaced?: Entry) {
+    const params = [...entryKey(entry), toMicros(entry.timestamp)]
+    if (replaced) params.push(toMicros(replaced.timestamp), ...entryKey(replaced))
+    return this.#write(replaced ? this.#cql.replaceEntry : this.#cql.putEntry, params, this.#levels.write)
+  }
+
+  removeEntry(entry: Entry) {
+    return this.#write(this.#cql.removeEntry, [toMicros(entry.timestamp), ...entryKey(entry)])
+  }
+
+  async readProtectedMetadata(id: string) {
+    const [row] = await this.#read(this.#cql.readProtectedMetadata, [hashId(id)])
+    return { json: row?.['value'] || undefined, stamp: toNanos(row?.['stamp']) }
+  }
+
+  /** A delete is written as an empty value with a TTL, because the next write needs its stamp. */
+  putProtectedMetadata(id: string, json: string | undefined, stamp: bigint) {
+    const params = [toMicros(stamp), json === undefined ? REMOVAL_TTL_SECONDS : 0, json ?? '', hashId(id)]
+    return this.#write(this.#cql.putProtectedMetadata, params)
+  }
+
+  async #read(query: string, params: unknown[], level: ReadLevel = 'quorum') {
+    return (await this.#execute(query, params, this.#levels.read(level))).rows
+  }
+
+  async #write(query: string, params: unknown[], consistency = this.#levels.global): Promise<void> {
+    await this.#execute(query, params, consistency)
+  }
+
+  async #execute(query: string, params: unknown[], consistency: cassandra.types.consistencies) {
+    try {
+      return await this.#client.execute(query, params, { prepare: true, consistency, isIdempotent: true })
+    } catch (error) {
+      throw toUnavailableError(error)
+    }
+  }
+}
+
+function statements(keyspace: string) {
+  const players = `${keyspace}.players`
+  const ranking = `${keyspace}.players_by_score`
+  const protectedMetadata = `${keyspace}.protected_metadata`
+  const selectRows =
+    'SELECT player_hash, player_id, score, metadata, deleted_at, erased_through, WRITETIME(score) AS stamp, ' +
+    `WRITETIME(metadata) AS metadata_stamp, WRITETIME(deleted_at) AS removal_stamp FROM ${players}`
+  const selectEntries = `SELECT player_id, score, stamp FROM ${ranking} WHERE shard = ?`
+  const putEntry = `INSERT INTO ${ranking} (shard, score, stamp, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
+  const removeEntry = `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND stamp = ? AND player_id = ?`
+  return {
+    // Without a LIMIT, Cassandra pages the query, and then reads one partition after another.
+    readRows: `${selectRows} WHERE player_hash IN ? LIMIT ?`,
+    firstRows: `${selectRows} LIMIT ?`,
+    nextRows: `${selectRows} WHERE token(player_hash) > token(?) LIMIT ?`,
+    putScore: `UPDATE ${players} USING TIMESTAMP ? SET player_id = ?, score = ?, metadata = ? WHERE player_hash = ?`,
+    putRemoval:
+      `UPDATE ${players} USING TIMESTAMP ? AND TTL ${REMOVAL_TTL_SECONDS} SET player_id = null, score = null, ` +
+      'metadata = null, deleted_at = ?, erased_through = ? WHERE player_hash = ?',
+    readEntries: `${selectEntries} LIMIT ?`,
+    findEntries: `${selectEntries} AND player_id = ? ALLOW FILTERING`,
+    putEntry,
+    removeEntry,
+    replaceEntry: `BEGIN UNLOGGED BATCH ${putEntry}; ${removeEntry}; APPLY BATCH`,
+    readProtectedMetadata: `SELECT value, WRITETIME(value) AS stamp FROM ${protectedMetadata} WHERE player_hash = ?`,
+    putProtectedMetadata: `UPDATE ${protectedMetadata} USING TIMESTAMP ? AND TTL ? SET value = ? WHERE player_hash = ?`,
+  }
+}
+
+function toMicros(nanos: bigint): bigint {
+  return nanos / NANOS_PER_MICRO
+}
+
+function toNanos(micros: bigint | null | undefined): bigint {
+  return BigInt(micros ?? 0) * NANOS_PER_MICRO
+}
+
+function entryKey({ id, score, timestamp }: Entry): unknown[] {
+  return [shardFor(id), score, toMicros(timestamp), id]
+}
+
+function parseEntry(row: cassandra.types.Row): Entry {
+  return { id: String(row['player_id']), score: BigInt(row['score']), timestamp: toNanos(row['stamp']) }
+}
+
+function parseRow(row: cassandra.types.Row): PlayerRow {
+  const removalStamp = toNanos(row['removal_stamp'])
+  return {
+    timestamp: latest(toNanos(row['stamp']), removalStamp),
+    score: row['score'] === null ? undefined : BigInt(row['score']),
+    metadataStamp: latest(toNanos(row['metadata_stamp']), removalStamp),
+    metadata: row['metadata'] || undefined,
+    deletedAt: BigInt(row['deleted_at'] ?? 0),
+    erasedThrough: BigInt(row['erased_through'] ?? 0),
+  }
+}
