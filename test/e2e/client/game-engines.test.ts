@@ -136,9 +136,11 @@ it.each([
   for (const message of messages) feed.sendJson(message)
   await feed.next('pong')
   await feed.next('saved', ({ write }) => write === VALUES['write'])
-  const { players } = await feed.next('players', (message) => (message['players'] as Fields[]).length > 0)
+  const { players } = await feed.next('players', (message) =>
+    (message['players'] as Fields[]).some(({ score }) => score !== 0),
+  )
   expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
-  await sendWithRetries('DELETE', `${cluster.url}/game/players/${String(VALUES['user_id'])}`)
+  await fetch(`${cluster.url}/game/players/${String(VALUES['user_id'])}`, { method: 'DELETE' })
   await feed.next('players', (message) => 'removed' in message)
   for (const method of ['PUT', 'DELETE'])
     await sendWithRetries(
