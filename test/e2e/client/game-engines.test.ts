@@ -140,7 +140,12 @@ it.each([
     (message['players'] as Fields[]).some(({ score }) => score !== 0),
   )
   expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
-  await fetch(`${cluster.url}/game/players/${String(VALUES['user_id'])}`, { method: 'DELETE' })
+  const rivalUrl = `${cluster.url}/game/players/rival`
+  await sendWithRetries('PUT', rivalUrl, { score: 1 })
+  await feed.next('players', (message) =>
+    (message['players'] as Fields[]).some((one) => one['id'] === 'rival'),
+  )
+  await fetch(rivalUrl, { method: 'DELETE' })
   await feed.next('players', (message) => 'removed' in message)
   for (const method of ['PUT', 'DELETE'])
     await sendWithRetries(
