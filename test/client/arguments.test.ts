@@ -1,5 +1,5 @@
 // The client copies the server's limits. These tests compare what it sends with the server's real schemas.
-import { afterEach, describe, expect, it, jest } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import * as fc from 'fast-check'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
 import { connect, GamemeshError, type GameSession } from '../../src/client/index.ts'
@@ -11,10 +11,6 @@ import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
 const SERVER = 'http://game.example'
 
 useFakeSockets()
-
-afterEach(() => {
-  jest.restoreAllMocks()
-})
 
 /** Responds to every request with a body that passes for both the list of regions and a started session. */
 const fakeFetch = () =>

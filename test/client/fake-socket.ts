@@ -1,4 +1,4 @@
-import { afterEach, beforeEach } from '@jest/globals'
+import { afterEach, beforeEach, jest } from '@jest/globals'
 import { Servers } from '../../src/client/servers.ts'
 import { GameSession } from '../../src/client/session.ts'
 
@@ -38,6 +38,12 @@ export class FakeSocket extends EventTarget {
     this.dispatchEvent(Object.assign(new Event('message'), { data: JSON.stringify(message) }))
   }
 
+  /** Responds to the last score that the client sent on this socket. */
+  acknowledgeScore(): void {
+    const { write } = this.sent.map(({ text }) => JSON.parse(text)).findLast(({ type }) => type === 'score')
+    this.receive({ type: 'saved', write })
+  }
+
   closeWith(code: number): void {
     this.dispatchEvent(Object.assign(new Event('close'), { code }))
   }
@@ -54,6 +60,8 @@ export function useFakeSockets(): void {
     })
   })
   afterEach(() => {
+    // Restoring a spy on `fetch` later would bring the fake back.
+    jest.restoreAllMocks()
     Object.assign(globalThis, { WebSocket, fetch })
   })
 }

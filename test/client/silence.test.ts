@@ -107,14 +107,13 @@ describe('a server that responds to pings but does not save scores', () => {
   }
 
   it('[CLIENT-2] is replaced by the first server that saves the score', async () => {
-    const write = Date.now()
     session.score(7)
     await nextSocket(2_600)
     const asia = await nextSocket(1_700)
     expect(hosts()).toEqual(['us', 'eu', 'asia'])
     expect(asia.sent.at(-1)?.text).toContain('"score":7')
     asia.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
-    asia.receive({ type: 'saved', write })
+    asia.acknowledgeScore()
     await pass(20_000, asia)
     expect([hosts().length, session.region, await session.saved()]).toEqual([3, 'asia', true])
     expect([states, failed()]).toEqual([
@@ -124,12 +123,11 @@ describe('a server that responds to pings but does not save scores', () => {
   })
 
   it('[CLIENT-2] is neither replaced nor reported if the store has stalled everywhere', async () => {
-    const write = Date.now()
     session.score(7)
     await nextSocket(2_600)
     await nextSocket(1_700)
     await pass(4_000, home)
-    home.receive({ type: 'saved', write })
+    home.acknowledgeScore()
     const socketCount = FakeSocket.all.length
     await pass(20_000, home)
     expect([FakeSocket.all.length, states, failed()]).toEqual([socketCount, [], []])

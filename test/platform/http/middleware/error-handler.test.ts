@@ -31,7 +31,9 @@ describe('errorHandler', () => {
     const response = await request(app).get('/').expect(503).expect('retry-after', '1')
     expect(response.body.code).toBe(code)
     expect(response.text).not.toContain('10.0.0.1')
-    expect(logLines()).toContainEqual(expect.objectContaining({ level: 'warn', code, error: error.message }))
+    // An overloaded server logs one warning, not one for each request.
+    const warnings = code === 'overloaded' ? [] : [{ code, error: error.message }]
+    expect(logLines().filter(({ level }) => level === 'warn')).toMatchObject(warnings)
   })
 
   it.each([
