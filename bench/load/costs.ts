@@ -4,12 +4,16 @@ import { inTime, runtime } from '../../test/cassandra/keyspaces.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import { Cluster, inParallel, sumMetric } from '../server-cluster.ts'
 import { measureRoundTrips, SITE_SETTINGS } from '../sites/part.ts'
-import { measureStatements, startDeployment, startProxiedCluster, startServers } from './deployment.ts'
+import {
+  measureStatements,
+  NOT_SERVER_POLLS,
+  startDeployment,
+  startProxiedCluster,
+  startServers,
+} from './deployment.ts'
 import { Population, SCORE_INTERVAL_MS } from './population.ts'
 import { atLeast, atMost, report, type Scenario } from './scenario.ts'
 
-/** Matches every statement except each server's lease and token polls. */
-const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
 const HOUR_MS = 3_600_000
 /** A server reads each connected session this often, so every period of this length has the same idle load. */
 const POLL_CYCLE_SECONDS = 30

@@ -5,6 +5,8 @@ import { Cluster, type Env } from '../server-cluster.ts'
 import { findFreePort, waitUntil } from '../server-process.ts'
 import { Population, type PopulationOptions } from './population.ts'
 
+/** Matches every statement except each server's lease and token polls. */
+export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
 /** A match has one player in each region, so the queue must not limit latency. */
 const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
 

@@ -54,7 +54,7 @@ async function fillServer(directory: string, env: Env, size: number, storeName: 
     new Pacer(players, SCORE_INTERVAL_MS, ({ socket, unsaved }) => {
       const score = { sentAtMs: performance.now(), savedAtMs: Infinity }
       unsaved.push(score)
-      socket.send(JSON.stringify({ type: 'score', score: scores.push(score), write: scores.length }))
+      socket.send(JSON.stringify({ type: 'score', score: scores.push(score), write: Date.now() }))
     }),
   )
   await sleep(SCORE_INTERVAL_MS)

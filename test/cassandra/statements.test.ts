@@ -1,0 +1,48 @@
+// Counts the statements that real servers send to Cassandra for each of the frequent operations.
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from '@jest/globals'
+import { NOT_SERVER_POLLS, startDeployment } from '../../bench/load/deployment.ts'
+import { waitUntil } from '../../bench/server-process.ts'
+import { percentile } from '../../bench/statistics.ts'
+import { sumCounts } from '../support/capacity-proxy.ts'
+import { createApi } from '../support/sites/api.ts'
+
+const PLAYERS = 60
+const SAMPLES = 21
+
+it('[LOAD-10] a start, an exit, a score, a match move and a moved player each cost only a few statements', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-statements-'))
+  await using deployment = await startDeployment(directory.path, { size: 2, isIdle: true })
+  const { proxy, population, eu } = deployment
+  const takeCount = () => sumCounts(proxy.takeCounts(), NOT_SERVER_POLLS)
+  /** Returns a low percentile, because polls and sweeps fall into some of the samples. */
+  async function count(operation: (index: number) => Promise<unknown>): Promise<number> {
+    const samples = []
+    takeCount()
+    for (let index = 0; index < SAMPLES; index++) {
+      await operation(index)
+      samples.push(takeCount())
+    }
+    return percentile(samples, 0.3)
+  }
+
+  const api = createApi(eu.url)
+  const ids: string[] = []
+  expect(await count(async (n) => ids.push((await api.start(`user-${n}`)).body.session_id ?? ''))).toBe(4)
+  expect(await count((n) => api.exit(ids[n] ?? ''))).toBe(5)
+
+  const sessions = population.players.map(({ session }) => session)
+  expect(await count(async (n) => (sessions[0]?.score(n), sessions[0]?.saved()))).toBe(3)
+
+  const [match] = await Promise.all(sessions.map((session) => session.play<number>('duel')))
+  expect(await count(async (n) => match?.update(() => n))).toBe(2)
+
+  await population.join({ size: PLAYERS, isIdle: true })
+  const stranded = population.players.filter(({ home }) => home === 'eu')
+  takeCount()
+  await eu.stop()
+  await waitUntil('every player has moved', async () => stranded.every(({ movedAtMs }) => movedAtMs))
+  expect(takeCount() / stranded.length).toBeLessThanOrEqual(12)
+})
