@@ -36,6 +36,8 @@ interface ConnectionHooks {
   region(): string
   /** Returns the URL path of the live feed. The path includes the last session version that the client has seen. */
   path(): string
+  hasUnsavedScore(): boolean
+  /** Returns the unsaved score's message, which the caller must send. */
   unsavedScore(): object | undefined
   opened(): void
   message(text: string): void
@@ -87,7 +89,7 @@ export class Connection {
     return this.#state.link !== undefined
   }
 
-  scoreSaved(): void {
+  scoreHandled(): void {
     this.#unsavedTicks = 0
     this.#dispatch({ type: 'scoreHandled' })
   }
@@ -95,7 +97,7 @@ export class Connection {
   /** Handles a `busy` message, which restarts the wait for the score. */
   serverBusy(): void {
     this.#budget.markBusy()
-    this.scoreSaved()
+    this.scoreHandled()
   }
 
   /** Switches to a server in the session's region. The current socket stays open until the new socket is ready. */
@@ -229,7 +231,7 @@ export class Connection {
     const { link } = this.#state
     if (!link) return
     link.tick()
-    if (this.#hooks.unsavedScore() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
+    if (this.#hooks.hasUnsavedScore() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
       this.#dispatch({ type: 'scoreOverdue', sinceMs: Date.now() - this.#unsavedTicks * TICK_MS })
     if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
   }

@@ -83,7 +83,7 @@ export class Dialer {
     this.#tryNextAfter(NEXT_SERVER_AFTER_MS + 2 * (server.latencyMs ?? 0))
   }
 
-  /** Every server has had a trial. Once they have all failed, the store has probably stalled for all servers. */
+  /** Backs off after a trial on every server has failed, because the store has probably stalled for all of them. */
   #pauseTrials(): void {
     if (this.attempts.size > 0) return
     this.#tried.clear()

@@ -17,7 +17,7 @@ export interface ScoreMessage {
   readonly type: 'score'
   readonly score: number
   readonly metadata?: object
-  readonly write: number
+  readonly write: number | undefined
 }
 
 export interface WatchMessage {

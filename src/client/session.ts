@@ -149,6 +149,7 @@ export class GameSession {
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
+      hasUnsavedScore: () => this.#scores.isUnsaved,
       unsavedScore: () => this.#scores.message(),
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),
@@ -256,6 +257,9 @@ export class GameSession {
    */
   disconnect(): void {
     if (this.#isStopped) return
+    // There is no time to learn the server's clock, so a score that has no stamp yet gets the server's stamp.
+    const score = this.#scores.message()
+    if (score?.write === 0) this.#outbox.add('score', () => ({ ...score, write: undefined }))
     this.#outbox.flush()
     this.#stop.abort()
     this.#connection.close()
@@ -290,7 +294,7 @@ export class GameSession {
     else if (message.type === 'players') this.#applyPlayers(message.players ?? [], message.removed ?? [])
     else if (message.type === 'top') this.#applyTop(message.ids ?? [])
     else if (message.type === 'saved' || message.type === 'error') {
-      this.#connection.scoreSaved()
+      this.#connection.scoreHandled()
       const error = message.type === 'error' ? new GamemeshError(message.code, message.detail) : undefined
       if (this.#scores.settle(message, error)) this.#sendScore()
       if (error) this.#events.emit('error', error)

@@ -35,9 +35,16 @@ it('[CLIENT-6] reports a rejected score, does not resend it after a reconnect, a
 
   session.score(1)
   mock.timers.tick(500)
-  reconnected.receive({ type: 'saved', write: scores()[1].write })
+  reconnected.acknowledgeScore()
   expect(await session.saved()).toBe(true)
   session.disconnect()
+})
+
+it('[PLAYER-8] lets the server stamp a first score if the client disconnects before it knows the time', () => {
+  const { session, socket } = connectedSession()
+  session.score(42)
+  session.disconnect()
+  expect(socket.sent.at(-1)?.text).toBe('{"type":"score","score":42}')
 })
 
 it('[LIVE-13] reports the players who left the top while the client was disconnected', async () => {

@@ -61,7 +61,9 @@ export class ScoreSaver {
       ('protected_metadata' in message ? HTTP_ONLY : undefined) ??
       ((message.write ?? 0) > this.#deps.runtime.wallNowMs() + MAX_STAMP_LEAD_MS ? TOO_FAR_AHEAD : undefined)
     if (rejection !== undefined) return feed.send('error', rejectedMessage(message.write, rejection))
-    feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
+    // A score replaces the waiting score, but not that score's metadata.
+    const waiting = feed.score
+    feed.score = waiting && 'metadata' in waiting ? { metadata: waiting.metadata, ...message } : message
     if (feed.savingSinceMs === undefined && session) return this.#saveAll(feed, session)
   }
 
@@ -88,7 +90,7 @@ export class ScoreSaver {
       const message: ScoreMessage = feed.score
       try {
         await this.#save(feed, session, message)
-        this.#savedAtMs = feed.savingSinceMs = runtime.monotonicNowMs()
+        feed.savingSinceMs = runtime.monotonicNowMs()
         retryMs = FIRST_RETRY_MS
         if (feed.score === message) feed.score = undefined
       } catch (error) {
@@ -115,6 +117,7 @@ export class ScoreSaver {
           log,
         }),
       )
+      if (write !== 0) this.#savedAtMs = runtime.monotonicNowMs()
       if (write !== undefined) feed.send('saved', savedMessage(write, score, row, runtime.wallNowMs()))
     } catch (error) {
       if (!(error instanceof SessionErasedError)) throw error

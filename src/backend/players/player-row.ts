@@ -102,8 +102,8 @@ export function holdsScore(row: PlayerRow, score: bigint, stamp: bigint): boolea
 }
 
 /**
- * Returns true if a client must send a losing score again with a higher stamp. A stamp in the future does not show that
- * the stored write is the later one. A score that a deletion covers is never sent again, because it could be the
+ * Returns true if a client must send a losing score again with a higher stamp. A stored stamp that is in the future wins
+ * even over writes that were made later. A score that a deletion covers is never sent again, because it could be the
  * deleted score.
  */
 export function needsNewStamp(row: PlayerRow, stamp: bigint, nowNanos: bigint): boolean {

@@ -167,6 +167,14 @@ describe('a score on a socket', () => {
   }
   const saved = (write: number, more: object) => ({ type: 'saved', write, time: expect.any(Number), ...more })
 
+  it('[LIVE-8] without a stamp does not take the stamp of the score that it replaces', async () => {
+    const { client, nowMs, advance, storedScore } = await scoring()
+    client.say({ type: 'score', score: 9, write: nowMs() })
+    client.say({ type: 'score', score: 5 })
+    await advance(200)
+    expect([client.take('saved').length, await storedScore()]).toEqual([1, 5n])
+  })
+
   it('[LIVE-8] with the stamp 0 is not stored, and returns the time and the stored stamp', async () => {
     const { send, nowMs } = await scoring()
     const time = nowMs()

@@ -2,7 +2,7 @@ import { errorMessage } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { leaderboard, MIN_SCORE, type PlayerState, type RankedPlayer } from '../../../players/player.ts'
-import { NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
+import { applyWrite, holdsScore, NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
 import { boundedMap, type Call } from '../connection/call.ts'
 import { type Entry, type PlayerTables, SHARDS } from './table-port.ts'
 
@@ -67,9 +67,10 @@ export class PlayerRanking {
         const row = rows.get(entry.id) ?? NO_ROW
         const state = toState(row)
         if (state && state.score >= cutoff) ranked.set(entry.id, state)
-        // An entry that is newer than the row may belong to a write that is still in flight.
-        const isStale = state ? entry.timestamp < row.timestamp : entry.timestamp <= row.timestamp
-        if (isStale) repairs.push(this.#replace(entry, entryFor(entry.id, row)))
+        // An entry that would win over the row may belong to a write that is still in flight.
+        const merged = applyWrite(row, { score: entry.score, metadata: 'keep' }, entry.timestamp)
+        if (!holdsScore(merged, entry.score, entry.timestamp))
+          repairs.push(this.#replace(entry, entryFor(entry.id, row)))
       }
       if (ranked.size >= limit || entries.length < fetchSize || round === MAX_ROUNDS)
         return leaderboard(ranked, limit)

@@ -63,6 +63,20 @@ describe('players in Cassandra', () => {
     expect(errors).toEqual(expected)
   })
 
+  it('[PLAYER-5] the leaderboard repairs the entries of scores that lost to a score with the same stamp', async () => {
+    const entries = [3n, 2n, 1n].map((score) => ({ player_id: 'eve', score, stamp: NOW / 1_000n }))
+    const deleted: unknown[] = []
+    const { players, runtime } = openPlayers(async (query, params) => {
+      if (query.includes('DELETE'))
+        deleted.push(entries.findLast(({ score }) => params.includes(score))?.score)
+      else if (query.includes('players_by_score'))
+        return { rows: params[0] === fnv1a('eve') % SHARDS ? entries : [] }
+      return { rows: query.includes(' IN ') ? [{ ...entries[0], player_hash: hashId('eve') }] : [] }
+    })
+    await players.best(3, runtime.deadline(1_000))
+    expect(deleted).toEqual([2n, 1n])
+  })
+
   it('[PLAYER-5] the leaderboard is complete even if many ranking entries come from interrupted writes', async () => {
     const stored = new Map(Array.from({ length: 5 }, (_, index) => [`player ${index}`, BigInt(index)]))
     const entries = [...stored].map(([id, score]) => ({ player_id: id, score, stamp: NOW / 1_000n }))
