@@ -1,6 +1,14 @@
 import { errorMessage, OperatingError, OverloadedError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { type Deadline, every, runGuarded, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { between } from '../../base/rng.ts'
+import {
+  type Deadline,
+  every,
+  type Priority,
+  runGuarded,
+  type Runtime,
+  withDeadline,
+} from '../../base/runtime-port.ts'
 import { stringifyJson } from '../../base/serialized-json.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
@@ -51,6 +59,8 @@ interface Followed {
   offer?: Offer | undefined
   nextPollAtMs: number
   nextSerialPollAtMs: number
+  /** The longest delay after a failed poll. */
+  retryMs: number
   isPolling: boolean
 }
 
@@ -145,6 +155,7 @@ export class FollowedTickets implements TicketLeases {
       changedAtMs: 0,
       nextPollAtMs: nowMs + SECOND_POLL_MS,
       nextSerialPollAtMs: 0,
+      retryMs: ACTIVE_POLL_MS,
       isPolling: false,
     }
     this.#byUser.set(userId, followed)
@@ -179,10 +190,10 @@ export class FollowedTickets implements TicketLeases {
     for (const player of polled.values()) player.isPolling = true
     try {
       await withDeadline(runtime, CALL_TIMEOUT_MS, async (deadline) => {
-        // After a change event, the player is waiting for the result.
-        deadline.priority = followed.notified ? 'normal' : 'low'
+        deadline.priority = pollPriority(followed)
         const previous = followed.state
         const state = await this.#read(userId, followed, deadline)
+        followed.retryMs = ACTIVE_POLL_MS
         for (const [otherId, other] of others) {
           if (!state?.match || this.#byUser.get(otherId) !== other || !this.#updateMatch(other, state.match))
             continue
@@ -198,7 +209,10 @@ export class FollowedTickets implements TicketLeases {
         if (state) hasRecovered = await tickets.recover(state, unchangedMs, deadline)
       })
     } catch (error) {
-      for (const player of polled.values()) player.nextPollAtMs = startedAtMs + ACTIVE_POLL_MS
+      // Most players have no open ticket. Without backoff, their polls would multiply while the store is slow.
+      if (!hasOpenTicket(followed)) followed.retryMs = Math.min(IDLE_POLL_MS, 2 * followed.retryMs)
+      const delayMs = between(runtime.random('ticket-polls'), followed.retryMs / 2, followed.retryMs)
+      for (const player of polled.values()) player.nextPollAtMs = runtime.monotonicNowMs() + delayMs
       if (!(error instanceof OperatingError)) throw error
       log.debug('failed to poll a ticket', { error: errorMessage(error) })
     } finally {
@@ -279,6 +293,16 @@ export class FollowedTickets implements TicketLeases {
 function playingState({ state, notified }: Followed): (TicketState & { readonly match: Match }) | undefined {
   const hasNewTicket = state && notified && notified[0] > state.ticket.version
   return state && isPlaying(state) && !hasNewTicket ? state : undefined
+}
+
+function hasOpenTicket({ state }: Followed): boolean {
+  return state !== undefined && isOpen(state)
+}
+
+/** A poll after a change event to a match delivers a move, and a poll of a waiting ticket keeps it in the queue. */
+function pollPriority(followed: Followed): Priority {
+  if (followed.notified) return playingState(followed) ? 'high' : 'normal'
+  return hasOpenTicket(followed) ? 'normal' : 'low'
 }
 
 function toOffer(state: TicketState): Offer | undefined {

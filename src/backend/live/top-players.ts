@@ -11,7 +11,6 @@ export const TOP_CANDIDATES = MAX_BEST_PLAYERS + 20
  * for the top.
  */
 const BYTES_PER_MS = 2
-const MAX_INTERVAL_MS = 5_000
 
 /**
  * Keeps the top of the leaderboard up to date from change events, and sends it to the feeds that watch it. All feeds
@@ -72,21 +71,25 @@ export class TopPlayers {
     for (const feed of this.#feeds) this.#sendSnapshot(feed)
   }
 
-  /** Sends the changes since the last update, if an update is due. Called once a second. */
+  /** Sends one message of changes, if an update is due. The other changes wait for the next update. Called once a second. */
   tick(nowMs: number): void {
     const sent = this.#sent
     if (!sent || nowMs < this.#sendAtMs) return
     const top = this.#serializeTop()
     const changes = new Map<string, string | undefined>()
-    for (const [id, json] of top) if (sent.get(id) !== json) changes.set(id, json)
     for (const id of sent.keys()) if (!top.has(id)) changes.set(id, undefined)
-    if (changes.size === 0) return
-    this.#sent = top
+    for (const [id, json] of top) if (sent.get(id) !== json) changes.set(id, json)
+    const [message] = playersMessages(changes)
+    if (!message) return
+    // Inserting the top's IDs first keeps the players in ranked order.
+    const updated = new Map<string, string | undefined>(top.keys().map((id) => [id, undefined]))
+    for (const [id, json] of [...sent, ...message.players]) updated.set(id, json)
+    this.#sent = new Map(
+      updated.entries().filter((entry): entry is [string, string] => entry[1] !== undefined),
+    )
     this.#snapshot = undefined
-    const messages = playersMessages(changes)
-    const bytes = messages.reduce((sum, { text }) => sum + text.length, 0)
-    this.#sendAtMs = nowMs + Math.min(MAX_INTERVAL_MS, bytes / BYTES_PER_MS)
-    for (const feed of this.#feeds) feed.sendPlayers(messages)
+    this.#sendAtMs = nowMs + message.text.length / BYTES_PER_MS
+    for (const feed of this.#feeds) feed.sendPlayers([message])
   }
 
   #serializeTop(): Map<string, string> {

@@ -7,8 +7,10 @@ async function createServer(size: number) {
   const server = await createFeeds()
   const { players, runtime, connect, advance } = server
   const context = () => ({ requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger })
-  const put = (index: number, score: number) =>
-    players.write(`player-${index}`, { score: BigInt(score), metadata: 'keep' }, context())
+  const put = (index: number, score: number, note?: string) => {
+    const metadata = note ? { text: JSON.stringify({ note }) } : 'keep'
+    return players.write(`player-${index}`, { score: BigInt(score), metadata }, context())
+  }
   for (let index = 0; index < size; index++) await put(index, index)
   return {
     ...server,
@@ -77,6 +79,19 @@ describe('a client that watches the top', () => {
     await advance(1_000)
     expect(best).not.toHaveBeenCalled()
     expect(leaderboardOf(late)).toEqual(await storedTop())
+  })
+
+  it('[LIVE-13] gets one small message per update even if the top players keep changing large metadata', async () => {
+    const { put, watchTop, storedTop, advance } = await createServer(100)
+    const client = await watchTop()
+    const before = client.messages.length
+    for (let second = 0; second < 20; second++) {
+      for (let index = 0; index < 100; index++) await put(index, 1_000 * second + index, 'x'.repeat(4_000))
+      await advance(1_000)
+    }
+    expect(JSON.stringify(client.messages.slice(before)).length / 20).toBeLessThan(3_000)
+    await advance(300_000)
+    expect(leaderboardOf(client)).toEqual(await storedTop())
   })
 
   it('[LIVE-13] gets about the same traffic among 2,000 players as among 500, even if every score is a new record', async () => {

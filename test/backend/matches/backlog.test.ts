@@ -1,10 +1,12 @@
 import { expect, it } from '@jest/globals'
 import type { MatchStore } from '../../../src/backend/matches/ports.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { within } from '../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
+import { createCluster } from './cluster.ts'
 import { offer } from './matcher/support.ts'
 
 const TICKETS = 2_500
@@ -66,3 +68,14 @@ it.each([
     expect(seconds).toBeLessThanOrEqual(maxSeconds)
   },
 )
+
+it('[LOAD-3] polls of players without a ticket back off while the store fails', async () => {
+  const { connect, faults, advance } = createCluster()
+  let reads = 0
+  faults.store.read = () => Promise.reject(new StoreUnavailableError(`read ${++reads} failed`))
+  for (let index = 0; index < 100; index++) connect(`player-${index}`)
+  await advance(60_000)
+  reads = 0
+  await advance(60_000)
+  expect(reads).toBeLessThan(100 * 4)
+})
