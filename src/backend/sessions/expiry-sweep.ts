@@ -35,6 +35,8 @@ interface ExpirySweepDeps {
 export class ExpirySweep {
   readonly #deps: ExpirySweepDeps
   readonly #stop = new AbortController()
+  /** How far each unfinished sweep got. Without this, a slow store would keep the sweep from reaching the oldest sessions. */
+  readonly #resumeAfter = new Map<string, ListPosition>()
   #loop: Promise<void> | undefined
 
   constructor(deps: ExpirySweepDeps) {
@@ -83,7 +85,10 @@ export class ExpirySweep {
     const { store, ttlMs, isAssigned, runtime, log } = this.#deps
     // Sessions that started after this time cannot have expired yet.
     const cutoffMs = runtime.wallNowMs() - SWEEP_GRACE_MS - ttlMs
-    let after: ListPosition | undefined = { startedAtMs: Math.max(0, cutoffMs + 1), sessionId: '' }
+    let after: ListPosition | undefined = this.#resumeAfter.get(region) ?? {
+      startedAtMs: Math.max(0, cutoffMs + 1),
+      sessionId: '',
+    }
     let expiredCount = 0
     do {
       const query: ExpiryQuery = {
@@ -98,6 +103,8 @@ export class ExpirySweep {
       )
       expiredCount += expired
       after = next
+      if (next) this.#resumeAfter.set(region, next)
+      else this.#resumeAfter.delete(region)
     } while (after && isAssigned(region) && !this.#stop.signal.aborted)
     if (expiredCount > 0) log.info('sessions expired', { of_region: region, sessions: expiredCount })
   }

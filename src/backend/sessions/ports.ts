@@ -147,8 +147,8 @@ export interface SessionStore {
    * remain. Retry the call to delete them.
    */
   eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]>
-  /** Connects the store to this server's view of the cluster. Until then, the store follows `STANDALONE`. */
-  follow(duties: StoreDuties): void
+  /** Connects the store to this server's view of the cluster. Until then, the store follows `DEFAULT_POLICY`. */
+  setPolicy(storePolicy: StorePolicy): void
   /** A health check that rejects if the store cannot serve requests. */
   check(deadline: Deadline): Promise<void>
   /** Waits for pending writes, and then closes the store. */
@@ -156,14 +156,14 @@ export interface SessionStore {
 }
 
 /** The decisions that a store leaves to its server, because they depend on the state of the cluster. */
-export interface StoreDuties {
+export interface StorePolicy {
   /** While this returns false, no method expires a session. */
   mayExpire(): boolean
   /** Returns whether this server scans the store for rows that need repair. */
   shouldRepair(): boolean
 }
 
-export const STANDALONE: StoreDuties = { mayExpire: () => true, shouldRepair: () => true }
+export const DEFAULT_POLICY: StorePolicy = { mayExpire: () => true, shouldRepair: () => true }
 
 export type AcknowledgedSession = Pick<Session, 'sessionId' | 'userId' | 'startedAtMs'>
 

@@ -1,4 +1,4 @@
-/** So few calls do not queue up in the store, so their latency shows how far away the store is. */
+/** So few calls do not queue up in the store, so their latency is that of the network. */
 export const MIN_LIMIT = 8
 /** A burst can always use this many calls, unless the store has recently been slow. */
 export const INITIAL_LIMIT = 64
@@ -9,6 +9,8 @@ const LATE_FACTOR = 2
 const LATE_MARGIN_MS = 100
 /** The weight of one call in its operation's baseline. */
 const BASELINE_WEIGHT = 0.1
+/** The weight of one call in its operation's average. It is low, so that a few fast calls cannot lower the baseline. */
+const AVERAGE_WEIGHT = 0.02
 /**
  * In each round trip, the limit also grows by this constant. The constant matters more to a small limit than to a large
  * one, so servers that share a store converge to equal shares.
@@ -29,31 +31,37 @@ export interface CallSample {
  * queue by comparing each call's latency with a baseline. Each operation has its own baseline, because a local read
  * takes a millisecond and a conditional write across sites takes hundreds.
  *
- * A punctual call raises the limit by one, and a late call lowers it by a half. The limit therefore doubles or halves
+ * A call that is on time raises the limit by one, and a late call lowers it by a half. The limit therefore doubles or halves
  * in one round trip, and it falls only while more than two thirds of the calls are late. A queue delays every call,
  * whereas a frozen node or a contended row delays only some.
  */
 export class AdaptiveLimit {
   #limit = INITIAL_LIMIT
-  readonly #baselinesMs = new Map<string, number>()
+  readonly #latencies = new Map<string, { baselineMs: number; averageMs: number }>()
 
   get current(): number {
     return Math.floor(this.#limit)
   }
 
   record({ operation, latencyMs, inFlight, hasSucceeded }: CallSample): void {
-    const baselineMs = this.#baselinesMs.get(operation) ?? (hasSucceeded ? latencyMs : 0)
-    const lateAfterMs = LATE_FACTOR * baselineMs + LATE_MARGIN_MS
+    const firstMs = hasSucceeded ? latencyMs : 0
+    const known = this.#latencies.get(operation) ?? { baselineMs: firstMs, averageMs: firstMs }
+    const lateAfterMs = LATE_FACTOR * known.baselineMs + LATE_MARGIN_MS
     const fairness = FAIRNESS_STEP / this.#limit
     if (latencyMs > lateAfterMs) this.#limit = Math.max(MIN_LIMIT, this.#limit - 0.5 + fairness)
     // A limit that is not in use must not grow, because nothing shows that the store could handle it.
     else if (hasSucceeded && this.#limit < Math.max(INITIAL_LIMIT, 2 * inFlight))
       this.#limit = Math.min(MAX_LIMIT, this.#limit + 1 + fairness)
 
-    // The baseline rises only at the minimum concurrency. Otherwise, a growing queue would pass for distance.
-    if (hasSucceeded && (latencyMs <= baselineMs || inFlight <= MIN_LIMIT)) {
-      const errorMs = Math.min(latencyMs, lateAfterMs) - baselineMs
-      this.#baselinesMs.set(operation, baselineMs + BASELINE_WEIGHT * errorMs)
+    if (!hasSucceeded) return
+    this.#latencies.set(operation, known)
+    const sampleMs = Math.min(latencyMs, lateAfterMs)
+    known.averageMs += AVERAGE_WEIGHT * (sampleMs - known.averageMs)
+    // The baseline rises only at the minimum concurrency. Otherwise, a growing queue would be mistaken for network latency.
+    if (inFlight > MIN_LIMIT) known.baselineMs = Math.min(known.baselineMs, known.averageMs)
+    else {
+      known.baselineMs += BASELINE_WEIGHT * (sampleMs - known.baselineMs)
+      known.averageMs = known.baselineMs
     }
   }
 }

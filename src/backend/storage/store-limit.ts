@@ -6,7 +6,7 @@ import { AdaptiveLimit } from './adaptive-limit.ts'
 
 /** While calls of every priority are queued, they start in these proportions, so that no priority starves. */
 const SHARES: Readonly<Record<Priority, number>> = { high: 8, normal: 4, low: 1 }
-/** The limit for each priority. */
+/** The maximum queue length for each priority. */
 export const MAX_QUEUED_CALLS = 20_000
 /**
  * A call is shed once it has waited for this fraction of its remaining time. If calls waited until their deadlines, an
@@ -55,6 +55,7 @@ export class StoreLimit {
   readonly #admitted = new WeakSet<Deadline>()
   #inFlight = 0
   #overloadedAtMs = -Infinity
+  #shedHighAtMs = -Infinity
 
   constructor(runtime: Runtime, log: Logger) {
     this.#runtime = runtime
@@ -72,6 +73,11 @@ export class StoreLimit {
 
   get isOverloaded(): boolean {
     return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
+  }
+
+  /** True if keep-alives or other high-priority calls have recently been shed. */
+  get isSheddingHighPriority(): boolean {
+    return this.#runtime.monotonicNowMs() - this.#shedHighAtMs < OVERLOAD_MEMORY_MS
   }
 
   /** Returns the number of calls that are queued, or that have ever been shed, by priority. */
@@ -115,14 +121,17 @@ export class StoreLimit {
     const inFlight = ++this.#inFlight
     const startedAtMs = this.#runtime.monotonicNowMs()
     let hasSucceeded = false
+    let kind = operation
     try {
       const result = await call(waitedMs)
       hasSucceeded = true
+      // A call that finds nothing often skips round trips, and any client can cause such calls.
+      if (result === undefined) kind += ' without a result'
       return result
     } finally {
       this.#inFlight -= 1
       const latencyMs = this.#runtime.monotonicNowMs() - startedAtMs
-      this.#limit.record({ operation, latencyMs, inFlight, hasSucceeded })
+      this.#limit.record({ operation: kind, latencyMs, inFlight, hasSucceeded })
       this.#startQueued()
     }
   }
@@ -142,6 +151,7 @@ export class StoreLimit {
 
   #shed(queue: Queue): Promise<never> {
     queue.shed += 1
+    if (queue === this.#queues.high) this.#shedHighAtMs = this.#runtime.monotonicNowMs()
     this.#recordOverload()
     return Promise.reject(SHED)
   }

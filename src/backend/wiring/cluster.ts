@@ -5,18 +5,21 @@ import { RegionNames } from '../regions/region-names.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import { ExpiryPause } from '../sessions/expiry-pause.ts'
-import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 
 export type ClusterFeature = ReturnType<typeof composeCluster>
 
 /** Builds this server's view of the other servers, and the broadcasts that notify them of its changes. */
-export function composeCluster({ config, registry, store, runtime, log }: ComposeDeps, events: ServerEvents) {
+export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
+  const { config, registry, store, storeLimit, runtime, log } = deps
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
   const expiryPause = new ExpiryPause(config.rules.ttlMs, runtime)
-  const onRenewal = (hasSucceeded: boolean) => expiryPause.recordRenewal(hasSucceeded)
+  // Lease renewals bypass the store limit, so they succeed even while keep-alives are shed.
+  const onRenewal = (hasSucceeded: boolean) =>
+    expiryPause.recordRenewal(hasSucceeded && !storeLimit.isSheddingHighPriority)
   const discovery = new ServerDiscovery({ registry, servers, regionHealth, onRenewal, runtime, log })
   const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll))
   events.on('localSessionChange', (type, session) => {

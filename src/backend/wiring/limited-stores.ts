@@ -6,6 +6,7 @@ import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.t
 import type { SessionStore } from '../sessions/ports.ts'
 import type { SessionRules } from '../sessions/session.ts'
 import { type StoreCall, StoreLimit } from '../storage/store-limit.ts'
+import { UserQueue } from '../storage/user-queue.ts'
 import type { Metrics, StoreOutcome } from '../telemetry/metrics.ts'
 import type { ComposeDeps } from './deps.ts'
 
@@ -66,10 +67,21 @@ function createMeasure(runtime: Runtime, metrics: Metrics): Measure {
   }
 }
 
+/**
+ * The store runs a user's writes one at a time, so they wait for each other before they take a slot. Otherwise, a single
+ * player could fill every slot, and the waiting would count as the store's latency.
+ */
+function oneSlotPerUser(run: Run) {
+  const queue = new UserQueue()
+  return <T>(operation: string, userId: string, deadline: Deadline, call: StoreCall<T>) =>
+    queue.run(userId, () => run(operation, 'normal', deadline, call))
+}
+
 function limitPlayerStore(store: PlayerStore, run: Run): PlayerStore {
+  const runInTurn = oneSlotPerUser(run)
   return {
     write: (id, write, nowNanos, deadline) =>
-      run('write_player', 'normal', deadline, () => store.write(id, write, nowNanos, deadline)),
+      runInTurn('write_player', id, deadline, () => store.write(id, write, nowNanos, deadline)),
     removeScore: (id, nowNanos, deadline) =>
       run('remove_score', 'normal', deadline, () => store.removeScore(id, nowNanos, deadline)),
     erase: (id, throughNanos, nowNanos, deadline) =>
@@ -110,34 +122,16 @@ function limitSessionStore(
   run: Run,
   measure: Measure,
 ): SessionStore {
-  const busyUsers = new Set<string | undefined>()
-  /**
-   * The store runs a user's starts and exits one at a time, so together they take one slot. Otherwise, a single player
-   * could fill every slot with calls that only wait for each other.
-   */
-  const runForUser = <T>(
-    operation: string,
-    userId: string | undefined,
-    deadline: Deadline,
-    call: () => Promise<T>,
-  ) =>
-    userId !== undefined && busyUsers.has(userId)
-      ? measure(operation, deadline, call)
-      : run(operation, 'normal', deadline, () => {
-          busyUsers.add(userId)
-          return call().finally(() => busyUsers.delete(userId))
-        })
+  const runInTurn = oneSlotPerUser(run)
   return {
-    start: (command, deadline) =>
+    start: (command, deadline) => {
+      const start = () => store.start(command, deadline)
       // Under the `allow` policy, a user's starts without an idempotency key run concurrently.
-      runForUser(
-        'start',
-        policy === 'allow' && !command.mayRepeat ? undefined : command.userId,
-        deadline,
-        () => store.start(command, deadline),
-      ),
+      if (policy === 'allow' && !command.mayRepeat) return run('start', 'normal', deadline, start)
+      return runInTurn('start', command.userId, deadline, start)
+    },
     exit: (sessionId, nowMs, deadline, owner) =>
-      runForUser('exit', owner, deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
+      runInTurn('exit', owner ?? sessionId, deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
     keepAlive: (sessionId, nowMs, deadline, owner, known) =>
       // The store compares this time with the session's expiry to detect a race, so the time must be current.
       run('keep_alive', 'high', deadline, (waitedMs) =>
@@ -162,7 +156,7 @@ function limitSessionStore(
       run('delete_ended', 'low', deadline, () => store.deleteEnded(query, deadline)),
     eraseUser: (userId, deadline) =>
       run('erase_user', 'normal', deadline, () => store.eraseUser(userId, deadline)),
-    follow: (duties) => store.follow(duties),
+    setPolicy: (storePolicy) => store.setPolicy(storePolicy),
     check: (deadline) => measure('check', deadline, () => store.check(deadline)),
     close: () => store.close(),
   }

@@ -30,13 +30,13 @@ export function composeSessions(
       events.sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
     deps.emitSessionEvent?.(type, session)
   })
-  store.follow({
+  store.setPolicy({
     mayExpire: () => !expiryPause.isActive,
     // A server repairs the rows at its own site, so every region's leader scans the store.
     shouldRepair: () => regionHealth.isLeaderOf(region),
   })
   const isSweeper = (swept: string) => !expiryPause.isActive && regionHealth.isLeaderOf(swept)
-  const isDeleter = () => regionHealth.isRetentionSweeper()
+  const isRetentionSweeper = () => regionHealth.isRetentionSweeper()
   const published = () => regionHealth.publishedCount(region)
   const activeCount = new ActiveCount({ store, runtime, region, published })
   events.on('sessionsMoved', (_from, to, count) => {
@@ -49,7 +49,7 @@ export function composeSessions(
     jobs: [
       activeCount,
       ...(ttlMs > 0 ? [new ExpirySweep({ store, ttlMs, isAssigned: isSweeper, runtime, log })] : []),
-      ...(retentionMs > 0 ? [new RetentionSweep(store, retentionMs, isDeleter, runtime, log)] : []),
+      ...(retentionMs > 0 ? [new RetentionSweep(store, retentionMs, isRetentionSweeper, runtime, log)] : []),
       new Evacuation({
         store,
         regions: regionHealth,

@@ -59,6 +59,25 @@ describe('the expiry sweep', () => {
     await sweep.stop()
   })
 
+  it('[SES-28] reaches the oldest session even if every second batch fails', async () => {
+    const { sweep, start, store, stored, advance } = createSweep()
+    const oldest = await start('eu')
+    await advance(1)
+    for (let index = 0; index < 10; index++) await start('eu')
+    const expireDue = store.expireDue.bind(store)
+    let batches = 0
+    store.expireDue = async (query, deadline) => {
+      if (++batches % 2 === 0) throw new StoreUnavailableError('the store is slow')
+      // The newer sessions stay in the list, as the sessions of connected players do.
+      const { next } = await expireDue({ ...query, nowMs: 0, limit: 4 }, deadline)
+      return next ? { expired: 0, next } : expireDue(query, deadline)
+    }
+    sweep.start()
+    await advance(LONG_AFTER_MS)
+    expect(stored(oldest)).toMatchObject({ status: 'expired' })
+    await sweep.stop()
+  })
+
   it('[SES-28] does not end sessions that receive keep-alives', async () => {
     const { sweep, start, store, stored, advance, runtime } = createSweep()
     sweep.start()

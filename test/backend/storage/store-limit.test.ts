@@ -67,7 +67,7 @@ describe('the queue', () => {
     expect(await results).toEqual([expect.any(OverloadedError), expect.any(OverloadedError)])
     expect(started).toEqual([])
     expect(Object.fromEntries(limit.count('shed'))).toEqual({ high: 0, normal: 0, low: 2 })
-    expect([limit.isOverloaded, warnings.length]).toEqual([true, 1])
+    expect([limit.isOverloaded, limit.isSheddingHighPriority, warnings.length]).toEqual([true, false, 1])
     await advance(5_000)
     expect(limit.isOverloaded).toBe(false)
   })
@@ -187,6 +187,14 @@ describe('the limit', () => {
     const [result] = await measure(2, writes)
     expect(result?.rate).toBeCloseTo(1_000, -2)
     expect(result?.maxMs).toBeLessThan(750)
+  })
+
+  it('[LOAD-1] does not throttle a distant store because a few calls are fast', async () => {
+    const { advance, traffic, measure } = cluster(100_000)
+    let calls = 0
+    const writes = traffic(1_000, () => [++calls % 20 === 0 ? 2 : 300])
+    await advance(10_000)
+    expect((await measure(5, writes))[0]?.maxMs).toBeLessThan(350)
   })
 
   it('[LOAD-1] adapts when the store moves further away', async () => {

@@ -13,6 +13,7 @@ import { limitStores } from '../../../src/backend/wiring/limited-stores.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchPorts } from '../../support/memory-matches.ts'
+import { memoryPlayers } from '../../support/memory-players.ts'
 import { memorySessionStore } from '../../support/memory-session-store.ts'
 import { get, post, SESSION_ID } from '../api/fixture.ts'
 import { newMain } from '../composed-main.ts'
@@ -25,13 +26,14 @@ function limited(change: Partial<SessionStore>) {
   const deps: Partial<ComposeDeps> = {
     config: { rules: DEFAULT_RULES } as ComposeDeps['config'],
     store: Object.assign(memorySessionStore(runtime), change),
+    players: Object.assign(memoryPlayers(), { write: () => new Promise<never>(() => {}) }),
     matchmaking: memoryMatchPorts(),
     metrics,
     runtime,
     log: silentLogger,
   }
-  const { store } = limitStores(deps as ComposeDeps)
-  return { store, reported, advance, deadline: () => runtime.deadline(5_000) }
+  const { store, players } = limitStores(deps as ComposeDeps)
+  return { store, players, reported, advance, deadline: () => runtime.deadline(5_000) }
 }
 
 describe('a store call', () => {
@@ -51,9 +53,9 @@ describe('a store call', () => {
     expect(reported).toEqual([['find', outcome]])
   })
 
-  it("[LOAD-2] does not wait for one user's flood of starts and exits", async () => {
+  it("[LOAD-2] does not wait for one user's flood of starts, exits and scores", async () => {
     const stuck = () => new Promise<never>(() => {})
-    const { store, reported, advance, deadline } = limited({ start: stuck, exit: stuck })
+    const { store, players, reported, advance, deadline } = limited({ start: stuck, exit: stuck })
     const start = {
       sessionId: SESSION_ID,
       userId: 'eve',
@@ -65,7 +67,10 @@ describe('a store call', () => {
     for (let index = 0; index < INITIAL_LIMIT; index++) {
       void store.start(start, deadline())
       void store.exit(SESSION_ID, 0, deadline(), 'eve')
+      void store.exit(SESSION_ID, 0, deadline())
+      void players.write('eve', { score: 1n, metadata: 'keep' }, 0n, deadline())
     }
+    await advance(0)
     void store.find('any', 0, deadline())
     await advance(0)
     expect(reported).toEqual([['find', 'ok']])

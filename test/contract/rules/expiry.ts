@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { STANDALONE } from '../../../src/backend/sessions/ports.ts'
+import { DEFAULT_POLICY } from '../../../src/backend/sessions/ports.ts'
 import { type OpenStores, type Servers, useServers } from '../contract-servers.ts'
 import { times } from './parallel.ts'
 
@@ -44,7 +44,7 @@ function timeRules(servers: () => Servers): void {
   }
   it('[SES-34] no call expires a session while expiry is paused, and a late keep-alive extends it', async () => {
     const { first, second, command } = servers()
-    second.store.follow({ ...STANDALONE, mayExpire: () => false })
+    second.store.setPolicy({ ...DEFAULT_POLICY, mayExpire: () => false })
     try {
       for (const [name, read] of Object.entries(reads)) {
         const { session } = await first.start(command())
@@ -57,7 +57,7 @@ function timeRules(servers: () => Servers): void {
         expect([name, found?.status]).toEqual([name, name === 'an exit' ? 'exited' : 'active'])
       }
     } finally {
-      second.store.follow(STANDALONE)
+      second.store.setPolicy(DEFAULT_POLICY)
     }
   })
 

@@ -26,9 +26,9 @@ import {
   type RetentionQuery,
   type RetentionStep,
   type SessionPage,
-  STANDALONE,
+  DEFAULT_POLICY,
   type StartResult,
-  type StoreDuties,
+  type StorePolicy,
   type StoreEvents,
   type UserSessionsQuery,
 } from '../../sessions/ports.ts'
@@ -101,7 +101,7 @@ class EmbeddedSessionStore implements OpenedStore {
   readonly #rules: SessionRules
   readonly #events: StoreEvents
   readonly #runtime: Runtime
-  #duties = STANDALONE
+  #storePolicy = DEFAULT_POLICY
   #closing: Promise<void> | undefined
 
   constructor(
@@ -127,8 +127,8 @@ class EmbeddedSessionStore implements OpenedStore {
     this.#runtime = runtime
   }
 
-  follow(duties: StoreDuties): void {
-    this.#duties = duties
+  setPolicy(storePolicy: StorePolicy): void {
+    this.#storePolicy = storePolicy
   }
 
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
@@ -328,7 +328,7 @@ class EmbeddedSessionStore implements OpenedStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return this.#duties.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
+    return this.#storePolicy.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
   }
 
   /** Throws if the stored rules have changed, so that servers never apply conflicting rules. */

@@ -16,12 +16,12 @@ import {
 import type { PlayerStore } from '../../../players/player-store.ts'
 import { boundedMap, Call, RetryBudget } from '../connection/call.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
-import { UserQueue } from '../sessions/user-queue.ts'
+import { UserQueue } from '../../user-queue.ts'
 import { entryFor, PlayerRanking, readRows } from './player-ranking.ts'
 import type { PlayerTables } from './table-port.ts'
 
 const DELETE_CONCURRENCY = 8
-/** A second (hedged) read is sent if a read across sites is still pending this long after the statement next to it. */
+/** A second (hedged) read is sent if a read across sites is still pending this long after the write has completed. */
 const HEDGE_AFTER_MS = 500
 /** Erased protected metadata is stamped this far ahead, so that delayed writes lose despite clock skew. */
 const MAX_CLOCK_SKEW = msToNanos(3_600_000)

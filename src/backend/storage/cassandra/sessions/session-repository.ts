@@ -24,9 +24,9 @@ import {
   type RetentionStep,
   type SessionPage,
   type SessionStore,
-  STANDALONE,
+  DEFAULT_POLICY,
   type StartResult,
-  type StoreDuties,
+  type StorePolicy,
   type StoreEvents,
   type UserSessionsQuery,
 } from '../../../sessions/ports.ts'
@@ -51,7 +51,7 @@ import { SessionResolver } from './session-resolver.ts'
 import { SessionStarter } from './session-starter.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
 import { UserAuthority } from './user-authority.ts'
-import { UserQueue } from './user-queue.ts'
+import { UserQueue } from '../../user-queue.ts'
 
 /** How long `close` waits for calls and writes that are in flight. */
 const CLOSE_WAIT_MS = 10_000
@@ -95,7 +95,7 @@ export class SessionRepository implements SessionStore {
   readonly #retryBudget = new RetryBudget()
   readonly #inFlight = new Set<Promise<unknown>>()
   readonly #stop = new AbortController()
-  #duties = STANDALONE
+  #storePolicy = DEFAULT_POLICY
   #loops: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
@@ -129,7 +129,7 @@ export class SessionRepository implements SessionStore {
     this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
       this.#resolver.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
-    const isAssigned = () => this.#duties.shouldRepair()
+    const isAssigned = () => this.#storePolicy.shouldRepair()
     this.#sweep = sweep && new RepairSweep({ tables, check, isAssigned, pace: sweep, runtime, log })
   }
 
@@ -139,8 +139,8 @@ export class SessionRepository implements SessionStore {
     this.#loops = Promise.all([this.#rulesWatcher?.run(signal), this.#sweep?.run(signal)])
   }
 
-  follow(duties: StoreDuties): void {
-    this.#duties = duties
+  setPolicy(storePolicy: StorePolicy): void {
+    this.#storePolicy = storePolicy
   }
 
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
@@ -368,6 +368,6 @@ export class SessionRepository implements SessionStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return this.#duties.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
+    return this.#storePolicy.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
   }
 }

@@ -11,7 +11,7 @@ import { writeOwners } from './session-owners.ts'
 import type { SessionResolver } from './session-resolver.ts'
 import { INSERT_TIMESTAMP_US, type TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
-import type { UserQueue } from './user-queue.ts'
+import type { UserQueue } from '../../user-queue.ts'
 
 interface SessionStarterDeps {
   readonly tables: TablePort

@@ -1,4 +1,4 @@
-import { OverloadedError } from '../../../../base/errors.ts'
+import { OverloadedError } from '../../base/errors.ts'
 
 /** The maximum number of queued calls per user on this server. Additional calls are rejected. */
 export const MAX_QUEUED_CALLS_PER_USER = 1_000
@@ -9,8 +9,8 @@ interface Queue {
 }
 
 /**
- * Runs each user's operations one at a time on this server, to avoid contention in Cassandra. A conditional
- * write costs about 100 times as much under contention.
+ * Runs each user's operations one at a time on this server, to avoid contention in the store. In Cassandra, a
+ * conditional write costs about 100 times as much under contention.
  */
 export class UserQueue {
   readonly #queues = new Map<string, Queue>()
