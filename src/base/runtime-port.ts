@@ -65,17 +65,33 @@ export function runGuarded(
 /** Calls `fire` after `ms`. Returns a function that cancels the timer. */
 export type SetTimer = (ms: number, fire: () => void) => () => void
 
+/**
+ * The sleepers of one signal share one listener. Adding a listener takes linear time, so thousands of sleeping retries
+ * would otherwise stall the server.
+ */
+const sleepersBySignal = new WeakMap<AbortSignal, Set<() => void>>()
+
 export function sleep(setTimer: SetTimer, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) return resolve()
+    const sleepers = signal && sleepersOf(signal)
     const wake = () => {
       cancelTimer()
-      signal?.removeEventListener('abort', wake)
+      sleepers?.delete(wake)
       resolve()
     }
     const cancelTimer = setTimer(ms, wake)
-    signal?.addEventListener('abort', wake, { once: true })
+    sleepers?.add(wake)
   })
+}
+
+function sleepersOf(signal: AbortSignal): Set<() => void> {
+  const known = sleepersBySignal.get(signal)
+  if (known) return known
+  const sleepers = new Set<() => void>()
+  sleepersBySignal.set(signal, sleepers)
+  signal.addEventListener('abort', () => sleepers.forEach((wake) => wake()), { once: true })
+  return sleepers
 }
 
 const ERROR_RETRY_DELAY_MS = 1_000

@@ -1,5 +1,6 @@
+import { getEventListeners } from 'node:events'
 import { describe, expect, it } from '@jest/globals'
-import { within } from '../../src/base/runtime-port.ts'
+import { sleep, within } from '../../src/base/runtime-port.ts'
 import { DeadlineExceededError } from '../../src/base/errors.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 
@@ -55,4 +56,12 @@ describe('waiting until a deadline', () => {
       DeadlineExceededError,
     )
   })
+})
+
+it('wakes all of a signal’s sleepers through one listener', async () => {
+  const stop = new AbortController()
+  const sleeping = Array.from({ length: 100 }, () => sleep(() => () => {}, 60_000, stop.signal))
+  expect(getEventListeners(stop.signal, 'abort')).toHaveLength(1)
+  stop.abort()
+  await Promise.all(sleeping)
 })

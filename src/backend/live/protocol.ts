@@ -90,6 +90,8 @@ const NOT_ASCII = /[^ -~]/g
 
 /** Parses a client message. For an invalid message, returns the WebSocket close reason. */
 export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
+  // Most messages are plain pings, and parsing them would take a sixth of a full server's CPU time.
+  if (text === '{"type":"ping"}') return { type: 'ping' }
   const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
   const [issue] = fieldErrors(error)
