@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
@@ -55,6 +56,7 @@ export async function openServices(
     config,
     version: version(),
     runtime,
+    idleMs: () => performance.nodeTiming.idleTime,
     log,
     store,
     auditStore: store,

@@ -7,6 +7,11 @@ export const MAX_LIMIT = 2_048
 /** A call is late if it takes longer than `LATE_FACTOR` times its baseline, plus `LATE_MARGIN_MS`. */
 const LATE_FACTOR = 2
 const LATE_MARGIN_MS = 100
+/**
+ * A successful call during which the event loop was idle for less than this is never late. It waited for this server's
+ * CPU, not for the store, and a lower limit would only allow fewer calls in each slow turn of the loop.
+ */
+const MIN_IDLE_MS = 25
 /** The weight of one call in its operation's baseline. */
 const BASELINE_WEIGHT = 0.1
 /** The weight of one call in its operation's average. It is low, so that a few fast calls cannot lower the baseline. */
@@ -21,6 +26,8 @@ export interface CallSample {
   /** Calls of the same operation need about the same number of round trips. */
   readonly operation: string
   readonly latencyMs: number
+  /** How long the event loop was idle during the call. */
+  readonly idleMs: number
   /** The number of calls that were in flight when this call started, including this call. */
   readonly inFlight: number
   readonly hasSucceeded: boolean
@@ -43,12 +50,13 @@ export class AdaptiveLimit {
     return Math.floor(this.#limit)
   }
 
-  record({ operation, latencyMs, inFlight, hasSucceeded }: CallSample): void {
+  record({ operation, latencyMs, idleMs, inFlight, hasSucceeded }: CallSample): void {
     const firstMs = hasSucceeded ? latencyMs : 0
     const known = this.#latencies.get(operation) ?? { baselineMs: firstMs, averageMs: firstMs }
     const lateAfterMs = LATE_FACTOR * known.baselineMs + LATE_MARGIN_MS
     const fairness = FAIRNESS_STEP / this.#limit
-    if (latencyMs > lateAfterMs) this.#limit = Math.max(MIN_LIMIT, this.#limit - 0.5 + fairness)
+    const isLate = latencyMs > lateAfterMs && (idleMs >= MIN_IDLE_MS || !hasSucceeded)
+    if (isLate) this.#limit = Math.max(MIN_LIMIT, this.#limit - 0.5 + fairness)
     // A limit that is not in use must not grow, because nothing shows that the store could handle it.
     else if (hasSucceeded && this.#limit < Math.max(INITIAL_LIMIT, 2 * inFlight))
       this.#limit = Math.min(MAX_LIMIT, this.#limit + 1 + fairness)

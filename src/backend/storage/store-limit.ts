@@ -37,6 +37,7 @@ export type StoreCall<T> = (waitedMs: number) => Promise<T>
 export class StoreLimit {
   readonly #runtime: Runtime
   readonly #log: Logger
+  readonly #idleMs: () => number
   readonly #limit = new AdaptiveLimit()
   readonly #queues: Readonly<Record<Priority, Queue>> = {
     high: { calls: new EventHeap(), length: 0, shed: 0 },
@@ -57,7 +58,9 @@ export class StoreLimit {
   #overloadedAtMs = -Infinity
   #shedHighAtMs = -Infinity
 
-  constructor(runtime: Runtime, log: Logger) {
+  /** `idleMs` returns the total time that the event loop has been idle. */
+  constructor(runtime: Runtime, log: Logger, idleMs = () => runtime.monotonicNowMs()) {
+    this.#idleMs = idleMs
     this.#runtime = runtime
     this.#log = log
   }
@@ -120,6 +123,7 @@ export class StoreLimit {
     this.#admitted.add(deadline)
     const inFlight = ++this.#inFlight
     const startedAtMs = this.#runtime.monotonicNowMs()
+    const idleBeforeMs = this.#idleMs()
     let hasSucceeded = false
     let kind = operation
     try {
@@ -131,7 +135,8 @@ export class StoreLimit {
     } finally {
       this.#inFlight -= 1
       const latencyMs = this.#runtime.monotonicNowMs() - startedAtMs
-      this.#limit.record({ operation: kind, latencyMs, inFlight, hasSucceeded })
+      const idleMs = this.#idleMs() - idleBeforeMs
+      this.#limit.record({ operation: kind, latencyMs, idleMs, inFlight, hasSucceeded })
       this.#startQueued()
     }
   }

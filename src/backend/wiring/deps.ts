@@ -23,6 +23,8 @@ export interface ComposeDeps {
   readonly config: ServerConfig
   readonly version: string
   readonly runtime: Runtime
+  /** Returns the total time that the event loop has been idle. Undefined in the simulation, where code takes no time. */
+  readonly idleMs?: () => number
   readonly log: Logger
   readonly store: SessionStore
   /** Undefined in the simulation, whose servers collect no statistics for the console. */

@@ -26,7 +26,7 @@ type Run = <T>(operation: string, priority: Priority, deadline: Deadline, call: 
  */
 export function limitStores(deps: ComposeDeps): LimitedDeps {
   const { config, store, auditStore, players, matchmaking, metrics, runtime, log } = deps
-  const storeLimit = new StoreLimit(runtime, log)
+  const storeLimit = new StoreLimit(runtime, log, deps.idleMs)
   const measure = createMeasure(runtime, metrics)
   const run: Run = (operation, priority, deadline, call) =>
     storeLimit.run(operation, deadline.priority ?? priority, deadline, (waitedMs) =>

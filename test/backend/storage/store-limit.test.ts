@@ -148,7 +148,7 @@ function cluster(perSecond: number) {
     }))
   }
   const stall = (ms: number) => void (freeAtMs = runtime.monotonicNowMs() + ms)
-  return { advance, traffic, measure, stall, queueMs: () => freeAtMs - runtime.monotonicNowMs() }
+  return { runtime, advance, traffic, measure, stall, queueMs: () => freeAtMs - runtime.monotonicNowMs() }
 }
 
 const THREE_NEARBY = () => [1, 1, 1]
@@ -195,6 +195,16 @@ describe('the limit', () => {
     const writes = traffic(1_000, () => [++calls % 20 === 0 ? 2 : 300])
     await advance(10_000)
     expect((await measure(5, writes))[0]?.maxMs).toBeLessThan(350)
+  })
+
+  it('[LOAD-1] does not fall if calls are slow because the server itself is busy', async () => {
+    const { runtime, advance, traffic, measure } = cluster(100_000)
+    let turnMs = 1
+    const writes = traffic(1_000, () => [turnMs], { limit: new StoreLimit(runtime, silentLogger, () => 0) })
+    await advance(2_000)
+    turnMs = 400
+    await advance(2_000)
+    expect((await measure(2, writes))[0]?.maxMs).toBeLessThan(700)
   })
 
   it('[LOAD-1] adapts when the store moves further away', async () => {
