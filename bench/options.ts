@@ -16,6 +16,7 @@ const SCENARIO_NAMES = [
   'abandoned',
   'leaderboard',
   'full-embedded',
+  'large-embedded',
   'full-cassandra',
 ] as const
 export type ScenarioName = (typeof SCENARIO_NAMES)[number]

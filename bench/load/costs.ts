@@ -29,7 +29,8 @@ export const statements: Scenario = async (directory) => {
   const idlePerSecond = await measureStatements(proxy, POLL_CYCLE_SECONDS)
   async function measure(work: () => Promise<number>): Promise<number> {
     const [perSecond, operations] = await Promise.all([measureStatements(proxy, POLL_CYCLE_SECONDS), work()])
-    return ((perSecond - idlePerSecond) * POLL_CYCLE_SECONDS) / operations
+    // The idle load varies a little, so a second decimal place would be noise.
+    return Math.round((10 * (perSecond - idlePerSecond) * POLL_CYCLE_SECONDS) / operations) / 10
   }
   const perScore = await measure(async () => {
     const scoresBefore = population.scores.length

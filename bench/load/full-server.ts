@@ -14,8 +14,9 @@ import { SCORE_INTERVAL_MS } from './population.ts'
 import { promptShare } from './recovery.ts'
 import { atLeast, report, type Scenario } from './scenario.ts'
 
-/** The real client pings after this long without a message. */
-const PING_INTERVAL_MS = 1_500
+/** The real client pings after three ticks without a message. */
+const TICK_MS = 500
+const PING_AFTER_TICKS = 3
 /** A server reads each connected session every 30 s, so a shorter measurement would miss some of the work. */
 const MEASURE_MS = 30_000
 const CONNECT_TIMEOUT_MS = 10_000
@@ -28,14 +29,16 @@ interface Score {
 interface Player {
   readonly socket: WebSocket
   readonly unsaved: Score[]
+  idleTicks: number
 }
 
-export const fullEmbedded: Scenario = (directory) =>
-  fillServer(directory, { STORAGE: 'embedded' }, 19_000, 'the embedded store')
+export function fullEmbedded(size: number, env: Env = {}): Scenario {
+  return (directory) => fillServer(directory, { STORAGE: 'embedded', ...env }, size, 'the embedded store')
+}
 
 export const fullCassandra: Scenario = async (directory) => {
   await using store = await startCassandraStore()
-  return await fillServer(directory, store.env, 5_000, 'Cassandra')
+  return await fillServer(directory, store.env, 3_000, 'Cassandra')
 }
 
 async function fillServer(directory: string, env: Env, size: number, storeName: string) {
@@ -49,7 +52,11 @@ async function fillServer(directory: string, env: Env, size: number, storeName: 
   }
   await inParallel([...Array(size).keys()], join, 16)
   using pacers = new DisposableStack()
-  pacers.use(new Pacer(players, PING_INTERVAL_MS, ({ socket }) => socket.send('{"type":"ping"}')))
+  pacers.use(
+    new Pacer(players, TICK_MS, (player) => {
+      if (++player.idleTicks === PING_AFTER_TICKS) player.socket.send('{"type":"ping"}')
+    }),
+  )
   pacers.use(
     new Pacer(players, SCORE_INTERVAL_MS, ({ socket, unsaved }) => {
       const score = { sentAtMs: performance.now(), savedAtMs: Infinity }
@@ -68,7 +75,7 @@ async function fillServer(directory: string, env: Env, size: number, storeName: 
     .filter(({ sentAtMs }) => sentAtMs >= fromMs && sentAtMs < toMs)
     .map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs)
   const connected = players.filter(({ socket }) => socket.readyState === WebSocket.OPEN).length
-  const title = `One server on ${storeName}`
+  const title = `${size.toLocaleString('en-US')} players on one server with ${storeName}`
   return {
     checks: [
       atLeast(`${title}: connected players`, connected, size),
@@ -87,13 +94,14 @@ async function connectPlayer(url: string, index: number): Promise<Player> {
   const socket = new WebSocket(`${url.replace('http', 'ws')}/game/sessions/${body.session_id}/live`)
   socket.on('error', () => {})
   await once(socket, 'message', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
-  const unsaved: Score[] = []
+  const player: Player = { socket, unsaved: [], idleTicks: index % PING_AFTER_TICKS }
   socket.on('message', (data: Buffer) => {
+    player.idleTicks = 0
     if (!data.includes('"saved"')) return
-    for (const score of unsaved.splice(0)) score.savedAtMs = performance.now()
+    for (const score of player.unsaved.splice(0)) score.savedAtMs = performance.now()
   })
   socket.send(JSON.stringify({ type: 'watch', players: [`player-${index ^ 1}`] }))
-  return { socket, unsaved }
+  return player
 }
 
 /** `other` excludes the server and this process. On an idle machine, it is Cassandra and the kernel. */

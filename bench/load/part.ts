@@ -20,7 +20,8 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'many-servers': manyServers,
   abandoned: abandonedSessions,
   leaderboard,
-  'full-embedded': fullEmbedded,
+  'full-embedded': fullEmbedded(11_000),
+  'large-embedded': fullEmbedded(19_000, { MAX_WEBSOCKETS: '20000' }),
   'full-cassandra': fullCassandra,
 }
 
