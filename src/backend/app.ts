@@ -67,7 +67,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
   app.use(ticketsRouter({ queues, tickets }, middleware))
-  app.use(matchesRouter({ matches, runtime }, middleware))
+  app.use(matchesRouter({ matches, tokenKey: deps.tokenKey, runtime }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))

@@ -1,13 +1,17 @@
 import { errorMessage, isError, OperatingError } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
+import type { RequestContext } from '../base/request-context.ts'
 import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
+import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from './matches/queue.ts'
+import type { TicketGuard } from './matches/ticket-service.ts'
 import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
 
 export interface Hooks {
   readonly beforeStart?: BeforeStart
+  readonly beforeTicket?: BeforeTicket
   readonly onSessionEvent?: OnSessionEvent
 }
 
@@ -27,6 +31,30 @@ export interface StartAttempt {
 }
 
 /**
+ * Runs before every ticket is created, including retries and the tickets that your backend creates. It can reject the
+ * request as `BeforeStart` does, or return the `skill` and `data` that the ticket gets instead of the caller's.
+ */
+export type BeforeTicket = (ticket: TicketAttempt) => TicketChanges | void | Promise<TicketChanges | void>
+
+export interface TicketAttempt {
+  readonly userId: string
+  readonly queue: string
+  readonly pool: string
+  readonly skill: number
+  /** Null if the caller sent no data. */
+  readonly data: unknown
+  /** Aborts when the request times out or the client disconnects. */
+  readonly signal: AbortSignal
+}
+
+export interface TicketChanges {
+  /** An integer from 0 to 1,000,000. */
+  readonly skill?: number
+  /** Up to 256 bytes of JSON. */
+  readonly data?: unknown
+}
+
+/**
  * Runs after a session starts, moves or ends. The hook runs in the process that made the change. Delivery is at most
  * once, so a crash can lose an event. The server does not await the hook, and logs any error that the hook throws.
  */
@@ -43,23 +71,46 @@ class HookFailedError extends OperatingError {
   readonly code = 'hook_failed'
 }
 
-/**
- * Runs the hook within the request's deadline. If the hook fails or times out, this server does not start the
- * session.
- */
 export function guardStarts(beforeStart: BeforeStart, region: string): StartGuard {
-  return async (userId, { deadline, log }) => {
-    const run = async () => {
-      try {
-        await beforeStart({ userId, region, signal: deadline.signal })
-      } catch (error) {
-        if (isClientError(error)) throw error
-        if (!deadline.expired) logFailure(log, 'beforeStart', error)
-        throw new HookFailedError('the beforeStart hook failed')
-      }
-    }
-    await within(deadline, 'the beforeStart hook', run())
+  return async (userId, context) => {
+    await runHook('beforeStart', context, async (signal) => beforeStart({ userId, region, signal }))
   }
+}
+
+export function guardTickets(beforeTicket: BeforeTicket): TicketGuard {
+  return (userId, request, context) =>
+    runHook('beforeTicket', context, async (signal) => {
+      const { queue, pool } = request
+      const attempt = {
+        userId,
+        queue,
+        pool,
+        skill: request.skill,
+        data: JSON.parse(request.dataJson ?? 'null'),
+        signal,
+      }
+      const { skill = request.skill, data } = (await beforeTicket(attempt)) ?? {}
+      const dataJson = data === undefined ? request.dataJson : JSON.stringify(data)
+      if (!Number.isInteger(skill) || skill < 0 || skill > MAX_SKILL)
+        throw new RangeError(`the returned skill must be an integer from 0 to ${MAX_SKILL}`)
+      if (Buffer.byteLength(dataJson ?? '') > MAX_TICKET_DATA_BYTES)
+        throw new RangeError(`the returned data must be at most ${MAX_TICKET_DATA_BYTES} bytes of JSON`)
+      return { ...request, skill, dataJson }
+    })
+}
+
+/** Runs a hook within the request's deadline. If the hook fails or times out, the request fails. */
+function runHook<T>(
+  name: string,
+  { deadline, log }: RequestContext,
+  hook: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const result = hook(deadline.signal).catch((error: unknown) => {
+    if (isClientError(error)) throw error
+    if (!deadline.expired) logFailure(log, name, error)
+    throw new HookFailedError(`the ${name} hook failed`)
+  })
+  return within(deadline, `the ${name} hook`, result)
 }
 
 /** Returns a function that calls the hook and never throws. */

@@ -1,6 +1,14 @@
 // The public API of the `gamemesh` package. See docs/extending.md.
 export type { Caller, Role } from '../platform/http/callers.ts'
 export { ConfigError, loadConfig, type ServerConfig } from './config/server-config.ts'
-export type { BeforeStart, OnSessionEvent, SessionEvent, StartAttempt } from './hooks.ts'
+export type {
+  BeforeStart,
+  BeforeTicket,
+  OnSessionEvent,
+  SessionEvent,
+  StartAttempt,
+  TicketAttempt,
+  TicketChanges,
+} from './hooks.ts'
 export { createServer, type RouteContext, type Server, type ServerOptions } from './server.ts'
 export type { Session } from './sessions/session.ts'

@@ -8,6 +8,8 @@
 export abstract class OperatingError extends Error {
   abstract readonly code: string
   readonly stateChanged: 'no' | 'unknown' = 'no'
+  /** Overrides the `Retry-After` header that the error's code has by default. */
+  declare readonly retryAfterSeconds?: number
 
   constructor(message: string, options?: { cause?: unknown }) {
     super(message, options)

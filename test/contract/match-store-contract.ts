@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { MatchStore, MatchTable, VersionedRow } from '../../src/backend/matches/ports.ts'
+import type { EntryTable, MatchStore, MatchTable, VersionedRow } from '../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError } from '../../src/backend/sessions/errors.ts'
 import { OperatingError } from '../../src/base/errors.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
@@ -35,10 +35,12 @@ export function matchStoreClient(
       call((deadline) => store.compareAndSet(table, key, expected, next, deadline)),
     deleteTicket: (userId: string, expected: number) =>
       call((deadline) => store.deleteTicket(userId, expected, deadline)),
-    report: (matchId: string, epoch: number, userId: string) =>
-      call((deadline) => store.addReport(matchId, epoch, userId, deadline)),
-    reports: async (matchId: string, epoch: number) =>
-      (await call((deadline) => store.listReports(matchId, epoch, deadline))).toSorted(),
+    put: (partition: string, key: string, value = '', table: EntryTable = 'match_reminders') =>
+      call((deadline) => store.putEntry(table, partition, { key, value }, deadline)),
+    list: async (partition: string, after = '', limit = 100, table: EntryTable = 'match_reminders') =>
+      (await call((deadline) => store.listEntries(table, partition, after, limit, deadline))).map(
+        ({ key, value }) => key + value,
+      ),
   }
 }
 
@@ -134,15 +136,16 @@ export function matchStoreContract(name: string, open: () => Promise<MatchStores
       expect(await a.read('tickets', key)).toEqual(row(FIRST_VERSION))
     })
 
-    it('[MATCH-8] lists each player who reported an epoch exactly once', async () => {
-      const [matchId, otherId] = [randomUUID(), randomUUID()]
-      await Promise.all([a.report(matchId, 1, 'ann'), b.report(matchId, 1, '__proto__')])
-      await b.report(matchId, 1, 'ann')
-      await a.report(matchId, 2, 'bob')
-      await a.report(otherId, 1, 'cy')
-      expect(await a.reports(matchId, 1)).toEqual(['__proto__', 'ann'])
-      expect(await b.reports(matchId, 2)).toEqual(['bob'])
-      expect(await b.reports(matchId, 3)).toEqual([])
+    it('[MATCH-95] lists a partition’s entries in order and in pages, with the last value of each', async () => {
+      const partition = randomUUID()
+      await Promise.all([a.put(partition, '30'), b.put(partition, '10', ' old'), a.put(partition, '20')])
+      await b.put(partition, '10', ' new')
+      await a.put(`${partition} 1`, '15')
+      await a.put(partition, '25', '', 'match_heartbeats')
+      expect(await a.list(partition)).toEqual(['10 new', '20', '30'])
+      expect(await b.list(partition, '10', 1)).toEqual(['20'])
+      expect(await b.list(partition, '30')).toEqual([])
+      expect(await b.list(partition, '', 100, 'match_heartbeats')).toEqual(['25'])
     })
   })
 }

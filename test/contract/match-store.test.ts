@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { MATCH_TTL_MS, REPORT_TTL_MS } from '../../src/backend/matches/ports.ts'
+import { ROW_TTL_MS } from '../../src/backend/matches/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
@@ -67,43 +67,31 @@ matchStoreContract('embedded', async () => {
 })
 
 describe('expiry in the embedded match store', () => {
-  it('[MATCH-8] expires a match seven days after its last write, and never expires a ticket', async () => {
+  it('[MATCH-8] expires tickets, matches and reminders seven days after their last write', async () => {
     await using folder = await openFolder()
     const { client, clock } = folder
     await client.write('tickets', 'ann', undefined, row(1))
+    await client.put('shard', 'reminder')
     await client.write('matches', 'old', undefined, row(1))
     await client.write('matches', 'updated', undefined, row(1))
-    clock.nowMs += MATCH_TTL_MS - 1
+    clock.nowMs += ROW_TTL_MS - 1
     expect(await client.write('matches', 'updated', 1, row(2))).toBe(true)
     expect(await client.read('matches', 'old')).toEqual(row(1))
 
     clock.nowMs += 2
+    expect([await client.read('tickets', 'ann'), await client.list('shard')]).toEqual([undefined, []])
     expect(await client.read('matches', 'old')).toBeUndefined()
     expect(await client.write('matches', 'old', 1, row(2))).toBe(false)
     expect(await client.write('matches', 'old', undefined, row(5))).toBe(true)
     expect(await client.read('matches', 'old')).toEqual(row(5))
     expect(await client.read('matches', 'updated')).toEqual(row(2))
-    expect(await client.read('tickets', 'ann')).toEqual(row(1))
-  })
-
-  it('[MATCH-8] expires each report 15 seconds after the player last sent it', async () => {
-    await using folder = await openFolder()
-    const { client, clock } = folder
-    await Promise.all([client.report('m', 1, 'ann'), client.report('m', 1, 'bob')])
-    clock.nowMs += REPORT_TTL_MS - 1
-    await client.report('m', 1, 'bob')
-    expect(await client.reports('m', 1)).toEqual(['ann', 'bob'])
-    clock.nowMs += 1
-    expect(await client.reports('m', 1)).toEqual(['bob'])
-    clock.nowMs += REPORT_TTL_MS
-    expect(await client.reports('m', 1)).toEqual([])
   })
 
   it('[MATCH-8] keeps a match when the clock jumps forward', async () => {
     await using folder = await openFolder()
     const { client, clock } = folder
     await client.write('matches', 'running', undefined, row(1))
-    clock.uncertaintyMs = 2 * MATCH_TTL_MS
+    clock.uncertaintyMs = 2 * ROW_TTL_MS
     clock.nowMs += clock.uncertaintyMs
     await client.write('matches', 'other', undefined, row(1))
     expect(await client.read('matches', 'running')).toEqual(row(1))
@@ -115,13 +103,13 @@ describe('expiry in the embedded match store', () => {
     await client.write('matches', 'old-match', undefined, row(1))
     clock.nowMs += 1_000
     await client.write('matches', 'new-match', undefined, row(1))
-    await client.report('old-match', 1, 'ann')
-    clock.nowMs += MATCH_TTL_MS - 1
+    await client.put('old-match 1', 'writer', '1', 'match_heartbeats')
+    clock.nowMs += ROW_TTL_MS - 1
     await store.serverRegistry.renewLease(LEASE, 60_000)
     await store.close()
     const rows = await readEmbeddedRows(dataDir)
     expect(tablesContaining(rows, ['old-match'])).toEqual([])
-    expect(tablesContaining(rows, ['new-match'])).toEqual(['match-expiry', 'matches'])
+    expect(tablesContaining(rows, ['new-match'])).toEqual(['match-expiry', 'match-rows'])
   })
 
   it('[MATCH-8] stops growing under a steady flow of matches', async () => {
@@ -131,7 +119,7 @@ describe('expiry in the embedded match store', () => {
     for (let week = 0; week < 12; week++) {
       const ids = Array.from({ length: 200 }, (_, index) => `${week}-${index}`)
       await Promise.all(ids.map((id) => client.write('matches', id, undefined, row(1, 'x'.repeat(1_000)))))
-      clock.nowMs += MATCH_TTL_MS + 1
+      clock.nowMs += ROW_TTL_MS + 1
       sizes.push(statSync(join(dataDir, DATA_FILE)).size)
     }
     expect(sizes[11]).toBeLessThan(1.5 * Number(sizes[3]))

@@ -99,6 +99,7 @@ const targets: Record<string, Target<Server>> = {
       pool: id,
       party: [id, 'friend'],
       latencies_ms: { main: 24 },
+      data: { hero: 'mage' },
     }
     const body = toJson(mutate(sample))
     if (!isAccepted(await request(`PUT ${ticketPath(id)}`, body))) return false
@@ -155,6 +156,7 @@ const targets: Record<string, Target<Server>> = {
         pool: id,
         party: { key: id, size: 1 },
         latenciesMs: { main: 24 },
+        dataJson: '1',
       },
       trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
     }

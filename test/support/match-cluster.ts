@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { eventually, runGamemesh, type Running } from '../e2e/gamemesh-process.ts'
+import { eventually, type Finished, runGamemesh, type Running } from '../e2e/gamemesh-process.ts'
 import { freePorts } from './ports.ts'
 
 type Env = Readonly<Record<string, string>>
@@ -54,6 +54,11 @@ export class MatchCluster implements AsyncDisposable {
     )
     if (hasExited) throw new Error(`the server exited during startup: ${JSON.stringify(server.written())}`)
     return { url, kill: () => kill(server) }
+  }
+
+  /** Runs a command with the servers' store. */
+  run(args: readonly string[]): Promise<Finished> {
+    return runGamemesh(args, { folder: this.#folder, environment: this.#env }).finished
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -10,6 +10,8 @@ import { MAX_LIMIT } from '../../src/backend/storage/adaptive-limit.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 
+export const TOKEN_KEY = 'the token key of the test cluster'
+
 export const DUEL: Queue = {
   name: 'duel',
   teams: 2,
@@ -22,6 +24,9 @@ export const DUEL: Queue = {
   ticketsBy: 'player',
   allocator: undefined,
   allocatorTimeoutMs: 5_000,
+  allocationWaitMs: 120_000,
+  serverTimeoutMs: 10_000,
+  webhook: undefined,
   maxDurationMs: 7_200_000,
 }
 
@@ -33,7 +38,7 @@ export function testQueues(...queues: Partial<Queue>[]): Queues {
 /** A store without faults, in which nothing expires. */
 export function memoryMatchStore(): MatchStore {
   const rows = new Map<string, VersionedRow>()
-  const reports = new Map<string, string[]>()
+  const partitions = new Map<string, Map<string, string>>()
   return {
     read: async (table, key) => rows.get(`${table} ${key}`),
     async compareAndSet(table, key, expected, row) {
@@ -43,11 +48,18 @@ export function memoryMatchStore(): MatchStore {
     },
     deleteTicket: async (userId, expected) =>
       rows.get(`tickets ${userId}`)?.version === expected && rows.delete(`tickets ${userId}`),
-    async addReport(matchId, epoch, userId) {
-      const key = `${matchId} ${epoch}`
-      reports.set(key, [...(reports.get(key) ?? []), userId])
+    async putEntry(table, partition, { key, value }) {
+      partitions.set(
+        `${table} ${partition}`,
+        new Map(partitions.get(`${table} ${partition}`)).set(key, value),
+      )
     },
-    listReports: async (matchId, epoch) => reports.get(`${matchId} ${epoch}`) ?? [],
+    listEntries: async (table, partition, after, limit) =>
+      [...(partitions.get(`${table} ${partition}`) ?? [])]
+        .map(([key, value]) => ({ key, value }))
+        .filter(({ key }) => key > after)
+        .sort((a, b) => (a.key < b.key ? -1 : 1))
+        .slice(0, limit),
   }
 }
 
@@ -55,7 +67,11 @@ export function memoryMatchPorts(overrides: Partial<MatchmakingPorts> = {}): Mat
   return {
     queues: new Map(),
     store: memoryMatchStore(),
-    allocator: { allocate: async (_url, { epoch }) => ({ url: `ws://game-${epoch}` }) },
+    allocator: {
+      allocate: async (_url, { epoch }) => ({ kind: 'ready', server: { url: `ws://game-${epoch}` } }),
+    },
+    webhooks: { send: async () => {} },
+    tokenKey: TOKEN_KEY,
     ...overrides,
   }
 }
@@ -70,13 +86,15 @@ export function memoryMatchmaking(
     {
       ...memoryMatchPorts(),
       region: 'eu',
-      storeLimit: { current: MAX_LIMIT },
+      storeLimit: { current: MAX_LIMIT, lastHighShedAtMs: -Infinity },
+      findRegion: async () => undefined,
       runtime,
       log: silentLogger,
       ...overrides,
     },
     {
       servers: { list: () => [] },
+      regionHealth: { storeAvailableSinceMs: -Infinity },
       discovery: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
       publisher: { ticketChanged: () => {} },
       ...cluster,

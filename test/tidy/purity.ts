@@ -18,7 +18,7 @@ const PURE: readonly RegExp[] = [
 /** The files in the pure folders that are allowed to do real I/O. */
 const EDGES: readonly RegExp[] = [
   /^src\/mesh\/(transport|sdk)\//,
-  /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses|http-allocator)\.ts$/,
+  /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses|studio-client)\.ts$/,
   /^src\/backend\/live\/web-sockets\.ts$/,
   /^src\/platform\/http\/(listen|reject-connection|static-files|web-files)\.ts$/,
   /^src\/backend\/api\/docs\.ts$/,

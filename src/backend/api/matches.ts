@@ -1,4 +1,4 @@
-import type { Request, RequestHandler, Router } from 'express'
+import type { Request, RequestHandler, Response, Router } from 'express'
 import type { z } from 'zod'
 import { parseJson } from '../../base/exact-json.ts'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
@@ -9,39 +9,62 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import type { MatchService } from '../matches/match-service.ts'
+import { MAX_HISTORY_LENGTH, type MatchService } from '../matches/match-service.ts'
 import type { Middleware } from './middleware.ts'
 import {
   endRequest,
   leaveRequest,
   matchParams,
   MAX_STATE_BYTES,
+  readyRequest,
   stateRequest,
   unreachableRequest,
 } from './schemas/match-requests.ts'
-import { fullMatchView, memberMatchView, publicMatchView } from './schemas/match-views.ts'
+import { fullMatchView, matchSummary, memberMatchView, publicMatchView } from './schemas/match-views.ts'
+import { playerParams } from './schemas/player.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
+  readonly tokenKey: string
   readonly runtime: Runtime
 }
 
 /** Routes for matches. Any server can handle any match. */
-export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middleware: Middleware): Router {
+export function matchesRouter(
+  { matches, tokenKey, runtime }: MatchesRouterDeps,
+  middleware: Middleware,
+): Router {
   const { allowStrictly, matchBytes } = middleware
   const shedLoad = [middleware.shedLoad, highPriority]
-  const withServerToken = allowServerToken(runtime)
+  const withServerToken = allowServerToken(tokenKey, runtime)
   const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))
   const allowWriter = withServerToken(allowStrictly('player', 'operator'))
+  const allowHost = withServerToken(allowStrictly())
   const router = createRouter()
+
+  router
+    .route('/game/players/:player_id/matches')
+    .get(
+      allowStrictly('player', 'game-server', 'operator'),
+      noQuery,
+      middleware.shedLoad,
+      async (req, res) => {
+        const { caller, context } = res.locals
+        const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
+        checkUser(caller, userId)
+        middleware.charge(caller, MAX_HISTORY_LENGTH)
+        sendJson(res, { matches: (await matches.listByPlayer(userId, context)).map(matchSummary) })
+      },
+    )
+    .all(methodNotAllowed)
 
   router
     .route('/game/matches/:match_id')
     .get(allowReader, noQuery, ...shedLoad, async (req, res) => {
       const actor = toActor(req, res.locals.caller)
-      sendJson(res, matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
+      sendJson(res, matchView(await matches.get(matchId(req, res), actor, res.locals.context), actor))
     })
     .all(methodNotAllowed)
 
@@ -52,7 +75,10 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
       checkSize('state', body.state)
       const actor = toActor(req, res.locals.caller)
       const update = { stateVersion: body.state_version, stateJson: body.state, updateId: body.update_id }
-      sendJson(res, matchView(await matches.update(matchId(req), actor, update, res.locals.context), actor))
+      sendJson(
+        res,
+        matchView(await matches.update(matchId(req, res), actor, update, res.locals.context), actor),
+      )
     })
     .all(methodNotAllowed)
 
@@ -62,45 +88,72 @@ export function matchesRouter({ matches, runtime }: MatchesRouterDeps, middlewar
       const { result = 'null' } = parseBody(endRequest, req.body)
       checkSize('result', result)
       const actor = toActor(req, res.locals.caller)
-      sendJson(res, matchView(await matches.end(matchId(req), actor, result, res.locals.context), actor))
+      sendJson(res, matchView(await matches.end(matchId(req, res), actor, result, res.locals.context), actor))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/ready')
+    .post(allowHost, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+      const { server } = parseBody(readyRequest, req.body)
+      sendJson(
+        res,
+        fullMatchView(await matches.ready(matchId(req, res), toHost(req), server, res.locals.context)),
+      )
+    })
+    .all(methodNotAllowed)
+
+  // An overloaded server does not shed heartbeats, because players' reports could then replace healthy game servers.
+  router
+    .route('/game/matches/:match_id/heartbeat')
+    .post(logQuietly, allowHost, noQuery, highPriority, async (req, res) => {
+      sendJson(
+        res,
+        fullMatchView(await matches.heartbeat(matchId(req, res), toHost(req), res.locals.context)),
+      )
     })
     .all(methodNotAllowed)
 
   router
     .route('/game/matches/:match_id/leave')
-    .post(
-      allowStrictly('player', 'game-server', 'operator'),
-      noQuery,
-      matchBytes,
-      ...shedLoad,
-      async (req, res) => {
-        const { caller, context } = res.locals
-        const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
-        const match = await matches.leave(matchId(req), userId, context)
-        sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
-      },
-    )
+    .post(allowReader, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
+      const host = getServerToken(req) === undefined ? undefined : toHost(req)
+      const match = await matches.leave(matchId(req, res), userId, context, host)
+      sendJson(res, host || actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
+    })
     .all(methodNotAllowed)
 
   router
     .route('/game/matches/:match_id/unreachable')
-    .post(allowStrictly('player', 'operator'), noQuery, matchBytes, ...shedLoad, async (req, res) => {
-      const { caller, context } = res.locals
-      const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
-      const reporter =
-        caller.kind === 'operator' && userId === undefined
-          ? ({ kind: 'operator' } as const)
-          : ({ kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) } as const)
-      const match = await matches.reportUnreachable(matchId(req), reporter, epoch, context)
-      sendJson(res, caller.kind === 'operator' ? fullMatchView(match) : matchView(match, reporter))
-    })
+    .post(
+      allowStrictly('player', 'game-server', 'operator'),
+      noQuery,
+      matchBytes,
+      middleware.shedLoad,
+      async (req, res) => {
+        const { caller, context } = res.locals
+        const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
+        const reporter =
+          (caller.kind === 'operator' || caller.kind === 'game-server') && userId === undefined
+            ? ({ kind: caller.kind } as const)
+            : ({ kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) } as const)
+        const match = await matches.reportUnreachable(matchId(req, res), reporter, epoch, context)
+        sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, reporter))
+      },
+    )
     .all(methodNotAllowed)
 
   return router
 }
 
-function matchId(req: Request): string {
-  return validate(matchParams, req.params).match_id
+function matchId(req: Request, res: Response): string {
+  return (res.locals.matchId = validate(matchParams, req.params).match_id)
+}
+
+function toHost(req: Request) {
+  return { kind: 'host', token: getServerToken(req) ?? '' } as const
 }
 
 /** Rejects JSON numbers that would lose precision. */
@@ -134,7 +187,8 @@ function memberId(caller: Caller, requested: string | undefined): string {
 
 function matchView(match: Match, actor: Actor) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId)
-  if (isSuperseded(match, actor)) return { ...fullMatchView(match), state: undefined }
+  // A replaced game server gets here only by retrying a save. It must not learn its successor's address, state or result.
+  if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
   return actor.kind === 'anonymous' ? publicMatchView(match) : fullMatchView(match)
 }
 

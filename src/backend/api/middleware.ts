@@ -45,8 +45,8 @@ export interface Middleware extends Auth {
  * Returns the rate limit cost of a match request's body. Only a quarter of the bytes are counted. At that rate, a
  * player who sends five maximum-size updates per second uses half of the rate limit.
  */
-export function matchBodyCost(bytes: number): number {
-  return parsingCost(Math.min(bytes, MAX_MATCH_BODY_BYTES) / 4)
+function matchBodyCost(bytes: number): number {
+  return parsingCost(bytes / 4)
 }
 
 export interface MiddlewareDeps {

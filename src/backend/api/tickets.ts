@@ -1,7 +1,9 @@
 import type { Request, Response, Router } from 'express'
 import type { z } from 'zod'
+import { parseJson } from '../../base/exact-json.ts'
 import { actsForAnyUser, checkUser, forbidden } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
+import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Queue, Queues } from '../matches/queue.ts'
@@ -22,23 +24,24 @@ export interface TicketsRouterDeps {
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
 export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware: Middleware): Router {
-  const { allowStrictly, json, shedLoad } = middleware
+  const { allowStrictly, jsonBytes, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
 
   router
     .route('/game/players/:player_id/ticket')
-    .put(allow, noQuery, json, shedLoad, async (req, res) => {
+    .put(allow, noQuery, jsonBytes, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
-      const body = validate(ticketRequest, req.body)
+      const body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
       const queue = findQueue(queues, body.queue)
-      if (queue.ticketsBy === 'operator' && !actsForAnyUser(caller))
+      const isFromBackend = actsForAnyUser(caller) || undefined
+      if (queue.ticketsBy === 'operator' && !isFromBackend)
         throw forbidden(
           `Only game servers and operators can create tickets in the queue "${queue.name}". Create the ticket from your backend.`,
         )
       const request = toTicketRequest(body, userId, queue)
-      const state = await tickets.create({ userId, number: body.number, request }, context)
+      const state = await tickets.create({ userId, number: body.number, request, isFromBackend }, context)
       sendJson(res.status(201), ticketView(state))
     })
     .get(logQuietly, allow, shedLoad, async (req, res) => {
@@ -91,6 +94,7 @@ function toTicketRequest(body: z.output<typeof ticketRequest>, userId: string, q
     queue: queue.name,
     skill,
     pool,
+    dataJson: body.data,
     ...(party.length > 1 && { party: toParty(party) }),
     latenciesMs: Object.fromEntries(Object.entries(latencies).sort(([a], [b]) => (a < b ? -1 : 1))),
   }

@@ -4,6 +4,7 @@ import { ANONYMOUS, type Caller, forbidden, type Role, unauthorized } from '../.
 import type { Authenticator } from '../../platform/http/middleware/auth.ts'
 import { isForeignOrigin } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { isServerToken } from '../matches/hosting/tokens.ts'
 import { type AuthenticatedClaim, type ClusterCredentials, isClusterToken } from './cluster-credentials.ts'
 import type { PlayerTokens, TokenResult } from './player-tokens.ts'
 import { hasExpired } from './token-list.ts'
@@ -75,6 +76,8 @@ export class Access implements Authenticator {
     // repeated headers.
     if (token === authorization || token.includes(','))
       throw unauthorized('the request must have exactly one "Authorization: Bearer TOKEN" header')
+    if (isServerToken(token))
+      throw forbidden('a server token cannot use this path; it works only on its own match')
     if (isClusterToken(token))
       throw unauthorized(
         'the token is invalid: it was issued for another cluster or region, or the cluster secret was renewed',

@@ -51,10 +51,6 @@ export class PlayerRateLimiter {
     if (!this.tryCharge(userId, units)) throw new RequestRejectedError('rate_limited', RATE_LIMIT_EXCEEDED)
   }
 
-  refund(userId: string, units: number): void {
-    this.tryCharge(userId, -units)
-  }
-
   #removeFullBuckets(nowMs: number): void {
     this.#sweepAtMs = nowMs + SWEEP_INTERVAL_MS
     for (const [userId, fullAtMs] of this.#fullAtMs) if (fullAtMs <= nowMs) this.#fullAtMs.delete(userId)

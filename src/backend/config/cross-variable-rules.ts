@@ -54,10 +54,13 @@ export function checkCrossVariableRules(
       'PLAYER_KEY',
       'is required when SCORE_WRITERS=servers; without it, players cannot be distinguished from game servers',
     )
-  if (env.MATCH_WEBHOOK_SECRET === undefined && queues.values().some(({ allocator }) => allocator))
+  if (
+    env.MATCH_WEBHOOK_SECRET === undefined &&
+    queues.values().some(({ allocator, webhook }) => allocator ?? webhook)
+  )
     report(
       'MATCH_WEBHOOK_SECRET',
-      'is required when a queue has an allocator; generate a secret with `openssl rand -base64 32`',
+      'is required when a queue has an allocator or a webhook; generate a secret with `openssl rand -base64 32`',
     )
   for (const [required, other] of REQUIRED_TOGETHER) {
     if (env[required] === undefined && env[other] !== undefined)

@@ -14,14 +14,13 @@ const MAX_FILE_BYTES = 1024 * 1024
 const MAX_QUEUES = 100
 const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
 const MAX_LATENCY_MS = 60_000
-/**
- * A ticket is treated as closed two days after its creation. The maximum wait and the maximum match duration must
- * therefore add up to less than two days.
- */
 const MAX_WAIT_SECONDS = 3_600
 const MAX_MATCH_MINUTES = 24 * 60
 /** The limit is low, because shutdown waits for allocator calls that are in flight. */
 const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
+const MAX_ALLOCATION_WAIT_SECONDS = 600
+const MIN_SERVER_TIMEOUT_SECONDS = 3
+const MAX_SERVER_TIMEOUT_SECONDS = 600
 
 export interface QueueFile {
   /** Valid only if `errors` is empty. */
@@ -30,7 +29,7 @@ export interface QueueFile {
 }
 
 /**
- * Reads and validates the MATCH_QUEUES file. Error messages omit allocator URLs, because a URL can contain an API key.
+ * Reads and validates the MATCH_QUEUES file. Error messages omit URLs, because a URL can contain an API key.
  */
 export function readQueueFile(path: string): QueueFile {
   const invalid = (error: string): QueueFile => ({ queues: new Map(), errors: [error] })
@@ -101,6 +100,13 @@ function parseQueue(
     ticketsBy: read('tickets_by', TICKETS_BY, 'player' as const),
     allocator: read('allocator', ALLOCATOR_URL, undefined),
     allocatorTimeoutMs: readMs('allocator_timeout_seconds', number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS), 5),
+    allocationWaitMs: readMs('allocation_wait_seconds', number(1, MAX_ALLOCATION_WAIT_SECONDS), 120),
+    serverTimeoutMs: readMs(
+      'server_timeout_seconds',
+      number(MIN_SERVER_TIMEOUT_SECONDS, MAX_SERVER_TIMEOUT_SECONDS),
+      10,
+    ),
+    webhook: read('webhook', WEBHOOK_URL, undefined),
     maxDurationMs: readMs('max_minutes', number(0.01, MAX_MATCH_MINUTES), 120, 60_000),
   }
   for (const key of Object.keys(settings))
@@ -143,18 +149,16 @@ const TICKETS_BY: Rule<Queue['ticketsBy']> = {
   expected: '"player" or "operator"',
 }
 
-const ALLOCATOR_URL: Rule<string> = {
+const WEBHOOK_URL: Rule<string> = {
   isValid(value): value is string {
-    if (typeof value !== 'string') return false
-    const example = value.replaceAll('{region}', 'eu')
-    const url = URL.parse(example)
-    return (
-      url !== null &&
-      /^https?:$/.test(url.protocol) &&
-      !url.username &&
-      !url.password &&
-      !/[{}]/.test(example)
-    )
+    const url = typeof value === 'string' && !/[{}]/.test(value) ? URL.parse(value) : null
+    return url !== null && /^https?:$/.test(url.protocol) && !url.username && !url.password
   },
-  expected: 'an http:// or https:// URL without a username or password; the only placeholder is {region}',
+  expected: 'an http:// or https:// URL without a username or password',
+}
+
+const ALLOCATOR_URL: Rule<string> = {
+  isValid: (value): value is string =>
+    typeof value === 'string' && WEBHOOK_URL.isValid(value.replaceAll('{region}', 'eu')),
+  expected: `${WEBHOOK_URL.expected}; the only placeholder is {region}`,
 }

@@ -127,7 +127,7 @@ const common = {
   }),
   MATCH_WEBHOOK_SECRET: webhookSecrets({
     default: undefined,
-    desc: 'Secret that signs requests to your allocator: at least 24 random bytes in base64, with an optional `whsec_` prefix. Use `new,old` during a rotation. Required if a queue has an allocator.',
+    desc: 'Secret that signs requests to your allocator and webhook receiver: at least 24 random bytes in base64, with an optional `whsec_` prefix. Use `new,old` during a rotation. Required if a queue has an allocator or a webhook.',
   }),
   LOG_LEVEL: oneOf(LOG_LEVELS)({
     default: 'info',

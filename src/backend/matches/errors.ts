@@ -16,6 +16,7 @@ export type MatchErrorCode =
   | 'match_ended'
   | 'superseded'
   | 'rate_limited'
+  | 'cooldown'
   | 'match_not_running'
 
 /** The current ticket or match. It is included in the error, so that the caller can recover without another request. */
@@ -33,5 +34,14 @@ export class MatchRejectedError extends OperatingError {
     super(message)
     this.code = code
     this.current = current
+  }
+}
+
+export class CooldownError extends MatchRejectedError {
+  override readonly retryAfterSeconds: number
+
+  constructor(seconds: number) {
+    super('cooldown', `The player left a match early or was matched too often. Try again in ${seconds} s.`)
+    this.retryAfterSeconds = seconds
   }
 }

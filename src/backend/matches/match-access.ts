@@ -1,6 +1,6 @@
 import { MatchRejectedError } from './errors.ts'
 import { currentEpoch, hasStarted, isActive, isMember, type Match } from './match.ts'
-import { verifyServerToken } from './tokens.ts'
+import { verifyServerToken } from './hosting/tokens.ts'
 
 /** The sender of a request about a match. */
 export type Actor =
@@ -45,16 +45,24 @@ export function checkWriter({ hosting }: Match, { kind }: Actor): void {
 /** Fences game servers: only the current epoch's server can write, and only while that epoch is running. */
 export function checkEpoch(match: Match, actor: Actor): void {
   if (actor.kind !== 'host') return
-  if (isSuperseded(match, actor) || !isActive(match))
-    throw new MatchRejectedError(
-      'superseded',
-      'The match has ended or moved to another game server. Stop running it.',
-    )
+  checkCurrentHost(match, actor)
   if (match.status === 'placing')
     throw new MatchRejectedError(
       'match_not_running',
       'The match is not running on this game server yet. Try again.',
     )
+}
+
+/** Like `checkEpoch`, but also accepts a game server that is still starting. */
+export function checkCurrentHost(match: Match, actor: Actor): void {
+  if (isSuperseded(match, actor) || !isActive(match)) throw superseded()
+}
+
+export function superseded(): MatchRejectedError {
+  return new MatchRejectedError(
+    'superseded',
+    'The match has ended or moved to another game server. Stop running it.',
+  )
 }
 
 export function isSuperseded(match: Match, actor: Actor): boolean {

@@ -6,6 +6,7 @@ import { expireMatch, type Match } from './match.ts'
 import type { MatchListener, MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
 import { closeTicket } from './ticket-commands.ts'
 import { isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
+import { addReminder, reminderBefore } from './webhooks/reminders.ts'
 
 const MAX_ATTEMPTS = 10
 /** The first retry is immediate. Later retries wait a random time, up to this value multiplied by the retry count. */
@@ -80,9 +81,16 @@ export class MatchRows {
    */
   async insertMatch(match: Match, deadline: Deadline): Promise<boolean> {
     const { store, listener } = this.#deps
+    await remindBefore(store, undefined, match, deadline)
     const isInserted = await store.compareAndSet('matches', match.matchId, undefined, toRow(match), deadline)
     if (isInserted) listener.matchChanged(match, undefined)
     return isInserted
+  }
+
+  /** Records that an ended match's webhook was delivered. Only another delivery can conflict with this write. */
+  async markDelivered(match: Match, deadline: Deadline): Promise<void> {
+    const row = toRow({ ...match, version: match.version + 1, webhook: 'delivered' })
+    await this.#deps.store.compareAndSet('matches', match.matchId, match.version, row, deadline)
   }
 }
 
@@ -99,25 +107,19 @@ export class Attempt {
     this.#deadline = deadline
   }
 
-  /** Reads a ticket and its match. If the ticket is unclaimed and has timed out, closes the ticket first. */
+  /** Reads a ticket and its match. If the match's row decides that the ticket is closed, or the ticket is unclaimed and has timed out, closes it first. */
   async readTicket(userId: string): Promise<TicketState | undefined> {
     const ticket = await this.#readRow<Ticket>('tickets', userId)
     if (!ticket) return undefined
     const match =
       ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
-    if (!ticket.closed && ticketState(ticket, match, this.#expiryNowMs()).status === 'timed_out') {
-      // The ticket is so old that its match row may have expired. Close the ticket with a new version, because a client
-      // that has seen the match would discard the old version as stale. Do not call the listener, because the ticket
-      // did not time out in the queue.
-      const closed = closeTicket(ticket, 'timed_out')
-      await this.#writeRow('tickets', userId, ticket, closed)
-      return ticketState(closed, undefined, closed.createdAtMs)
-    }
-    // Read the clock as late as possible. With an earlier time, an old ticket could appear open, and its expired match
-    // row would be mistaken for a pending claim.
-    const state = ticketState(ticket, match, this.#deps.runtime.wallNowMs())
+    const state = ticketState(ticket, match)
+    if (match?.isRejected) return this.writeTicket(ticket, closeTicket(state, 'rejected'))
+    // A cancellation that stopped after voiding the match must not escape its cooldown.
+    if (match?.status === 'void' && match.left.includes(userId))
+      return this.writeTicket(ticket, closeTicket(state, 'canceled'))
     if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state
-    return this.writeTicket(ticket, closeTicket(ticket, 'timed_out'))
+    return this.writeTicket(ticket, closeTicket(state, 'timed_out'))
   }
 
   /** Reads a match. If the match has exceeded its maximum duration, ends the match first. */
@@ -129,12 +131,13 @@ export class Attempt {
   async writeTicket(previous: Ticket | undefined, next: Ticket): Promise<TicketState> {
     await this.#writeRow('tickets', next.userId, previous, next)
     this.#deps.listener.ticketChanged(next)
-    return ticketState(next, undefined, next.createdAtMs)
+    return ticketState(next, undefined)
   }
 
   /** Writes nothing if `next` is the same object as `previous`. */
   async writeMatch(previous: Match | undefined, next: Match): Promise<Match> {
     if (next === previous) return next
+    await remindBefore(this.#deps.store, previous, next, this.#deadline)
     await this.#writeRow('matches', next.matchId, previous, next)
     this.#deps.listener.matchChanged(next, previous)
     return next
@@ -168,6 +171,12 @@ export class Attempt {
   #expiryNowMs(): number {
     return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
   }
+}
+
+/** The reminder comes first, so that the webhook is delivered even if this server crashes right after its write. */
+async function remindBefore(store: MatchStore, previous: Match | undefined, next: Match, deadline: Deadline) {
+  const dueAtMs = reminderBefore(previous, next)
+  if (dueAtMs !== undefined) await addReminder(store, next, dueAtMs, deadline)
 }
 
 function toRow({ version, ...data }: Ticket | Match) {

@@ -1,5 +1,12 @@
 import { MatchRejectedError } from './errors.ts'
-import { type Actor, checkEpoch, checkNotLeft, checkWriter, isSuperseded } from './match-access.ts'
+import {
+  type Actor,
+  checkEpoch,
+  checkNotLeft,
+  checkWriter,
+  isSuperseded,
+  superseded,
+} from './match-access.ts'
 import { closeMatch, isActive, type Match } from './match.ts'
 
 /** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
@@ -33,13 +40,17 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
   }
 }
 
-/** The first request sets the result, and later requests change nothing. */
-export function finishMatch(match: Match, actor: Actor, resultJson: string): Match {
+/** The first request sets the result, and later requests change nothing. A game server succeeds only if the match has its result. */
+export function finishMatch(match: Match, actor: Actor, resultJson: string, nowMs: number): Match {
   checkWriter(match, actor)
-  if (match.status === 'ended' && !isSuperseded(match, actor)) return match
+  if (match.status === 'ended') {
+    const hasResult = match.endReason === 'finished' && match.resultJson === resultJson
+    if (actor.kind === 'host' && (!hasResult || isSuperseded(match, actor))) throw superseded()
+    return match
+  }
   checkEpoch(match, actor)
   checkNotLeft(match, actor)
-  return closeMatch(match, 'finished', resultJson)
+  return closeMatch(match, 'finished', nowMs, resultJson)
 }
 
 function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {

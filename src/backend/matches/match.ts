@@ -1,11 +1,14 @@
 import type { TraceContext } from '../../base/tracer-port.ts'
 
+/** After the last member has left, the game server has this long to send the result. */
+const RESULT_GRACE_MS = 30_000
+
 /** A match is one row, stored as JSON. */
 export interface Match {
   readonly matchId: string
   readonly version: number
   /**
-   * - `placing`: the allocator has been called for the current epoch and has not responded yet.
+   * - `placing`: the match is waiting for a game server.
    * - `void`: the match will never start, so its tickets return to the queue.
    */
   readonly status: 'placing' | 'running' | 'ended' | 'void'
@@ -14,7 +17,10 @@ export interface Match {
   /** The regions, sorted by the highest latency of any player, lowest first. */
   readonly regions: readonly string[]
   readonly teams: readonly (readonly Member[])[]
+  /** The members who have left, in order. In a void match, the member who canceled during allocation. */
   readonly left: readonly string[]
+  /** When the first member left. Absent if the match had lost its game server at that time. */
+  readonly firstLeftAtMs?: number
   /** When the match first became `running`. Players cannot see a match before then. */
   readonly startedAtMs?: number
   readonly expiresAtMs: number
@@ -24,8 +30,13 @@ export interface Match {
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]
+  readonly endedAtMs?: number
   readonly endReason?: EndReason
   readonly resultJson?: string
+  /** True if the match is void because the allocator rejected its tickets. */
+  readonly isRejected?: boolean
+  /** The state of the `match.ended` webhook. Absent if the queue has no webhook. */
+  readonly webhook?: 'pending' | 'delivered'
   /** Absent in shared-state mode. */
   readonly hosting?: Hosting
   /** The trace context of one of the tickets. */
@@ -35,9 +46,11 @@ export interface Match {
 export interface Member {
   readonly userId: string
   readonly skill: number
+  readonly dataJson?: string | undefined
   /** The version of the member's ticket after it was claimed. */
   readonly ticketVersion: number
   readonly queuedAtMs: number
+  readonly previousMatchId?: string | undefined
 }
 
 export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost'
@@ -45,13 +58,39 @@ export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost'
 export interface Hosting {
   /** The key that signs the server tokens and join tokens. It is never exposed. */
   readonly secret: string
-  /** One entry per allocation attempt. The current epoch number is the length of this list. */
+  /** The epochs that had a game server, and the most recent others. The last one is the current epoch. */
   readonly epochs: readonly Epoch[]
   /** The allocator's description of the current game server. Absent while the match is `placing`. */
   readonly serverJson?: string
+  /** Present while the match is `placing`. */
+  readonly wait?: Wait
 }
 
+/** The progress of a match that is waiting for a game server. Durations come from timers, so no clocks are compared. */
+export interface Wait {
+  /**
+   * - `calling`: the allocator has been called for the current epoch and has not responded yet.
+   * - `starting`: the game server is starting, and will call `ready`.
+   * - `backing-off`: no region had capacity, so the match pauses before the next round.
+   */
+  readonly step: 'calling' | 'starting' | 'backing-off'
+  /** How long the step may take. Absent while `calling`, which takes up to the allocator's timeout. */
+  readonly stepMs?: number
+  /** The total duration of the earlier steps. */
+  readonly waitedMs: number
+  /** The number of consecutive failed allocations. */
+  readonly failures: number
+  /** The number of rounds that found no capacity. */
+  readonly rounds: number
+  /** The regions that the current round has tried. */
+  readonly tried: readonly string[]
+  /** The longest `Retry-After` in this round. Absent until a region has had no capacity. */
+  readonly retryAfterMs?: number
+}
+
+/** One request to the allocator. */
 export interface Epoch {
+  readonly number: number
   readonly region: string
   readonly beganAtMs: number
   /** True if the allocator provided a game server for this epoch. */
@@ -67,7 +106,7 @@ export function isActive({ status }: Match): boolean {
 }
 
 export function currentEpoch({ hosting }: Match): number {
-  return hosting?.epochs.length ?? 0
+  return hosting?.epochs.at(-1)?.number ?? 0
 }
 
 export function currentRegion({ hosting, regions }: Match): string {
@@ -86,22 +125,28 @@ export function remainingMembers({ teams, left }: Match): string[] {
 // changes.
 
 /** Ends an active match. A match that never started becomes `void` instead, and its tickets return to the queue. */
-export function closeMatch(match: Match, endReason: EndReason, resultJson = 'null'): Match {
+export function closeMatch(match: Match, endReason: EndReason, nowMs: number, resultJson = 'null'): Match {
   if (!isActive(match)) return match
   const version = match.version + 1
   if (!hasStarted(match)) return { ...match, version, status: 'void' }
-  return { ...match, version, status: 'ended', endReason, resultJson }
+  return { ...match, version, status: 'ended', endedAtMs: nowMs, endReason, resultJson }
 }
 
 export function expireMatch(match: Match, nowMs: number): Match {
-  return nowMs >= match.expiresAtMs ? closeMatch(match, 'expired') : match
+  if (nowMs < match.expiresAtMs) return match
+  return closeMatch(match, remainingMembers(match).length > 0 ? 'expired' : 'abandoned', match.expiresAtMs)
 }
 
-export function leaveMatch(match: Match, userId: string): Match {
+/** Leaving a match that has not started voids it. */
+export function leaveMatch(match: Match, userId: string, nowMs: number): Match {
   const remaining = remainingMembers(match)
   if (!isActive(match) || !remaining.includes(userId)) return match
-  const next = { ...match, left: [...match.left, userId] }
-  return remaining.length === 1 ? closeMatch(next, 'abandoned') : { ...next, version: match.version + 1 }
+  const isExcused = match.left.length > 0 || (hasStarted(match) && match.status === 'placing')
+  const left = { ...match, left: [...match.left, userId], ...(!isExcused && { firstLeftAtMs: nowMs }) }
+  const next = { ...left, version: match.version + 1 }
+  if (hasStarted(match) && remaining.length > 1) return next
+  if (!match.hosting || match.status === 'placing') return closeMatch(left, 'abandoned', nowMs)
+  return { ...next, expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS) }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
+import type { GameServers } from './hosting/game-servers.ts'
 import type { MatchStarter } from './match-starter.ts'
 import type { Proposal } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
@@ -22,7 +23,8 @@ const MAX_BLOCKING_MS = 10
 
 export interface MatchmakerDeps {
   readonly queues: Queues
-  readonly starter: Pick<MatchStarter, 'start' | 'usableRegions'>
+  readonly starter: Pick<MatchStarter, 'start'>
+  readonly gameServers: Pick<GameServers, 'usableRegions' | 'isFull'>
   /** The number of calls that the store can handle at once. */
   readonly storeLimit: { readonly current: number }
   readonly metrics?: MatchMetrics | undefined
@@ -115,9 +117,11 @@ export class Matchmaker {
   }
 
   async #runRound({ queue }: QueueState): Promise<readonly Proposal[]> {
-    const { starter, runtime } = this.#deps
-    const offers = this.waiting(queue.name)
-    const regions = offers.length > 0 ? starter.usableRegions(queue.name) : []
+    const { gameServers, runtime } = this.#deps
+    const offers = this.waiting(queue.name).filter(
+      ({ request }) => !gameServers.isFull(queue.name, request.pool),
+    )
+    const regions = offers.length > 0 ? gameServers.usableRegions(queue.name) : []
     if (regions.length === 0 || this.#availableClaims <= 0) return []
     // Always allow enough claims for one full match. Otherwise, a queue with small matches could starve a queue with
     // large matches.

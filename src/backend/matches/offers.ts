@@ -23,6 +23,11 @@ const offerSchema = z.object({
     pool: z.string(),
     party: z.object({ key: z.string(), size: z.int().min(1).max(MAX_MATCH_PLAYERS) }).optional(),
     latenciesMs: z.record(z.string(), z.number().min(0)),
+    sessionRegion: z.string().optional(),
+    dataJson: z
+      .string()
+      .refine((json) => tryParseJson(json) !== undefined)
+      .optional(),
   }),
   trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
 })
@@ -37,8 +42,7 @@ export interface OfferChange {
 /** Parses a batch from an `OfferSender`. A malformed batch is ignored. */
 export function parseOffers(json: string): readonly OfferChange[] {
   const batch = tryParseJson(json)
-  // Return the original objects, because Zod can reorder keys. A retried `PUT` is detected by comparing JSON strings,
-  // so the key order must not change.
+  // Return the original objects, because a claim stores the whole offer, including the fields that the matcher ignores.
   return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
 }
 

@@ -1,13 +1,26 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import type { EndReason, Match } from './match.ts'
-import type { Ticket } from './ticket.ts'
+import type { ClosedStatus, Ticket } from './ticket.ts'
 
-/** How long the store keeps a match after its last write. Tickets never expire. */
-export const MATCH_TTL_MS = 7 * 24 * 3_600_000
-export const REPORT_TTL_MS = 15_000
+/**
+ * How long the store keeps a row after its last write. A match is written after the claims on its tickets, so it outlives
+ * them. If an open ticket's match row is missing, the claim must therefore still be pending.
+ */
+export const ROW_TTL_MS = 7 * 24 * 3_600_000
+export const ENTRY_TTL_MS: Readonly<Record<EntryTable, number>> = {
+  match_heartbeats: 3_600_000,
+  match_reminders: ROW_TTL_MS,
+}
 
-export type MatchTable = 'tickets' | 'matches'
+export type MatchTable = 'tickets' | 'matches' | 'match_cursors'
+/** Tables of sorted entries, which are written without conditions and are never deleted before they expire. */
+export type EntryTable = 'match_heartbeats' | 'match_reminders'
+
+export interface Entry {
+  readonly key: string
+  readonly value: string
+}
 
 /** A `local` read can be stale. A `serial` read sees every acknowledged write, from any site. */
 export type MatchReadLevel = 'local' | 'serial'
@@ -39,10 +52,16 @@ export interface MatchStore {
   ): Promise<boolean>
   /** Deletes the ticket if its version equals `expected`. */
   deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean>
-  /** Records that a player cannot reach the epoch's game server. The report expires after `REPORT_TTL_MS`. */
-  addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void>
-  /** Returns the players who recently reported that the epoch's game server is unreachable. Reads from all sites. */
-  listReports(matchId: string, epoch: number, deadline: Deadline): Promise<readonly string[]>
+  /** Writes to a majority of all replicas. Safe to retry. */
+  putEntry(table: EntryTable, partition: string, entry: Entry, deadline: Deadline): Promise<void>
+  /** Returns the partition's first entries whose keys follow `after`. Reads from a majority of all replicas. */
+  listEntries(
+    table: EntryTable,
+    partition: string,
+    after: string,
+    limit: number,
+    deadline: Deadline,
+  ): Promise<readonly Entry[]>
 }
 
 export interface HasMatchStore {
@@ -56,25 +75,44 @@ export interface AllocationRequest {
   readonly queue: string
   readonly pool: string
   readonly region: string
-  readonly teams: readonly (readonly { user_id: string; skill: number; join_token: string }[])[]
+  readonly teams: readonly (readonly {
+    user_id: string
+    skill: number
+    data: unknown
+    join_token: string
+  }[])[]
   readonly server_token: string
   readonly state: unknown
   readonly state_version: number
 }
 
+/** The allocator's response. */
+export type Allocation =
+  | { readonly kind: 'ready'; readonly server: unknown }
+  | { readonly kind: 'starting' }
+  | { readonly kind: 'no_capacity'; readonly retryAfterMs: number }
+  | { readonly kind: 'rejected' }
+
+export type AllocatorOutcome = 'ok' | 'timeout' | 'error' | Exclude<Allocation['kind'], 'ready'>
+
+export interface WebhookClient {
+  /** Sends the webhook exactly once. Rejects unless the response has a 2xx status. */
+  send(url: string, id: string, body: string, deadline: Deadline): Promise<void>
+}
+
 export interface Allocator {
-  /** Sends the request exactly once, and resolves with the `server` field of the response. Rejects on any failure. */
+  /** Sends the request exactly once. Rejects on any failure. */
   allocate(
     url: string,
     request: AllocationRequest,
     deadline: Deadline,
     trace?: TraceContext,
-  ): Promise<unknown>
+  ): Promise<Allocation>
 }
 
 /** Is notified of this server's writes after the store has acknowledged them. */
 export interface MatchListener {
-  /** Called when a ticket is created, is canceled or times out. It is not called when a ticket is claimed. */
+  /** Called when a ticket is created or closed. It is not called when a ticket is claimed. */
   ticketChanged(ticket: Ticket): void
   matchChanged(match: Match, previous: Match | undefined): void
 }
@@ -85,12 +123,14 @@ export interface QueueSize {
 }
 
 export interface MatchMetrics {
-  ticketChanged(queue: string, outcome: 'created' | 'canceled' | 'timed_out'): void
+  ticketChanged(queue: string, outcome: 'created' | ClosedStatus): void
   ticketMatched(queue: string, waitSeconds: number): void
   matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void
   matchEnded(queue: string, reason: EndReason): void
   failoverStarted(queue: string): void
-  allocatorCalled(queue: string, region: string, outcome: 'ok' | 'timeout' | 'error'): void
+  allocatorCalled(queue: string, region: string, outcome: AllocatorOutcome): void
+  waitingForCapacity(queue: string, change: 1 | -1): void
+  webhookSent(queue: string, outcome: 'delivered' | 'failed' | 'overdue' | 'dropped'): void
   offersTransferred(queue: string, direction: 'sent' | 'received'): void
   roundCompleted(queue: string): void
   /** Registers the queue names and the gauges. The gauges are read on each scrape. Call this method only once. */

@@ -1,5 +1,6 @@
+import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { currentRegion, type Match } from './match.ts'
+import { currentEpoch, currentRegion, type Match } from './match.ts'
 import type { MatchListener, MatchMetrics, QueueSize } from './ports.ts'
 import {
   NO_TOTALS,
@@ -18,10 +19,11 @@ export interface QueueMonitorDeps {
   readonly waiting: (queue: string) => readonly Offer[]
   readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
+  readonly log: Logger
 }
 
 /**
- * Derives metrics and a report from this server's writes. Each write is counted by only one server, so the
+ * Derives metrics, log lines and a report from this server's writes. Each write is counted by only one server, so the
  * counts can be summed across servers.
  */
 export class QueueMonitor implements MatchListener {
@@ -42,7 +44,7 @@ export class QueueMonitor implements MatchListener {
   }
 
   matchChanged(match: Match, previous: Match | undefined): void {
-    const { metrics } = this.#deps
+    const { metrics, log } = this.#deps
     const { matchId, version, status, queue, startedAtMs, endReason } = match
     if (status === previous?.status) return
     if (status === 'void') {
@@ -52,9 +54,16 @@ export class QueueMonitor implements MatchListener {
     }
     if (startedAtMs === undefined) return
     const members = match.teams.flat()
-    if (endReason) metrics?.matchEnded(queue, endReason)
-    else if (status === 'placing') metrics?.failoverStarted(queue)
-    else if (previous?.startedAtMs === undefined) {
+    const region = currentRegion(match)
+    const fields = { match_id: matchId, queue, of_region: region, epoch: currentEpoch(match) || undefined }
+    if (endReason) {
+      log.info('match ended', { ...fields, end_reason: endReason })
+      metrics?.matchEnded(queue, endReason)
+    } else if (status === 'placing') {
+      log.info('match is failing over', fields)
+      metrics?.failoverStarted(queue)
+    } else if (previous?.startedAtMs === undefined) {
+      log.info('match started', { ...fields, players: members.length })
       metrics?.matchChanged(queue, 'started')
       for (const { queuedAtMs } of members) {
         // The timestamps can come from different servers, so clock skew could make the wait negative.
@@ -63,7 +72,6 @@ export class QueueMonitor implements MatchListener {
         this.#add(queue, { matched: 1, totalWaitMs: waitMs, maxWaitMs: waitMs })
       }
     }
-    const region = currentRegion(match)
     const recent = { matchId, version, status, queue, region, players: members.length, startedAtMs }
     this.#recentMatches = newestMatches([...this.#recentMatches, recent])
   }

@@ -3,6 +3,9 @@ export type WideningLimit = readonly [from: number, to: number]
 
 export const MAX_MATCH_PLAYERS = 100
 export const MAX_SKILL = 1_000_000
+export const MAX_TICKET_DATA_BYTES = 256
+/** The maximum size of the JSON that describes a game server. */
+export const MAX_SERVER_BYTES = 2 * 1024
 
 /** One entry of the MATCH_QUEUES file, with defaults applied. */
 export interface Queue {
@@ -20,6 +23,12 @@ export interface Queue {
   /** The allocator's URL, which can contain `{region}`. A queue without an allocator uses shared-state mode. */
   readonly allocator: string | undefined
   readonly allocatorTimeoutMs: number
+  /** How long a match waits for one game server. */
+  readonly allocationWaitMs: number
+  /** How long a game server must be silent before a player's report replaces it. */
+  readonly serverTimeoutMs: number
+  /** The URL that receives the `match.ended` webhook. */
+  readonly webhook: string | undefined
   readonly maxDurationMs: number
 }
 

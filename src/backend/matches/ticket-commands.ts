@@ -1,6 +1,17 @@
-import { MatchRejectedError } from './errors.ts'
+import { createHash } from 'node:crypto'
+import { CooldownError, MatchRejectedError } from './errors.ts'
+import { addMatch, cooldownMs } from './player-history.ts'
 import type { Queue } from './queue.ts'
-import { isOpen, type Offer, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
+import {
+  type ClosedStatus,
+  isOpen,
+  type Offer,
+  type Ticket,
+  type TicketRequest,
+  type TicketState,
+} from './ticket.ts'
+
+const DIGEST_LENGTH = 16
 
 export interface TicketCommand {
   readonly userId: string
@@ -13,27 +24,34 @@ export interface TicketCommand {
 
 export interface CreateTicket extends TicketCommand {
   readonly request: TicketRequest
+  /** Cooldowns do not apply to the tickets that a game server or an operator creates. */
+  readonly isFromBackend?: boolean | undefined
 }
 
 /**
  * Returns true if the command is a retry of this ticket's `PUT`, or if the command arrived after the ticket's `DELETE`.
  */
 export function isRepeat(ticket: Ticket, { number, request }: CreateTicket): boolean {
-  return (
-    ticket.number === number &&
-    (!ticket.request || JSON.stringify(ticket.request) === JSON.stringify(request))
-  )
+  return ticket.number === number && (!ticket.request || ticket.digest === digestOf(request))
 }
 
+/** `request` is the command's request after `beforeTicket`. */
 export function createTicket(
   current: TicketState | undefined,
   command: CreateTicket,
+  request: TicketRequest,
   queue: Queue,
   nowMs: number,
 ): Ticket {
+  const ticket = nextTicket(current, command, nowMs)
+  const { isFromBackend } = command
+  const waitSeconds = isFromBackend ? 0 : Math.ceil(cooldownMs(ticket.history, nowMs) / 1_000)
+  if (waitSeconds > 0) throw new CooldownError(waitSeconds)
   return {
-    ...nextTicket(current, command, nowMs),
-    request: command.request,
+    ...ticket,
+    request,
+    digest: digestOf(command.request),
+    isFromBackend,
     expiresAtMs: nowMs + queue.timeoutMs,
   }
 }
@@ -58,15 +76,15 @@ export function cancelTicket(
         ticket: current,
       },
     )
-  return closeTicket(current.ticket, 'canceled')
+  return closeTicket(current, 'canceled')
 }
 
 export function targetsCurrentTicket(current: TicketState | undefined, { number }: TicketCommand): boolean {
   return number === undefined || number === current?.ticket.number
 }
 
-export function closeTicket(ticket: Ticket, closed: 'canceled' | 'timed_out'): Ticket {
-  return { ...ticket, version: ticket.version + 1, closed }
+export function closeTicket(state: TicketState, closed: ClosedStatus): Ticket {
+  return { ...state.ticket, version: state.ticket.version + 1, closed, history: historyOf(state) }
 }
 
 export function claimTicket(offer: Offer, matchId: string): Ticket {
@@ -100,7 +118,22 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
       details,
     )
   // A new row's first version is the current time in microseconds. This keeps the new row from reusing the version
-  // numbers of an erased row.
+  // numbers of an erased or expired row.
   const version = current ? current.ticket.version + 1 : Math.floor(nowMs) * 1_000
-  return { userId, version, number, createdAtMs: nowMs, expiresAtMs: nowMs }
+  return {
+    userId,
+    version,
+    number,
+    createdAtMs: nowMs,
+    expiresAtMs: nowMs,
+    history: current && historyOf(current),
+  }
+}
+
+function historyOf({ ticket, match }: TicketState): Ticket['history'] {
+  return addMatch(ticket, match)
+}
+
+function digestOf(request: TicketRequest): string {
+  return createHash('sha256').update(JSON.stringify(request)).digest('base64url').slice(0, DIGEST_LENGTH)
 }

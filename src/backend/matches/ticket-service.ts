@@ -1,9 +1,9 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
+import type { GameServers } from './hosting/game-servers.ts'
 import type { Attempt, MatchRows } from './match-rows.ts'
-import type { MatchStarter } from './match-starter.ts'
-import { closeMatch, currentEpoch, leaveMatch, type Match, voidMatch } from './match.ts'
+import { leaveMatch, type Match, voidMatch } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queues } from './queue.ts'
 import {
@@ -15,7 +15,7 @@ import {
   type TicketCommand,
   ticketNotFound,
 } from './ticket-commands.ts'
-import { isClaimable, type TicketState } from './ticket.ts'
+import { isClaimable, type TicketRequest, type TicketState } from './ticket.ts'
 
 /**
  * If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed.
@@ -29,10 +29,20 @@ export interface TicketLeases {
   renew(state: TicketState): void
 }
 
+/** Runs before each ticket is created. It returns the request to store, or throws to reject the ticket. */
+export type TicketGuard = (
+  userId: string,
+  request: TicketRequest,
+  context: RequestContext,
+) => Promise<TicketRequest>
+
 export interface TicketServiceDeps {
   readonly queues: Queues
   readonly rows: MatchRows
-  readonly starter: Pick<MatchStarter, 'replaceEpoch'>
+  readonly gameServers: Pick<GameServers, 'stepMs' | 'advance'>
+  readonly guardTicket?: TicketGuard | undefined
+  /** Returns the region of the player's active session, if there is one. */
+  readonly findRegion: (userId: string, context: RequestContext) => Promise<string | undefined>
   readonly leases: TicketLeases
   readonly runtime: Runtime
 }
@@ -44,17 +54,21 @@ export class TicketService {
     this.#deps = deps
   }
 
-  async create(command: CreateTicket, { deadline }: RequestContext): Promise<TicketState> {
-    const { queues, rows, leases, runtime } = this.#deps
+  async create(command: CreateTicket, context: RequestContext): Promise<TicketState> {
+    const { queues, rows, guardTicket, findRegion, leases, runtime } = this.#deps
+    const { deadline } = context
     const queue = queues.get(command.request.queue)
     if (!queue)
       throw new MatchRejectedError('invalid_request', `The queue "${command.request.queue}" does not exist.`)
     leases.checkCapacity(command.userId)
+    let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
+    if (Object.keys(request.latenciesMs).length === 0)
+      request = { ...request, sessionRegion: await findRegion(command.userId, context) }
     try {
       const state = await rows.change(deadline, async (attempt) => {
         const current = await attempt.readTicket(command.userId)
         if (current && isRepeat(current.ticket, command)) return current
-        const ticket = createTicket(current, command, queue, runtime.wallNowMs())
+        const ticket = createTicket(current, command, request, queue, runtime.wallNowMs())
         return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace })
       })
       leases.renew(state)
@@ -74,15 +88,13 @@ export class TicketService {
 
   cancel(command: TicketCommand, { deadline }: RequestContext): Promise<TicketState> {
     return this.#deps.rows.change(deadline, async (attempt) => {
-      const current = await attempt.readTicket(command.userId)
+      let current = await attempt.readTicket(command.userId)
+      const nowMs = this.#deps.runtime.wallNowMs()
       if (current && targetsCurrentTicket(current, command)) {
-        if (current.status === 'canceled' || current.status === 'timed_out') return current
-        await releaseClaim(attempt, current)
+        if (current.ticket.closed) return current
+        current = await releaseClaim(attempt, current, nowMs)
       }
-      return attempt.writeTicket(
-        current?.ticket,
-        cancelTicket(current, command, this.#deps.runtime.wallNowMs()),
-      )
+      return attempt.writeTicket(current?.ticket, cancelTicket(current, command, nowMs))
     })
   }
 
@@ -95,8 +107,9 @@ export class TicketService {
       const current = await attempt.readTicket(userId)
       if (!current) return
       const { ticket, match, status } = current
-      if (match && status === 'matched') await attempt.writeMatch(match, leaveMatch(match, userId))
-      else await releaseClaim(attempt, current)
+      const nowMs = this.#deps.runtime.wallNowMs()
+      if (match && status === 'matched') await attempt.writeMatch(match, leaveMatch(match, userId, nowMs))
+      else await releaseClaim(attempt, current, nowMs)
       await attempt.deleteTicket(ticket)
     })
   }
@@ -115,12 +128,12 @@ export class TicketService {
    * does not affect the decision.
    */
   async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
-    const { queues, rows, starter } = this.#deps
+    const { rows, gameServers } = this.#deps
     const { ticket, match, status } = state
-    const overdueMs = unchangedMs - (match ? (queues.get(match.queue)?.allocatorTimeoutMs ?? 0) : 0)
+    const overdueMs = unchangedMs - (match ? gameServers.stepMs(match) : 0)
     if (overdueMs < ABANDONED_AFTER_MS) return false
     if (match?.status === 'placing')
-      await starter.replaceEpoch(match.matchId, 'placing', currentEpoch(match), deadline)
+      await gameServers.advance(match, { kind: 'timer' }, unchangedMs, deadline)
     else if (status === 'waiting' && ticket.matchId !== undefined && !match)
       await rows.insertMatch(voidMatch(ticket.matchId), deadline)
     else return false
@@ -132,8 +145,9 @@ export class TicketService {
  * Voids the match that claimed a waiting ticket. This function and the matcher race to insert the same match row. Only
  * one insert succeeds, so the ticket is either canceled or matched, but never both.
  */
-async function releaseClaim(attempt: Attempt, state: TicketState): Promise<void> {
+async function releaseClaim(attempt: Attempt, state: TicketState, nowMs: number): Promise<TicketState> {
   const { ticket, match, status } = state
-  if (status !== 'waiting' || ticket.matchId === undefined || isClaimable(state)) return
-  await attempt.writeMatch(match, match ? closeMatch(match, 'abandoned') : voidMatch(ticket.matchId))
+  if (status !== 'waiting' || ticket.matchId === undefined || isClaimable(state)) return state
+  const voided = match ? leaveMatch(match, ticket.userId, nowMs) : voidMatch(ticket.matchId)
+  return { ...state, match: await attempt.writeMatch(match, voided) }
 }

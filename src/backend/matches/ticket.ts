@@ -1,13 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { hasStarted, isActive, type Match } from './match.ts'
-
-/**
- * After this long, a ticket is treated as closed regardless of its stored status. The limit exceeds the maximum wait
- * plus the maximum match duration. It is also shorter than the TTL of a match row, so a ticket closes before its match
- * row expires. If an open ticket's match row is missing, the claim must therefore still be pending.
- */
-const MAX_TICKET_AGE_MS = 2 * 24 * 3_600_000
+import type { PlayerHistory } from './player-history.ts'
 
 /** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
@@ -19,9 +13,15 @@ export interface Ticket {
   readonly expiresAtMs: number
   /** Absent if the ticket was canceled before its `PUT` arrived. */
   readonly request?: TicketRequest
+  /** A hash of the request as its caller sent it, before `beforeTicket` changed it. It identifies a retry. */
+  readonly digest?: string
+  /** True if a game server or an operator created the ticket. */
+  readonly isFromBackend?: boolean | undefined
+  /** Includes this ticket's own match only if the ticket is closed. */
+  readonly history?: PlayerHistory | undefined
   /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
   readonly matchId?: string
-  readonly closed?: 'canceled' | 'timed_out'
+  readonly closed?: ClosedStatus
   /** Set only if this server decided to trace the `PUT`. A client cannot force tracing by sending trace headers. */
   readonly trace?: TraceContext | undefined
 }
@@ -32,6 +32,9 @@ export interface TicketRequest {
   readonly pool: string
   readonly party?: Party | undefined
   readonly latenciesMs: Readonly<Record<string, number>>
+  /** The region of the player's session. Set only if the request has no latencies. */
+  readonly sessionRegion?: string | undefined
+  readonly dataJson?: string | undefined
 }
 
 /** A party is identified by a hash. A member list would leave an erased user's ID in the other members' tickets. */
@@ -43,7 +46,8 @@ export interface Party {
 /** A waiting ticket, as it is sent to the matcher. */
 export type Offer = Ticket & { readonly request: TicketRequest }
 
-export type TicketStatus = 'waiting' | 'matched' | 'canceled' | 'timed_out'
+export type ClosedStatus = 'canceled' | 'timed_out' | 'rejected'
+export type TicketStatus = 'waiting' | 'matched' | ClosedStatus
 
 /** A ticket, the match that claimed it, and the status that is derived from both rows. */
 export interface TicketState {
@@ -57,10 +61,9 @@ export function toParty(userIds: readonly string[]): Party {
   return { key, size: userIds.length }
 }
 
-export function ticketState(ticket: Ticket, match: Match | undefined, nowMs: number): TicketState {
+export function ticketState(ticket: Ticket, match: Match | undefined): TicketState {
   if (ticket.closed) return { ticket, match: undefined, status: ticket.closed }
-  if (match && hasStarted(match)) return { ticket, match, status: 'matched' }
-  return { ticket, match, status: nowMs - ticket.createdAtMs < MAX_TICKET_AGE_MS ? 'waiting' : 'timed_out' }
+  return { ticket, match, status: match && hasStarted(match) ? 'matched' : 'waiting' }
 }
 
 /** Returns true if the ticket is waiting and no match holds a claim on it. */

@@ -28,6 +28,11 @@ const RENEWAL_NAME = 'secret_renewal'
  */
 const PROTECTED_NAME = 'protected'
 
+/** Returns the stored value. If there is none yet, stores `generated`. */
+export async function openValue(values: ClusterValues, name: string, generated: string): Promise<string> {
+  return (await values.read(name)) ?? (await values.replace(name, undefined, generated)) ?? generated
+}
+
 export async function isProtected(values: ClusterValues): Promise<boolean> {
   return (await values.read(PROTECTED_NAME)) !== undefined
 }
@@ -101,9 +106,7 @@ export class ClusterSecret {
     runtime: Runtime,
     log: Logger,
   ): Promise<ClusterSecret> {
-    const stored =
-      (await values.read(SECRET_NAME)) ?? (await values.replace(SECRET_NAME, undefined, generated))
-    return new ClusterSecret(values, stored ?? generated, runtime, log)
+    return new ClusterSecret(values, await openValue(values, SECRET_NAME, generated), runtime, log)
   }
 
   /**

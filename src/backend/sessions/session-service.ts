@@ -138,6 +138,12 @@ export class SessionService {
     return this.#store.listByUser({ ...query, nowMs: this.#runtime.wallNowMs() }, context.deadline)
   }
 
+  /** Returns the region of the user's newest session, if that session is active. */
+  async findRegion(userId: string, context: RequestContext): Promise<string | undefined> {
+    const [session] = (await this.listByUser({ userId, limit: 1 }, context)).sessions
+    return session?.status === 'active' ? session.region : undefined
+  }
+
   countActive(region: string, context: RequestContext): Promise<number> {
     return this.#store.countActive(region, context.deadline)
   }

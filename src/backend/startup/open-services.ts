@@ -4,14 +4,15 @@ import type { Logger } from '../../base/logger-port.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
 import type { ServerConfig } from '../config/server-config.ts'
-import { HttpAllocator } from '../forwarding/http-allocator.ts'
+import { StudioClient } from '../forwarding/studio-client.ts'
 import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
-import { emitSessionEvents, guardStarts, type Hooks } from '../hooks.ts'
+import { emitSessionEvents, guardStarts, guardTickets, type Hooks } from '../hooks.ts'
 import { acceptWebSocket } from '../live/web-sockets.ts'
 import { detectPublicUrl } from './public-url.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
-import { openAccess } from './open-access.ts'
+import { generateSecret, openAccess } from './open-access.ts'
 import { openStore } from './open-store.ts'
+import { openValue } from '../regions/cluster-secret.ts'
 import type { StoreEvents } from '../sessions/ports.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
 import { createMetrics } from '../telemetry/metrics.ts'
@@ -29,7 +30,7 @@ interface ServerState {
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
 export async function openServices(
   config: ServerConfig,
-  { beforeStart, onSessionEvent }: Hooks,
+  { beforeStart, beforeTicket, onSessionEvent }: Hooks,
   { log, lifecycle, port, isStopping }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
@@ -49,7 +50,7 @@ export async function openServices(
   const values = store.clusterValues
   const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
-  const allocator = new HttpAllocator(webhookSecrets)
+  const studio = new StudioClient(webhookSecrets)
 
   return {
     ...access,
@@ -66,7 +67,11 @@ export async function openServices(
     matchmaking: {
       queues,
       store: store.matches,
-      allocator,
+      allocator: studio,
+      webhooks: studio,
+      // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
+      tokenKey: await openValue(values, 'server_token_key', generateSecret()),
+      guardTicket: beforeTicket && guardTickets(beforeTicket),
       metrics: metrics.matches,
       tracer,
     },

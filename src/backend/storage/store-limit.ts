@@ -56,7 +56,7 @@ export class StoreLimit {
   readonly #admitted = new WeakSet<Deadline>()
   #inFlight = 0
   #overloadedAtMs = -Infinity
-  #shedHighAtMs = -Infinity
+  #lastHighShedAtMs = -Infinity
 
   /** `idleMs` returns the total time that the event loop has been idle. */
   constructor(runtime: Runtime, log: Logger, idleMs = () => runtime.monotonicNowMs()) {
@@ -78,9 +78,14 @@ export class StoreLimit {
     return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
   }
 
+  /** When a keep-alive, a heartbeat or another high-priority call was last shed. */
+  get lastHighShedAtMs(): number {
+    return this.#lastHighShedAtMs
+  }
+
   /** True if keep-alives or other high-priority calls have recently been shed. */
   get isSheddingHighPriority(): boolean {
-    return this.#runtime.monotonicNowMs() - this.#shedHighAtMs < OVERLOAD_MEMORY_MS
+    return this.#runtime.monotonicNowMs() - this.#lastHighShedAtMs < OVERLOAD_MEMORY_MS
   }
 
   /** Returns the number of calls that are queued, or that have ever been shed, by priority. */
@@ -156,7 +161,7 @@ export class StoreLimit {
 
   #shed(queue: Queue): Promise<never> {
     queue.shed += 1
-    if (queue === this.#queues.high) this.#shedHighAtMs = this.#runtime.monotonicNowMs()
+    if (queue === this.#queues.high) this.#lastHighShedAtMs = this.#runtime.monotonicNowMs()
     this.#recordOverload()
     return Promise.reject(SHED)
   }

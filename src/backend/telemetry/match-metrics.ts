@@ -23,6 +23,12 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'to_region',
     'outcome',
   )
+  const webhooks = queueCounter(
+    'webhooks_total',
+    'Attempts to deliver a match result, by outcome.',
+    'outcome',
+  )
+  const waitingForCapacity = new Map<string, number>()
   const offers = queueCounter(
     'offer_batches_total',
     'Batches of tickets that this server sent to a matcher or received as a matcher.',
@@ -45,6 +51,9 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     failoverStarted: (queue) => failovers.inc(label(queue)),
     allocatorCalled: (queue, region, outcome) =>
       allocations.inc({ ...label(queue), to_region: region, outcome }),
+    waitingForCapacity: (queue, change) =>
+      void waitingForCapacity.set(queue, (waitingForCapacity.get(queue) ?? 0) + change),
+    webhookSent: (queue, outcome) => webhooks.inc({ ...label(queue), outcome }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),
     observe(names, size) {
@@ -55,12 +64,19 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
       gauges('queue_oldest_wait_seconds', 'Age of the oldest ticket in gamemesh_queue_size.', 'queue', () =>
         names.map((queue) => [queue, size(queue).oldestWaitMs / 1000] as const),
       )
+      gauges(
+        'matches_waiting_for_capacity',
+        'Running matches that found no free game server and will retry from this server.',
+        'queue',
+        () => names.map((queue) => [queue, waitingForCapacity.get(queue) ?? 0] as const),
+      )
       // Initialize each counter to 0. Otherwise, Prometheus's `rate` function would miss the first increment, and the
       // alert on that rate would not fire.
       for (const queue of names) {
         waits.zero({ queue })
         rounds.inc({ queue }, 0)
         for (const event of ['proposed', 'started']) matches.inc({ queue, event }, 0)
+        for (const outcome of ['overdue', 'dropped']) webhooks.inc({ queue, outcome }, 0)
         for (const direction of ['sent', 'received']) offers.inc({ queue, direction }, 0)
       }
     },

@@ -31,8 +31,9 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const sessions = composeSessions(deps, events, cluster)
   const role = composeRole(deps, cluster, sessions)
   const players = new PlayerService(deps.players, runtime, [events, cluster.publisher])
+  const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
-    { ...deps.matchmaking, region: config.region, storeLimit, runtime, log },
+    { ...deps.matchmaking, region: config.region, storeLimit, findRegion, runtime, log },
     cluster,
   )
   const feeds = composeLiveFeeds(deps, events, { auth, cluster, sessions, role, players, matchmaking })

@@ -109,10 +109,12 @@ function limitMatchStore(store: MatchStore, run: Run): MatchStore {
       ),
     deleteTicket: (userId, expected, deadline) =>
       run('delete_ticket', 'normal', deadline, () => store.deleteTicket(userId, expected, deadline)),
-    addReport: (matchId, epoch, userId, deadline) =>
-      run('add_report', 'normal', deadline, () => store.addReport(matchId, epoch, userId, deadline)),
-    listReports: (matchId, epoch, deadline) =>
-      run('list_reports', 'normal', deadline, () => store.listReports(matchId, epoch, deadline)),
+    putEntry: (table, partition, entry, deadline) =>
+      run(`write_${table}`, 'normal', deadline, () => store.putEntry(table, partition, entry, deadline)),
+    listEntries: (table, partition, after, limit, deadline) =>
+      run(`read_${table}`, 'normal', deadline, () =>
+        store.listEntries(table, partition, after, limit, deadline),
+      ),
   }
 }
 

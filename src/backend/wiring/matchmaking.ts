@@ -3,19 +3,31 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundTracer } from '../../base/tracer-port.ts'
 import type { ChangePublisher } from '../live/change-events.ts'
 import { FollowedTickets, type TicketPosition } from '../live/followed-tickets.ts'
+import { BackgroundTasks } from '../matches/background-tasks.ts'
+import { GameServers } from '../matches/hosting/game-servers.ts'
+import { Heartbeats } from '../matches/hosting/heartbeats.ts'
 import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
 import { MatchStarter } from '../matches/match-starter.ts'
 import type { Match } from '../matches/match.ts'
-import { Matchmaker, type MatchmakerDeps } from '../matches/matchmaker.ts'
+import { Matchmaker } from '../matches/matchmaker.ts'
 import { OfferSender, parseOffers, queuesDigest, selectMatcher } from '../matches/offers.ts'
-import type { Allocator, MatchListener, MatchMetrics, MatchStore } from '../matches/ports.ts'
+import type { Allocator, MatchListener, MatchMetrics, MatchStore, WebhookClient } from '../matches/ports.ts'
 import { QueueMonitor } from '../matches/queue-monitor.ts'
 import { mergeReports, type QueueOverview, type QueueReport } from '../matches/queue-report.ts'
 import type { Queues } from '../matches/queue.ts'
-import { TicketService } from '../matches/ticket-service.ts'
+import {
+  type TicketGuard,
+  type TicketLeases,
+  TicketService,
+  type TicketServiceDeps,
+} from '../matches/ticket-service.ts'
+import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
+import { ResultSender } from '../matches/webhooks/result-sender.ts'
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import type { RegionHealth } from '../regions/failover/region-health.ts'
+import type { StoreLimit } from '../storage/store-limit.ts'
 
 /** The parts of matchmaking that differ between production and the simulation. */
 export interface MatchmakingPorts {
@@ -23,13 +35,18 @@ export interface MatchmakingPorts {
   readonly queues: Queues
   readonly store: MatchStore
   readonly allocator: Allocator
+  readonly webhooks: WebhookClient
+  /** The cluster-wide key for the second signature of server tokens. */
+  readonly tokenKey: string
+  readonly guardTicket?: TicketGuard | undefined
   readonly metrics?: MatchMetrics | undefined
   readonly tracer?: BackgroundTracer | undefined
 }
 
 export interface MatchmakingDeps extends MatchmakingPorts {
   readonly region: string
-  readonly storeLimit: MatchmakerDeps['storeLimit']
+  readonly storeLimit: Pick<StoreLimit, 'current' | 'lastHighShedAtMs'>
+  readonly findRegion: TicketServiceDeps['findRegion']
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -37,6 +54,7 @@ export interface MatchmakingDeps extends MatchmakingPorts {
 /** The parts of the cluster feature that matchmaking needs. */
 export interface MatchmakingCluster {
   readonly servers: Pick<KnownServers, 'list'>
+  readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
   readonly discovery: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
   readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
 }
@@ -52,43 +70,62 @@ export type MatchmakingFeature = ReturnType<typeof composeMatchmaking>
  */
 export function composeMatchmaking(
   deps: MatchmakingDeps,
-  { servers, discovery, publisher }: MatchmakingCluster,
+  { servers, regionHealth, discovery, publisher }: MatchmakingCluster,
 ) {
-  const { queues, store, storeLimit, allocator, metrics, tracer, runtime, log } = deps
+  const { queues, store, storeLimit, metrics, runtime, log } = deps
   const isEnabled = queues.size > 0
   const digest = queuesDigest(queues)
 
-  const monitor = new QueueMonitor({
+  const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
+  const listener = matchListener(
+    monitor,
+    (match) => sender.matchChanged(match),
+    (userId, position, match) => {
+      followedTickets.changed(userId, position, match)
+      publisher.ticketChanged(userId, position)
+    },
+  )
+  const rows = new MatchRows({ store, listener, runtime })
+  const tasks = new BackgroundTasks(runtime, log, deps.tracer)
+  const gameServers = new GameServers({
+    ...deps,
+    rows,
+    tasks,
+    regions: () => availableRegions(servers, deps.region),
+  })
+  const starter = new MatchStarter({ rows, gameServers, tasks, metrics, runtime })
+  const matchmaker: Matchmaker = new Matchmaker({
     queues,
-    waiting: (queue) => matchmaker.waiting(queue),
+    starter,
+    gameServers,
+    storeLimit,
     metrics,
     runtime,
   })
-  const listener = matchListener(monitor, (userId, position, match) => {
-    followedTickets.changed(userId, position, match)
-    publisher.ticketChanged(userId, position)
-  })
-  const rows = new MatchRows({ store, listener, runtime })
-  const regions = () => availableRegions(servers, deps.region)
-  const starter = new MatchStarter({ queues, rows, allocator, regions, metrics, tracer, runtime, log })
-  const matchmaker: Matchmaker = new Matchmaker({ queues, starter, storeLimit, metrics, runtime })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
-  const tickets: TicketService = new TicketService({
-    queues,
-    rows,
-    starter,
-    leases: {
-      checkCapacity: (userId) => followedTickets.checkCapacity(userId),
-      renew: (state) => isEnabled && followedTickets.renew(state),
-    },
-    runtime,
-  })
+  const leases: TicketLeases = {
+    checkCapacity: (userId) => followedTickets.checkCapacity(userId),
+    renew: (state) => isEnabled && followedTickets.renew(state),
+  }
+  const tickets = new TicketService({ ...deps, rows, gameServers, leases })
   const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
-  const matches = new MatchService({ rows, store, starter, runtime })
+  const storeAvailableSinceMs = () =>
+    Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
+  const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
+  const matches = new MatchService({ queues, rows, gameServers, heartbeats, runtime })
+  const sender: ResultSender = new ResultSender({ ...deps, rows, tasks })
+  const isAssigned = (shard: string) => selectMatcher(shard, digest, discovery.members())?.isSelf ?? true
+  const outbox = new OutboxSweep({ queues, store, rows, sender, isAssigned, tasks, runtime })
   const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
 
   return {
-    appDeps: { queues, queueOverview: sharedOverview(discovery, queueReport), tickets, matches },
+    appDeps: {
+      queues,
+      queueOverview: sharedOverview(discovery, queueReport),
+      tickets,
+      matches,
+      tokenKey: deps.tokenKey,
+    },
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
     receiveOffers,
@@ -97,18 +134,20 @@ export function composeMatchmaking(
       if (!isEnabled) return
       followedTickets.start()
       matchmaker.start()
+      outbox.start()
     },
     async stop(): Promise<void> {
       followedTickets.stop()
       await matchmaker.stop()
-      await starter.stop()
+      await tasks.stop()
     },
   }
 }
 
-/** Counts each change, and calls `notify` for each player who can see it. */
+/** Counts each change, sends the result of a match that has ended, and calls `notify` for each player who can see the change. */
 function matchListener(
   monitor: QueueMonitor,
+  sendResult: (match: Match) => void,
   notify: (userId: string, position: TicketPosition, match?: Match) => void,
 ): MatchListener {
   return {
@@ -118,6 +157,7 @@ function matchListener(
     },
     matchChanged(match, previous) {
       monitor.matchChanged(match, previous)
+      sendResult(match)
       if (isSave(match, previous)) return
       for (const { userId, ticketVersion } of match.teams.flat())
         notify(userId, [ticketVersion, match.version], match)

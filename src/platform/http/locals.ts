@@ -16,9 +16,10 @@ export interface RequestLocals {
   caller: Caller
   /** True if the route authenticates its caller. */
   isProtectedRoute?: boolean
-  /** The user and session IDs for the request's log line. Handlers set each ID as soon as it is known. */
+  /** The IDs for the request's log line. Handlers set each ID as soon as it is known. */
   userId?: string
   sessionId?: string
+  matchId?: string
   /**
    * With `quiet`, the request is logged at debug level unless it fails. With `off`, the request produces no log line
    * and no metrics.

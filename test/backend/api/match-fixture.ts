@@ -3,6 +3,7 @@ import supertest from 'supertest'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import type { MeshEvents } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import { parseRegistryRows } from '../../../src/backend/regions/discovery/server-registry.ts'
+import type { MatchmakingPorts } from '../../../src/backend/wiring/matchmaking.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { memoryMatchPorts, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
 import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
@@ -26,13 +27,17 @@ const QUEUES = testQueues(
 )
 
 /** A running main server on virtual time, with the queues `duel`, `trios`, `ranked` and `hosted`. */
-export function matchServer(cluster: 'protected' | 'open' = 'protected') {
+export function matchServer(
+  cluster: 'protected' | 'open' = 'protected',
+  ports: Partial<MatchmakingPorts> = {},
+) {
   const allocations: AllocationRequest[] = []
-  const allocate = async (_url: string, request: AllocationRequest) => ({ port: allocations.push(request) })
+  const allocate = async (_url: string, request: AllocationRequest) =>
+    ({ kind: 'ready', server: { port: allocations.push(request) } }) as const
   const store = memoryMatchStore()
   let events: MeshEvents
   const server = newMain({}, cluster === 'protected' ? PLAYER_KEY : undefined, {
-    matchmaking: memoryMatchPorts({ queues: QUEUES, store, allocator: { allocate } }),
+    matchmaking: memoryMatchPorts({ queues: QUEUES, store, allocator: { allocate }, ...ports }),
     registry: { read: async () => parseRegistryRows([]), renewLease: async () => {}, put: async () => {} },
     openMesh: async (opened) => {
       events = opened

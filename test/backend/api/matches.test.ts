@@ -1,13 +1,18 @@
-import { describe, expect, it } from '@jest/globals'
-import { matchResponse, stateProblem } from '../../../src/backend/api/schemas/match.ts'
-import { serverToken } from '../../../src/backend/matches/tokens.ts'
+import { describe, expect, it, jest } from '@jest/globals'
+import {
+  allocationRequest,
+  matchListResponse,
+  matchResponse,
+  stateProblem,
+} from '../../../src/backend/api/schemas/match.ts'
+import { serverToken } from '../../../src/backend/matches/hosting/tokens.ts'
 import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
 import { httpRuntime, SESSION_ID } from './fixture.ts'
 import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
 
 /** A string that is exactly 16 KiB as JSON in UTF-8. */
 const LARGEST_STATE = 'é'.repeat(8_191)
-const FORGED_TOKEN = serverToken('a guess', 1)
+const FORGED_TOKEN = serverToken('a guess', SESSION_ID, 'another guess', 1)
 const nestedArrays = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)
 
 async function runningMatch(queue: 'duel' | 'hosted', cluster: 'protected' | 'open' = 'protected') {
@@ -131,8 +136,8 @@ describe('access to matches', () => {
     ['a member', 'hosted', 'protected', ALICE, [200, 403, 403, 200, 200]],
     ['another member', 'hosted', 'protected', BOB, [200, 403, 403, 403, 403]],
     ['another player', 'duel', 'protected', MALLORY, [404, 404, 404, 403, 403]],
-    ['a game server', 'duel', 'protected', GAME_SERVER, [200, 403, 403, 403, 200]],
-    ['a game server', 'duel', 'open', GAME_SERVER, [200, 403, 403, 403, 200]],
+    ['a game server', 'duel', 'protected', GAME_SERVER, [200, 403, 403, 400, 200]],
+    ['a game server', 'duel', 'open', GAME_SERVER, [200, 403, 403, 400, 200]],
     ['an operator', 'hosted', 'protected', OPERATOR, [200, 200, 200, 200, 200]],
     ['a read-only operator', 'hosted', 'open', READER, [200, 403, 403, 403, 403]],
     ['an anonymous caller', 'duel', 'open', undefined, [200, 200, 200, 400, 200]],
@@ -160,25 +165,66 @@ describe('access to matches', () => {
     expect((await send(BOB, `POST ${path}/leave`)).body.left).toEqual(['bob'])
   })
 
-  it('[MATCH-45] does not let one anonymous report trigger a failover', async () => {
+  it('[MATCH-45] treats an anonymous report as a member’s report', async () => {
     const { send, advance, path, allocations } = await runningMatch('hosted', 'open')
     const report = (fields: object) => send(undefined, `POST ${path}/unreachable`, { epoch: 1, ...fields })
     await report({}).expect(400)
     await report({ user_id: 'mallory' }).expect(404)
     expect((await report({ user_id: 'alice' })).body.epoch).toBe(1)
-    expect((await report({ user_id: 'bob' })).body.epoch).toBe(2)
+    expect((await report({ user_id: 'bob' })).body.epoch).toBe(1)
+    await send(OPERATOR, `POST ${path}/unreachable`, { epoch: 1 }).expect(200)
     await advance(0)
     const alice = allocations[1]?.teams.flat().find(({ user_id }) => user_id === 'alice')
     const { body } = await report({ user_id: 'alice' })
     expect(body).toMatchObject({ server: { port: 2 }, join_token: alice?.join_token })
   })
 
-  it('[MATCH-45] lets an operator report an unreachable server on behalf of a member, or trigger a failover immediately', async () => {
+  it.each([
+    ['an operator', OPERATOR],
+    ['a fleet manager', GAME_SERVER],
+  ])(
+    '[MATCH-45] lets %s report on behalf of a member, or trigger a failover immediately',
+    async (_who, token) => {
+      const { send, path } = await runningMatch('hosted')
+      const report = (fields: object) => send(token, `POST ${path}/unreachable`, { epoch: 1, ...fields })
+      expect((await report({ user_id: 'alice' })).body).toMatchObject({ state: null, epoch: 1 })
+      expect((await report({})).body).toMatchObject({ state: null, epoch: 2 })
+    },
+  )
+
+  it('[MATCH-98] shows a player’s history to that player and to operators, without states or tokens', async () => {
     const { send, path } = await runningMatch('hosted')
-    const report = (fields: object) => send(OPERATOR, `POST ${path}/unreachable`, { epoch: 1, ...fields })
-    expect((await report({ user_id: 'alice' })).body).toMatchObject({ state: null, epoch: 1 })
-    expect((await report({})).body).toMatchObject({ state: null, epoch: 2 })
+    await send(MALLORY, 'GET /game/players/alice/matches').expect(403)
+    for (const token of [ALICE, READER]) {
+      const { body, text } = await send(token, 'GET /game/players/alice/matches').expect(200)
+      expect(matchListResponse.parse(body).matches).toMatchObject([{ match_id: path.split('/').at(-1) }])
+      expect(text).not.toMatch(/token|state/)
+    }
   })
+})
+
+it('[MATCH-98] the log has one line each for a match’s start, failover and end, and request lines name the match', async () => {
+  const { send, path, lines, advance } = await runningMatch('hosted')
+  await send(OPERATOR, `POST ${path}/unreachable`, { epoch: 1 })
+  await advance(0)
+  await send(OPERATOR, `POST ${path}/end`)
+  const messages = lines
+    .filter((line) => path.endsWith(String(line['match_id'])))
+    .map(({ message }) => message)
+  expect(messages).toEqual(['match started', 'match is failing over', 'request', 'match ended', 'request'])
+})
+
+it('[MATCH-97] the allocator receives a ticket’s data, but the other players do not', async () => {
+  const { send, advance, allocations } = matchServer()
+  await send(ALICE, 'PUT /game/players/alice/ticket', { queue: 'hosted', data: { hero: 'mage' } })
+  await send(BOB, 'PUT /game/players/bob/ticket', { queue: 'hosted' })
+  await advance(1_000)
+  const members = allocationRequest.parse(allocations[0]).teams.flat()
+  expect(Object.fromEntries(members.map((member) => [member.user_id, member.data]))).toEqual({
+    alice: { hero: 'mage' },
+    bob: null,
+  })
+  expect((await send(BOB, 'GET /game/players/bob/ticket')).text).not.toContain('mage')
 })
 
 describe.each(['protected', 'open'] as const)('a server token (%s cluster)', (cluster) => {
@@ -196,7 +242,7 @@ describe.each(['protected', 'open'] as const)('a server token (%s cluster)', (cl
     await send(hostToken, `GET /game/matches/${SESSION_ID}`).expect(401)
   })
 
-  it('[MATCH-46] cannot read the state of the game server that replaced it', async () => {
+  it('[MATCH-46] learns nothing about the game server that replaced it', async () => {
     const { send, advance, path, hostToken, allocations } = await runningMatch('hosted', cluster)
     const save = { state_version: 0, state: 'old', update_id: 'first' }
     await send(hostToken, `PUT ${path}/state`, save).expect(200)
@@ -204,35 +250,40 @@ describe.each(['protected', 'open'] as const)('a server token (%s cluster)', (cl
     await advance(1_000)
     const successor = allocations[1]?.server_token
     await send(successor, `PUT ${path}/state`, { state_version: 1, state: 'hidden cards' }).expect(200)
-    const read = await send(hostToken, `GET ${path}`).expect(200)
+    await send(hostToken, `GET ${path}`).expect(409)
+    await send(successor, `POST ${path}/end`, { result: 'hidden result' }).expect(200)
     const retry = await send(hostToken, `PUT ${path}/state`, save).expect(200)
-    expect(read.text + retry.text).not.toContain('hidden cards')
+    expect(retry.text).not.toMatch(/hidden|port/)
   })
 
   it('[MATCH-46] cannot trigger a failover', async () => {
     const { send, path, hostToken } = await runningMatch('hosted', cluster)
-    await send(hostToken, `POST ${path}/unreachable`, { epoch: 1 }).expect(cluster === 'open' ? 400 : 401)
+    await send(hostToken, `POST ${path}/unreachable`, { epoch: 1 }).expect(cluster === 'open' ? 400 : 403)
+  })
+
+  it('[MATCH-46] can send heartbeats and remove a member', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted', cluster)
+    await send(OPERATOR, `POST ${path}/heartbeat`).expect(403)
+    await send(undefined, `POST ${path}/ready`, { server: 1 }).expect(401)
+    await send(hostToken, `POST ${path}/leave`, { user_id: 'bob' }).expect(200)
+    const { body } = await send(hostToken, `POST ${path}/heartbeat`).expect(200)
+    expect(matchResponse.parse(body)).toMatchObject({ status: 'running', left: ['bob'] })
+  })
+
+  it('[MATCH-91] cannot report a missing or oversized server as ready', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted', cluster)
+    for (const server of [undefined, null, 'я'.repeat(1_024)]) {
+      const { body } = await send(hostToken, `POST ${path}/ready`, { server })
+      expect(body).toMatchObject({ status: 400, errors: [{ path: 'server' }] })
+    }
   })
 })
 
-describe('the rate limit for server tokens', () => {
-  async function countUntilLimited(request: () => PromiseLike<{ status: number }>): Promise<number> {
-    let count = 0
-    while (count < 200 && (await request()).status !== 429) count += 1
-    return count
-  }
-
-  it('[MATCH-47] blocks forged tokens without blocking a verified token from the same address', async () => {
-    const { send, path, hostToken } = await runningMatch('hosted')
-    await send(hostToken, `GET ${path}`).expect(200)
-    let guesses = 0
-    expect(await countUntilLimited(() => send(serverToken(String(++guesses), 1), `GET ${path}`))).toBe(100)
-    expect(await countUntilLimited(() => send(hostToken, `GET ${path}`))).toBe(100)
-  })
-
-  it('[MATCH-47] applies the same body-size cost to a forged token as to a player token', async () => {
-    const { send, path } = await runningMatch('hosted')
-    const update = { state_version: 0, state: LARGEST_STATE }
-    expect(await countUntilLimited(() => send(FORGED_TOKEN, `PUT ${path}/state`, update))).toBe(20)
-  })
+it('[MATCH-47] forged server tokens cost no store read, and do not use up a real token’s rate limit', async () => {
+  const { send, path, hostToken, store } = await runningMatch('hosted')
+  const read = jest.spyOn(store, 'read')
+  for (let guess = 0; guess < 150; guess++) await send(FORGED_TOKEN, `POST ${path}/end`, '{').expect(401)
+  expect(read).not.toHaveBeenCalled()
+  for (let count = 0; count < 100; count++) await send(hostToken, `GET ${path}`).expect(200)
+  await send(hostToken, `GET ${path}`).expect(429)
 })

@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { ticketProblem, ticketResponse } from '../../../src/backend/api/schemas/match.ts'
+import { type BeforeTicket, guardTickets } from '../../../src/backend/hooks.ts'
 import { fixture } from './fixture.ts'
 import { ALICE, BOB, GAME_SERVER, matchServer, OPERATOR, READER } from './match-fixture.ts'
 
@@ -23,6 +24,7 @@ describe('PUT /game/players/{player_id}/ticket', () => {
     ['party', { party: ['alice', 'bob', 'carol', 'dave'] }],
     ['party.1', { party: ['alice', ''] }],
     ['number', { number: 0 }],
+    ['data', { data: 'я'.repeat(128) }],
     ['latencies_ms.eu', { latencies_ms: { eu: -1 } }],
   ])('[MATCH-40] rejects an invalid %s without creating a ticket: %j', async (path, fields) => {
     const { send } = matchServer()
@@ -61,6 +63,64 @@ describe('PUT /game/players/{player_id}/ticket', () => {
     const { body: ticket } = await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })
     const { body } = await send(ALICE, `PUT ${TICKET}`, { queue: 'duel', ...fields })
     expect(ticketProblem.parse(body)).toMatchObject({ status, code, ticket })
+  })
+})
+
+describe('the beforeTicket hook', () => {
+  const withHook = (hook: BeforeTicket) => matchServer('protected', { guardTicket: guardTickets(hook) })
+
+  it('[MATCH-97] replaces the skill and data, and a retry is still recognized', async () => {
+    let calls = 0
+    const { send, advance, allocations } = withHook(({ data }) => ({ skill: ++calls, data: { sent: data } }))
+    const request = { queue: 'hosted', number: 1, skill: 999_999, data: 'mage' }
+    const { body } = await send(ALICE, `PUT ${TICKET}`, request).expect(201)
+    await send(ALICE, `PUT ${TICKET}`, request).expect(201, body)
+    await send(BOB, 'PUT /game/players/bob/ticket', { queue: 'hosted' })
+    await advance(1_000)
+    expect(allocations[0]?.teams.flat()).toContainEqual(
+      expect.objectContaining({ skill: 1, data: { sent: 'mage' } }),
+    )
+  })
+
+  it.each<[string, BeforeTicket, number, string]>([
+    [
+      'rejects it',
+      () => Promise.reject(Object.assign(new Error('banned'), { status: 403, expose: true })),
+      403,
+      'rejected',
+    ],
+    ['throws', () => JSON.parse('{'), 500, 'hook_failed'],
+    ['returns a fractional skill', () => ({ skill: 1.5 }), 500, 'hook_failed'],
+    ['returns too much data', () => ({ data: 'x'.repeat(255) }), 500, 'hook_failed'],
+  ])('[MATCH-97] prevents the ticket if it %s', async (_what, hook, status, code) => {
+    const { send } = withHook(hook)
+    expect((await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })).body).toMatchObject({ status, code })
+    await send(ALICE, `GET ${TICKET}`).expect(404)
+  })
+})
+
+it('[MATCH-24] a ticket without latencies records the region of its player’s session', async () => {
+  const { send, store, appDeps, advance } = matchServer()
+  await advance(5_000)
+  await send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
+  await send(GAME_SERVER, `PUT ${TICKET}`, { queue: 'ranked' }).expect(201)
+  const stored = await store.read('tickets', 'alice', 'serial', appDeps.runtime.deadline(1_000))
+  expect(JSON.parse(stored?.data ?? '').request).toMatchObject({ sessionRegion: 'main' })
+})
+
+it('[MATCH-96] a player who left early gets 429 with Retry-After, but the backend can still queue that player', async () => {
+  const { send, advance } = matchServer()
+  await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })
+  await send(BOB, 'PUT /game/players/bob/ticket', { queue: 'duel' })
+  await advance(1_000)
+  const { match } = (await send(ALICE, `GET ${TICKET}`)).body
+  await send(ALICE, `POST /game/matches/${match.match_id}/leave`).expect(200)
+  const { body } = await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })
+    .expect(429)
+    .expect('retry-after', '5')
+  expect(body.code).toBe('cooldown')
+  expect((await send(GAME_SERVER, `PUT ${TICKET}`, { queue: 'duel' })).body).toMatchObject({
+    from_backend: true,
   })
 })
 

@@ -4,7 +4,7 @@ import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
 import request from 'supertest'
 import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
-import { serverToken } from '../../../src/backend/matches/tokens.ts'
+import { serverToken } from '../../../src/backend/matches/hosting/tokens.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../api/fixture.ts'
 import { Client } from '../live/feeds-fixture.ts'
@@ -30,7 +30,6 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['an operator of another cluster', clusterCredentials('another').issue('operator', 'eve'), undefined],
   ['an expired game server', credentials.issue('game-server', 'arena', { expiresAtMs: 1 }), undefined],
   ['main of another region', credentials.issue('forward', 'us'), undefined],
-  ['a forged server token', serverToken('a guess', 1), undefined],
   ['a player', player({}), 'player'],
   ['a game server', credentials.issue('game-server', 'arena'), 'game-server'],
   ['a region', credentials.issue('register', 'eu'), 'region'],
@@ -55,9 +54,6 @@ const operations: Operation[] = described.map(([path, method, operation]) => ({
   path: path.replace(/{(session|match)_id}/, SESSION_ID).replace('{player_id}', 'alice'),
   callers: operation['x-callers'],
 }))
-
-/** The routes that take a server token get a valid body, because the token is verified only after the body. */
-const bodyFor = (path: string) => (path.endsWith('/state') ? '{"state_version":0,"state":null}' : '{}')
 
 function send(app: Express, method: string, path: string, headers: Record<string, string>, body?: string) {
   const test = request(app)[method.toLowerCase() as 'get'](path).set(headers)
@@ -98,15 +94,17 @@ describe('every route of a protected server', () => {
     const headers = bearer(token)
     for (const operation of operations) {
       const { method, path } = operation
-      const response = await send(
-        main.app,
-        method,
-        path,
-        headers,
-        method === 'GET' ? undefined : bodyFor(path),
-      )
+      const response = await send(main.app, method, path, headers, method === 'GET' ? undefined : '{}')
       const rejection = [401, 403].includes(response.status) ? response.status : undefined
       expect([method, path, rejection]).toEqual([method, path, expectedRejection(operation, kind)])
+    }
+  })
+
+  it('[MATCH-46] responds to a server token with 403 unless it accepts one, and then with 401 to a forgery', async () => {
+    const headers = bearer(serverToken('a guess', SESSION_ID, 'another guess', 1))
+    for (const { method, path, callers } of operations.filter((operation) => operation.callers)) {
+      const { status } = await send(main.app, method, path, headers)
+      expect([method, path, status]).toEqual([method, path, callers?.includes('server-token') ? 401 : 403])
     }
   })
 

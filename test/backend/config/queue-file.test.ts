@@ -36,6 +36,9 @@ describe('the MATCH_QUEUES file', () => {
       ticketsBy: 'player',
       allocator: undefined,
       allocatorTimeoutMs: 5_000,
+      allocationWaitMs: 120_000,
+      serverTimeoutMs: 10_000,
+      webhook: undefined,
       maxDurationMs: 7_200_000,
     })
   })

@@ -2,6 +2,7 @@ import { Feed } from '../../../src/backend/live/feed.ts'
 import type { Actor } from '../../../src/backend/matches/match-access.ts'
 import type { StateUpdate } from '../../../src/backend/matches/match-state.ts'
 import type {
+  Allocation,
   AllocationRequest,
   Allocator,
   MatchMetrics,
@@ -13,12 +14,14 @@ import type { MeshMember } from '../../../src/backend/regions/discovery/mesh-por
 import type { RegionInstance } from '../../../src/backend/regions/region.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'
+import type { Deadline } from '../../../src/base/runtime-port.ts'
 import { ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
 import { Client } from '../live/feeds-fixture.ts'
 
 export const ALLOCATOR = 'http://allocator/{region}'
+export const READY: Allocation = { kind: 'ready', server: {} }
 export const player = (userId: string) => ({ kind: 'player', userId }) as const
 export const host = ({ server_token: token }: AllocationRequest) => ({ kind: 'host', token }) as const
 
@@ -38,15 +41,21 @@ const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
 }))
 
 /** A main server and a regional server that share a store, on virtual time. Requests go to the regional server. */
-export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string, MatchMetrics> = {}) {
+export function createCluster(
+  queue: Partial<Queue> | Partial<Queue>[] = {},
+  metrics: Record<string, MatchMetrics> = {},
+) {
   const { runtime, advance, setClock } = manualRuntime()
-  const queues = testQueues(queue)
+  const queues = testQueues(...[queue].flat())
   const memory = memoryMatchStore()
   const allocations: AllocationRequest[] = []
+  const deliveries: { url: string; id: string; body: string }[] = []
   /** Tests replace these members to inject faults. */
   const faults = {
     store: { ...memory } satisfies MatchStore,
-    allocate: (async (url) => ({ url })) as Allocator['allocate'],
+    allocate: (async (url) => ({ kind: 'ready', server: { url } })) as Allocator['allocate'],
+    receive: async (_url: string, _deadline: Deadline) => {},
+    storeAvailableSinceMs: -Infinity,
     dropsEvents: false,
     dropsOffers: false,
     dropsReports: false,
@@ -66,6 +75,12 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
         queues,
         store: faults.store,
         metrics: metrics[self],
+        webhooks: {
+          send(url, id, body, deadline) {
+            deliveries.push({ url, id, body })
+            return faults.receive(url, deadline)
+          },
+        },
         allocator: {
           allocate(url, request, deadline) {
             allocations.push(request)
@@ -75,6 +90,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
       },
       {
         servers: { list: () => REGIONS },
+        regionHealth: faults,
         discovery: {
           members: () => [member('main', self), member('regional', self)],
           send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
@@ -104,11 +120,45 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     log: silentLogger,
   })
 
-  const put = (userId: string, number?: number, fields: Partial<TicketRequest> = {}) => {
+  const put = (
+    userId: string,
+    number?: number,
+    fields: Partial<TicketRequest> = {},
+    isFromBackend = false,
+  ) => {
     const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: { eu: 10, us: 50 }, ...fields }
-    return tickets.create({ userId, number, request }, context())
+    return tickets.create({ userId, number, request, isFromBackend }, context())
   }
   const get = (userId: string) => tickets.get(userId, context())
+  const matchOf = (matchId: string) => ({
+    matchId,
+    get: (actor: Actor = { kind: 'operator' }) => matches.get(matchId, actor, context()),
+    update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
+      matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
+    end: (actor: Actor, result: unknown) => matches.end(matchId, actor, JSON.stringify(result), context()),
+    leave: (userId: string) => matches.leave(matchId, userId, context()),
+    ready: (actor: ReturnType<typeof host>, server: unknown) =>
+      matches.ready(matchId, actor, JSON.stringify(server), context()),
+    /** Goes to the main server, which does not receive the reports. */
+    heartbeat: (actor: ReturnType<typeof host>) => main.appDeps.matches.heartbeat(matchId, actor, context()),
+    report: (userId: string | undefined, epoch: number) =>
+      matches.reportUnreachable(
+        matchId,
+        userId === undefined ? { kind: 'operator' } : player(userId),
+        epoch,
+        context(),
+      ),
+  })
+  const connect = ({ followedTickets }: typeof main, userId: string) => {
+    const client = new Client()
+    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
+    followedTickets?.add(feed, userId)
+    return {
+      latest: () => client.messages.at(-1),
+      messages: client.messages,
+      close: () => followedTickets?.remove(feed),
+    }
+  }
 
   return {
     main,
@@ -116,6 +166,9 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     memory,
     faults,
     allocations,
+    deliveries,
+    matchOf,
+    history: (userId: string) => matches.listByPlayer(userId, context()),
     runtime,
     advance,
     setClock,
@@ -123,37 +176,13 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     get,
     cancel: (userId: string, number?: number) => tickets.cancel({ userId, number }, context()),
     /** Opens a live feed on the regional server. */
-    connect: (userId: string) => {
-      const client = new Client()
-      const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
-      regional.followedTickets?.add(feed, userId)
-      return {
-        latest: () => client.messages.at(-1),
-        messages: client.messages,
-        close: () => regional.followedTickets?.remove(feed),
-      }
-    },
+    connect: (userId: string) => connect(regional, userId),
+    connectToMain: (userId: string) => connect(main, userId),
     /** Queues the players, waits for their match, and returns the operations on that match. */
     play: async (...userIds: string[]) => {
       for (const userId of userIds) await put(userId)
       await advance(500)
-      const matchId = (await get(userIds[0] ?? '')).ticket.matchId ?? ''
-      return {
-        matchId,
-        get: (actor: Actor = { kind: 'operator' }) => matches.get(matchId, actor, context()),
-        update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
-          matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
-        end: (actor: Actor, result: unknown) =>
-          matches.end(matchId, actor, JSON.stringify(result), context()),
-        leave: (userId: string) => matches.leave(matchId, userId, context()),
-        report: (userId: string | undefined, epoch: number) =>
-          matches.reportUnreachable(
-            matchId,
-            userId === undefined ? { kind: 'operator' } : player(userId),
-            epoch,
-            context(),
-          ),
-      }
+      return matchOf((await get(userIds[0] ?? '')).ticket.matchId ?? '')
     },
     /** Returns the request that the allocator received for an epoch. */
     allocation: (epoch: number): AllocationRequest => {

@@ -1,11 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
+import type { Allocation } from '../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { memoryMatchmaking } from '../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster, host, player } from './cluster.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from './cluster.ts'
 
 const createHostedCluster = (teams = 2) => createCluster({ allocator: ALLOCATOR, teams, minPlayers: teams })
-const fail = () => Promise.reject(new Error('no capacity'))
+const fail = () => Promise.reject(new Error('connection refused'))
 
 describe('allocation', () => {
   it('[MATCH-13] a player receives the server and their own join token, but not the state', async () => {
@@ -37,7 +38,7 @@ describe('allocation', () => {
 
   it('[MATCH-14] a failed allocation moves to the next best region', async () => {
     const { play, faults, allocations } = createHostedCluster()
-    faults.allocate = async (url) => (url.endsWith('eu') ? fail() : {})
+    faults.allocate = async (url) => (url.endsWith('eu') ? fail() : READY)
     const match = await play('ann', 'bob')
     expect(allocations).toMatchObject([
       { epoch: 1, region: 'eu' },
@@ -56,7 +57,7 @@ describe('allocation', () => {
     expect(allocations.length).toBeLessThan(60)
     expect(Math.max(...allocations.map(({ epoch }) => epoch))).toBe(3)
     expect(feed.latest()).toMatchObject({ status: 'waiting' })
-    faults.allocate = async () => ({})
+    faults.allocate = async () => READY
     await advance(35_000)
     expect(feed.latest()).toMatchObject({ status: 'matched' })
   })
@@ -80,15 +81,16 @@ describe('allocation', () => {
 })
 
 describe('failover', () => {
-  it('[MATCH-15] a majority of the remaining members can trigger a new epoch, which resumes from the last saved state', async () => {
+  it('[MATCH-15] one member’s report replaces a silent game server, and the match resumes from the last saved state', async () => {
     const { play, advance, allocation } = createHostedCluster(4)
     const match = await play('ann', 'bob', 'cat', 'dan')
     await match.update(host(allocation(1)), { stateVersion: 0, state: { score: 7 } })
-    await match.report('ann', 1)
-    await match.report('ann', 1)
-    expect(await match.report('bob', 1)).toMatchObject({ status: 'running' })
     await match.leave('dan')
-    expect(await match.report('bob', 1)).toMatchObject({ status: 'placing' })
+    await match.report('ann', 1)
+    await advance(9_999)
+    expect(await match.report('ann', 1)).toMatchObject({ status: 'running' })
+    await advance(1)
+    expect(await match.report('ann', 1)).toMatchObject({ status: 'placing' })
     await advance(1)
     expect(allocation(2)).toMatchObject({ state: { score: 7 }, state_version: 1, region: 'eu' })
     expect(allocation(2).teams.flat()).toHaveLength(3)
@@ -98,10 +100,41 @@ describe('failover', () => {
     })
   })
 
+  it.each(['heartbeats', 'saves'])(
+    '[MATCH-93] no reports replace a game server that sends %s',
+    async (kind) => {
+      const { play, advance, allocation, allocations, setClock } = createHostedCluster()
+      const match = await play('ann', 'bob')
+      for (let stateVersion = 0; stateVersion < 20; stateVersion++) {
+        await (kind === 'saves'
+          ? match.update(host(allocation(1)), { stateVersion, state: 1 })
+          : match.heartbeat(host(allocation(1))))
+        for (let second = 0; second < 9; second++) {
+          await Promise.all([match.report('ann', 1), match.report('bob', 1)])
+          await advance(1_000)
+        }
+        setClock(60_000)
+      }
+      expect(allocations).toHaveLength(1)
+    },
+  )
+
+  it('[MATCH-93] an outage of the store does not count as the game server’s silence', async () => {
+    const { play, advance, faults, runtime } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    await match.report('ann', 1)
+    await advance(30_000)
+    faults.storeAvailableSinceMs = runtime.monotonicNowMs()
+    await advance(9_000)
+    expect(await match.report('ann', 1)).toMatchObject({ status: 'running' })
+    await advance(1_000)
+    expect(await match.report('ann', 1)).toMatchObject({ status: 'placing' })
+  })
+
   it('[MATCH-16] the old game server is fenced immediately, and the new one must wait until its epoch is running', async () => {
     const { play, advance, allocation, faults } = createHostedCluster()
     const match = await play('ann', 'bob')
-    const response = Promise.withResolvers<unknown>()
+    const response = Promise.withResolvers<Allocation>()
     faults.allocate = () => response.promise
     await match.report(undefined, 1)
     const update = { stateVersion: 0, state: 1 }
@@ -109,13 +142,14 @@ describe('failover', () => {
     await expect(match.update(host(allocation(2)), update)).rejects.toMatchObject({
       code: 'match_not_running',
     })
-    response.resolve({})
+    response.resolve(READY)
     await advance(1)
     await match.update(host(allocation(2)), update)
     await expect(match.update(host(allocation(1)), update)).rejects.toMatchObject({ code: 'superseded' })
     await expect(match.end(host(allocation(1)), 'old')).rejects.toMatchObject({ code: 'superseded' })
     await match.end(host(allocation(2)), 'new')
-    expect(await match.end(host(allocation(2)), 'again')).toMatchObject({ resultJson: '"new"' })
+    expect(await match.end(host(allocation(2)), 'new')).toMatchObject({ resultJson: '"new"' })
+    await expect(match.end(host(allocation(2)), 'other')).rejects.toMatchObject({ code: 'superseded' })
     await expect(match.update(host(allocation(2)), { stateVersion: 1, state: 2 })).rejects.toMatchObject({
       code: 'superseded',
     })
@@ -156,5 +190,31 @@ describe('failover', () => {
     await advance(5_000)
     expect(allocations).toHaveLength(4)
     expect(await get('ann')).toMatchObject({ status: 'matched', match: { status: 'ended' } })
+  })
+})
+
+describe('a game server whose players have all left', () => {
+  async function deserted() {
+    const cluster = createHostedCluster()
+    const match = await cluster.play('ann', 'bob')
+    await cluster.advance(30_000)
+    await match.leave('ann')
+    await match.leave('bob')
+    return { ...cluster, match, gameServer: host(cluster.allocation(1)) }
+  }
+
+  it('[MATCH-94] has 30 s to send the result, while the players are free to queue again', async () => {
+    const { match, gameServer, put, advance } = await deserted()
+    expect(await put('bob')).toMatchObject({ status: 'waiting' })
+    await advance(29_000)
+    expect(await match.end(gameServer, 'won')).toMatchObject({ endReason: 'finished', resultJson: '"won"' })
+  })
+
+  it('[MATCH-94] learns that a later result was not saved', async () => {
+    const { match, gameServer, advance } = await deserted()
+    await advance(30_000)
+    await expect(match.end(gameServer, null)).rejects.toMatchObject({ code: 'superseded' })
+    await expect(match.heartbeat(gameServer)).rejects.toMatchObject({ code: 'superseded' })
+    expect(await match.get()).toMatchObject({ endReason: 'abandoned' })
   })
 })

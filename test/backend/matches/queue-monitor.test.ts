@@ -8,7 +8,7 @@ import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../support/memory-matches.ts'
 import { requestContext } from '../../support/request-context.ts'
-import { ALLOCATOR, createCluster, host, player } from './cluster.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from './cluster.ts'
 
 function createMonitoredCluster(queue: Partial<Queue> = {}) {
   const [main, regional] = [createMetrics('main'), createMetrics('eu')]
@@ -57,7 +57,7 @@ describe('matchmaking metrics', () => {
     await match.update(host(allocation(1)), { stateVersion: 0, state: 1 })
     faults.allocate = async (_url, { epoch }, deadline) => {
       if (epoch === 2) throw new Error('no capacity')
-      return epoch === 3 ? within(deadline, 'the call', new Promise(() => {})) : {}
+      return epoch === 3 ? within(deadline, 'the call', new Promise<never>(() => {})) : READY
     }
     await match.report(undefined, 1)
     await advance(10_000)

@@ -1,10 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MatchStore } from '../../../src/backend/matches/ports.ts'
+import type { Allocation, MatchStore } from '../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { ALLOCATOR, createCluster, player } from './cluster.ts'
-
-const DAY_MS = 24 * 3_600_000
+import { ALLOCATOR, createCluster, player, READY } from './cluster.ts'
 
 /** Fails the next insert of a match, as if the matcher had crashed after its claims. */
 function crashBeforeDeciding({ faults, memory }: ReturnType<typeof createCluster>): void {
@@ -123,23 +120,24 @@ describe('claims', () => {
 
   it('[MATCH-5] a cancellation succeeds while an allocation is in flight', async () => {
     const { play, get, cancel, advance, faults } = createCluster({ allocator: ALLOCATOR })
-    const response = Promise.withResolvers<unknown>()
+    const response = Promise.withResolvers<Allocation>()
     faults.allocate = () => response.promise
     const match = await play('ann', 'bob')
     await expect(match.get(player('ann'))).rejects.toMatchObject({ code: 'match_not_found' })
     await cancel('ann')
-    response.resolve({})
+    response.resolve(READY)
     await advance(1_000)
     expect(await match.get()).toMatchObject({ status: 'void' })
     expect(await get('bob')).toMatchObject({ status: 'waiting' })
   })
 
   it('[MATCH-5] a player in a match can queue again only after leaving it', async () => {
-    const { play, put, cancel } = createCluster()
+    const { play, put, cancel, advance } = createCluster()
     const match = await play('ann', 'bob')
     await expect(cancel('ann')).rejects.toMatchObject({ code: 'already_matched' })
     await expect(put('ann')).rejects.toMatchObject({ code: 'ticket_open' })
     await match.leave('ann')
+    await advance(5_000)
     expect(await put('ann')).toMatchObject({ status: 'waiting' })
     expect(await match.leave('bob')).toMatchObject({
       status: 'ended',
@@ -230,40 +228,20 @@ describe('expiry', () => {
     await advance(60_000)
     expect(await match.end(player('ann'), 'late')).toMatchObject({ endReason: 'expired', resultJson: 'null' })
   })
+})
 
-  it('[MATCH-8] a ticket gets a new version after its match row expires, so that clients accept the change', async () => {
-    const { put, get, memory } = createCluster()
-    const { ticket } = await put('ann')
-    const version = ticket.version + 1
-    const played = { ...ticket, createdAtMs: ticket.createdAtMs - 8 * DAY_MS, matchId: 'expired' }
-    const deadline = manualRuntime().runtime.deadline(1_000)
-    await memory.compareAndSet(
-      'tickets',
-      'ann',
-      ticket.version,
-      { version, data: JSON.stringify(played) },
-      deadline,
-    )
-    expect(await get('ann')).toMatchObject({ status: 'timed_out', ticket: { version: version + 1 } })
-  })
-
-  it('[MATCH-8] a ticket whose match row has expired is not requeued', async () => {
-    const { play, connect, put, advance, setClock, faults, memory } = createCluster()
-    await play('ann', 'bob')
-    await advance(11_000)
-    setClock(8 * DAY_MS)
-    const writes: string[] = []
-    faults.store.read = async (table, ...rest) =>
-      table === 'matches' ? undefined : memory.read(table, ...rest)
-    faults.store.compareAndSet = (table, ...rest) => (
-      writes.push(table),
-      memory.compareAndSet(table, ...rest)
-    )
-    const feed = connect('ann')
-    connect('bob')
-    await advance(40_000)
-    expect(writes).toEqual([])
-    expect(feed.latest()).toMatchObject({ status: 'timed_out' })
-    expect(await put('ann')).toMatchObject({ status: 'waiting', ticket: { number: 2 } })
-  })
+it('[MATCH-98] a player’s history lists the last 20 matches that started, newest first', async () => {
+  const { play, put, cancel, history, advance } = createCluster()
+  expect(await history('ann')).toEqual([])
+  const ids = []
+  for (let round = 0; round < 23; round++) {
+    await put('ann')
+    await cancel('ann')
+    const match = await play('ann', `opponent-${round}`)
+    ids.unshift(match.matchId)
+    expect((await history('ann')).map(({ matchId }) => matchId)).toEqual(ids.slice(0, 20))
+    await match.end(player('ann'), round)
+    await advance(10_000)
+  }
+  expect(await history('opponent-3')).toMatchObject([{ resultJson: '3' }])
 })

@@ -44,21 +44,19 @@ matchStoreContract('Cassandra', async () => ({
 }))
 
 describe('the Cassandra match store', () => {
-  it('[MATCH-8] writes matches with a seven-day TTL, reports with a 15-second TTL, and tickets without a TTL', async () => {
-    const [queries, key] = [[] as string[], randomUUID()]
-    const client = openClient((send, query) => queries.push(query) && send())
-    await client.report(key, 1, 'ann')
-    // Cassandra cannot return the TTL of a row that has only key columns.
-    expect(queries).toEqual([expect.stringMatching(/ USING TTL 15$/)])
+  it('[MATCH-8] writes tickets, matches and reminders with a seven-day TTL', async () => {
+    const [client, key] = [openClient(), randomUUID()]
+    await client.put(key, 'reminder', 'value')
     await client.write('tickets', key, undefined, row(1))
     await client.write('matches', key, undefined, row(1))
-    const readTtls = async (table: string, column: string) => {
-      const query = `SELECT TTL(version), TTL(data) FROM KS.${table} WHERE ${column} = ?`
-      return (await keyspace.cql(query, [key]))[0]?.values()
+    for (const query of [
+      'SELECT TTL(version), TTL(data) FROM KS.tickets WHERE user_id = ?',
+      'SELECT TTL(version), TTL(data) FROM KS.matches WHERE match_id = ?',
+      'SELECT TTL(value) FROM KS.match_reminders WHERE bucket = ?',
+    ]) {
+      const [stored] = await keyspace.cql(query, [key])
+      for (const seconds of stored?.values() ?? [0]) expect(seconds / 86_400).toBeCloseTo(7)
     }
-    expect(await readTtls('tickets', 'user_id')).toEqual([null, null])
-    const days = (await readTtls('matches', 'match_id'))?.map((seconds: number) => seconds / 86_400)
-    expect(days).toEqual([expect.closeTo(7), expect.closeTo(7)])
   })
 
   it('[MATCH-30] reports an unknown outcome if the response is lost, and does not resend the write', async () => {
@@ -95,8 +93,8 @@ describe('the Cassandra match store', () => {
     await client.deleteTicket(key, 1)
     await client.read('tickets', key, 'local')
     await client.read('tickets', key, 'serial')
-    await client.report(key, 1, 'ann')
-    await client.reports(key, 1)
+    await client.put(key, 'reminder')
+    await client.list(key)
     const { serial, quorum, localQuorum } = consistencies
     expect(levels).toEqual([[serial, quorum], [serial, localQuorum], localQuorum, serial, quorum, quorum])
   })

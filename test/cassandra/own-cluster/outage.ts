@@ -7,6 +7,7 @@ import type { Resident, Visit } from '../../support/sites/player-process.ts'
 import { Players } from '../../support/sites/players.ts'
 import { type Rig, waitUntil } from '../../support/sites/rig.ts'
 import { mapConcurrently } from './play.ts'
+import type { ResultReceiver } from './undelivered-results.ts'
 import { queueTickets, type TicketOutcome } from './waiting-tickets.ts'
 
 const RESIDENTS_PER_SITE = 4
@@ -41,9 +42,15 @@ export interface Outage {
   /** For each user who started at all sites at once, the session ID from each site. */
   readonly races: readonly (readonly string[])[]
   readonly tickets: TicketOutcome
+  /** The matches that ended at the lost site, and whose results never arrived. */
+  readonly undelivered: readonly string[] | undefined
 }
 
-export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): Promise<Outage> {
+export async function runOutage(
+  rig: Rig,
+  { fault, lost, nearest }: Scenario,
+  receiver?: ResultReceiver,
+): Promise<Outage> {
   await using stack = new AsyncDisposableStack()
   const api = (site: Site) => createApi(rig.url(site))
   const survivors = SITES.filter((site) => site !== lost)
@@ -54,6 +61,7 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
     startSessions(api(lost)),
     startSessions(api(lost)),
     queueTickets(rig, lost, nearest).then((tickets) => stack.use(tickets)),
+    receiver?.endMatchesAt(rig.url(lost)),
     sleep(LOAD_BEFORE_MS),
   ])
 
@@ -72,6 +80,7 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   await rig[fault](lost)
 
   const matching = queued.afterLoss()
+  const delivering = receiver?.recover()
   await sleep(LOAD_DURING_MS)
   const readResidents = async () =>
     (
@@ -117,6 +126,8 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   )
   const exitedElsewhere = { during: await during, after: [] as string[] }
 
+  const undelivered = await delivering
+
   // These lookups are retried throughout the recovery, so they get the site's very first responses.
   const lookUpAfter = () =>
     Promise.all(toExitElsewhere.map(async (id) => outcome(await withRetries(() => api(lost).lookup(id)))))
@@ -124,7 +135,17 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   const responses = await racing
   const races = racers.map((_, index) => responses.map((atSite) => atSite[index]?.body.session_id ?? 'none'))
   const tickets = { matchedAfterMs, errors: await queued.findErrors() }
-  return { lostAtMs, residents, visits, lookups, startAtNewServer, exitedElsewhere, races, tickets }
+  return {
+    lostAtMs,
+    residents,
+    visits,
+    lookups,
+    startAtNewServer,
+    exitedElsewhere,
+    races,
+    tickets,
+    undelivered,
+  }
 }
 
 /** Returns the time from the loss of the site to the end of the player's longest wait, or Infinity if it has not ended. */

@@ -2,8 +2,10 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { median } from '../../../bench/statistics.ts'
 import { writeQueueFile } from '../../support/match-cluster.ts'
 import type { Site } from '../../support/sites/addresses.ts'
+import { WEBHOOK_ENV } from '../../support/studio-server.ts'
 import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'
 import { rig } from './shared-rig.ts'
+import { type ResultReceiver, startResultReceiver } from './undelivered-results.ts'
 
 /** The median player must meet the target. The slowest one gets more time, to allow for a busy machine. */
 const TARGET_RECOVERY_MS = 6_000
@@ -17,15 +19,24 @@ const SCENARIOS: readonly (readonly [string, Scenario])[] = [
 ]
 
 export function siteLossTests(): void {
-  beforeAll(() => rig.startServers({ MATCH_QUEUES: writeQueueFile(rig.folder) }))
-  afterAll(() => rig.stopServers())
+  let receiver: ResultReceiver
+  beforeAll(async () => {
+    receiver = await startResultReceiver()
+    await rig.startServers({ MATCH_QUEUES: writeQueueFile(rig.folder, receiver.queues), ...WEBHOOK_ENV })
+  })
+  afterAll(async () => {
+    receiver[Symbol.dispose]()
+    await rig.stopServers()
+  })
 
   describe.each(SCENARIOS)('when %s', (title, scenario) => {
     const { lost, nearest } = scenario
+    // The outbox takes half a minute to retry, so only one scenario waits for it.
+    const hasResults = scenario.fault === 'kill'
     let outage: Outage
 
     beforeAll(async () => {
-      outage = await runOutage(rig, scenario)
+      outage = await runOutage(rig, scenario, hasResults ? receiver : undefined)
       console.log(summarize(title, lost, outage))
     })
     afterAll(() => rig.heal())
@@ -69,6 +80,11 @@ export function siteLossTests(): void {
       expect(outage.tickets.errors).toEqual([])
       expect(outage.tickets.matchedAfterMs).not.toContain(Infinity)
     })
+
+    if (hasResults)
+      it('[MATCH-95] the results that the site could not deliver arrive before it returns', () => {
+        expect(outage.undelivered).toEqual([])
+      })
 
     it('[LOSS-2] a server that starts during the outage serves requests', () => {
       expect(outage.startAtNewServer).toMatchObject({ status: 201 })

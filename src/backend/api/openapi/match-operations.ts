@@ -1,3 +1,4 @@
+import type { ZodOpenApiPathsObject } from 'zod-openapi'
 import {
   BODY_ERRORS,
   jsonBody,
@@ -13,11 +14,20 @@ import {
   endRequest,
   leaveRequest,
   matchParams,
+  readyRequest,
   stateRequest,
   ticketRequest,
   unreachableRequest,
 } from '../schemas/match-requests.ts'
-import { matchResponse, stateProblem, ticketProblem, ticketResponse } from '../schemas/match.ts'
+import {
+  allocationRequest,
+  matchEndedEvent,
+  matchListResponse,
+  matchResponse,
+  stateProblem,
+  ticketProblem,
+  ticketResponse,
+} from '../schemas/match.ts'
 import { playerParams } from '../schemas/player.ts'
 
 const TICKET_ROUTE = {
@@ -31,7 +41,7 @@ const INVALID_TICKET = problemResponse(
   'The request is invalid, or `number` is higher than the player’s next ticket number.',
   ticketProblem,
 )
-const NO_TICKET = problemResponse('The player has never had a ticket, so the next `number` is 1.')
+const NO_TICKET = problemResponse('The player has had no ticket for seven days, so the next `number` is 1.')
 
 const MATCH_ROUTE = { tags: ['matches'], requestParams: { path: matchParams } }
 
@@ -40,6 +50,9 @@ const MATCH_RESPONSES = {
   404: problemResponse('The match does not exist, or the player is not a member.'),
   503: UNAVAILABLE,
 }
+
+const SUPERSEDED = problemResponse('The game server must stop (`superseded`).')
+const HOST_ROUTE = { ...MATCH_ROUTE, method: 'post', roles: [], acceptsServerToken: true } as const
 
 const WRITERS =
   'In shared-state mode, any remaining member can call this. In game-server mode, the current game server calls it with its `server_token`, retries on 503, and must stop on `superseded`.'
@@ -60,6 +73,9 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       409: problemResponse(
         'The player is already waiting or playing (`ticket_open`), or `number` belongs to another ticket (`ticket_number_used`).',
         ticketProblem,
+      ),
+      429: retryableResponse(
+        'The player exceeded the rate limit, or left a match early or was matched too often (`cooldown`).',
       ),
       503: UNAVAILABLE,
     },
@@ -86,7 +102,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     summary: 'Cancel a ticket',
     requestParams: { path: playerParams, query: cancelQuery },
     responses: {
-      200: jsonResponse('The ticket, which is canceled or had already timed out.', ticketResponse),
+      200: jsonResponse('The ticket, which is canceled or had already closed.', ticketResponse),
       400: INVALID_TICKET,
       404: NO_TICKET,
       409: problemResponse(
@@ -97,6 +113,39 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     },
   },
   {
+    ...TICKET_ROUTE,
+    method: 'get',
+    path: '/game/players/{player_id}/matches',
+    operationId: 'listPlayerMatches',
+    summary: 'List a player’s last 20 matches of the past seven days',
+    responses: {
+      200: jsonResponse('The matches.', matchListResponse),
+      400: problemResponse('The player ID is invalid.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    ...HOST_ROUTE,
+    path: '/game/matches/{match_id}/ready',
+    operationId: 'markServerReady',
+    summary: 'Report that the game server has started',
+    description: 'Call this if the allocator responded with 202. Safe to retry with the same `server`.',
+    requestBody: jsonBody(readyRequest),
+    responses: { ...MATCH_RESPONSES, ...BODY_ERRORS, 409: SUPERSEDED },
+  },
+  {
+    ...HOST_ROUTE,
+    path: '/game/matches/{match_id}/heartbeat',
+    operationId: 'sendMatchHeartbeat',
+    summary: 'Report that the game server is alive',
+    description: 'Send a heartbeat or a save about three times per `server_timeout_seconds`.',
+    responses: {
+      ...MATCH_RESPONSES,
+      400: problemResponse('The request has a query string.'),
+      409: SUPERSEDED,
+    },
+  },
+  {
     ...MATCH_ROUTE,
     method: 'get',
     path: '/game/matches/{match_id}',
@@ -104,7 +153,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     acceptsServerToken: true,
     operationId: 'getMatch',
     summary: 'Get a match',
-    responses: { ...MATCH_RESPONSES, 400: problemResponse('The match ID is invalid.') },
+    responses: { ...MATCH_RESPONSES, 400: problemResponse('The match ID is invalid.'), 409: SUPERSEDED },
   },
   {
     ...MATCH_ROUTE,
@@ -136,12 +185,12 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     acceptsServerToken: true,
     operationId: 'endMatch',
     summary: 'End a match',
-    description: `The first request sets the result, and every request returns that result. ${WRITERS}`,
+    description: `The first request sets the result, and every request returns that result. A game server gets 200 only if the match has its result. ${WRITERS}`,
     requestBody: { ...jsonBody(endRequest), required: false },
     responses: {
       ...MATCH_RESPONSES,
       ...BODY_ERRORS,
-      409: problemResponse('The game server must stop (`superseded`).'),
+      409: SUPERSEDED,
     },
   },
   {
@@ -149,22 +198,55 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     method: 'post',
     path: '/game/matches/{match_id}/leave',
     roles: ['player', 'game-server', 'operator'],
+    acceptsServerToken: true,
     operationId: 'leaveMatch',
     summary: 'Leave a match permanently',
-    description: 'The match ends when its last member leaves. Safe to retry.',
+    description:
+      'The match ends when its last member leaves, but a game server has 30 more seconds to send the result. Safe to retry.',
     requestBody: { ...jsonBody(leaveRequest), required: false },
-    responses: { ...MATCH_RESPONSES, ...BODY_ERRORS },
+    responses: { ...MATCH_RESPONSES, ...BODY_ERRORS, 409: SUPERSEDED },
   },
   {
     ...MATCH_ROUTE,
     method: 'post',
     path: '/game/matches/{match_id}/unreachable',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'reportUnreachable',
     summary: 'Report that a match’s game server is unreachable',
     description:
-      'The match fails over when more than half of the remaining members report the current game server as unreachable within 15 s. If an operator omits `user_id`, the match fails over immediately.',
+      'A member repeats the report every few seconds. The match fails over once the game server has been silent for `server_timeout_seconds`. If an operator or the `game-server` role omits `user_id`, the match fails over immediately.',
     requestBody: jsonBody(unreachableRequest),
     responses: { ...MATCH_RESPONSES, ...BODY_ERRORS },
   },
 ]
+
+const SIGNED = 'The request is signed with MATCH_WEBHOOK_SECRET according to Standard Webhooks.'
+
+/** The requests that Gamemesh sends to the URLs in the MATCH_QUEUES file. */
+export const MATCH_WEBHOOKS: ZodOpenApiPathsObject = {
+  allocate: {
+    post: {
+      tags: ['matches'],
+      summary: 'Request a game server from the queue’s `allocator`',
+      description: `${SIGNED} It is never repeated.`,
+      requestBody: jsonBody(allocationRequest),
+      responses: {
+        200: jsonResponse('The game server is ready.', readyRequest),
+        202: { description: 'The game server is starting, and will call `ready`.' },
+        400: { description: 'These tickets cannot be served. 422 means the same.' },
+        429: { description: 'The region has no capacity. 503 means the same. `Retry-After` is honored.' },
+      },
+    },
+  },
+  'match.ended': {
+    post: {
+      tags: ['matches'],
+      summary: 'Send a match’s result to the queue’s `webhook`',
+      description: `${SIGNED} It is delivered at least once, and its retries have the same \`webhook-id\`.`,
+      requestBody: jsonBody(matchEndedEvent),
+      responses: {
+        '2XX': { description: 'The result was received. Any other response is retried for 24 hours.' },
+      },
+    },
+  },
+}

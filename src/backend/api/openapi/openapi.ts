@@ -1,5 +1,6 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiPathsObject } from 'zod-openapi'
 import type { Role } from '../../../platform/http/callers.ts'
+import { MATCH_WEBHOOKS } from './match-operations.ts'
 import { problemResponse, retryableResponse } from './operation-helpers.ts'
 import { COMMON_OPERATIONS, MAIN_OPERATIONS } from './operations.ts'
 
@@ -47,6 +48,7 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
       },
     },
     paths,
+    webhooks: MATCH_WEBHOOKS,
   })
 }
 
@@ -54,10 +56,15 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
 function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[], acceptsServerToken: boolean) {
   return {
     ...operation,
-    security: [{ token: [] }, ...(acceptsServerToken ? [{ serverToken: [] }] : []), {}],
+    security: [
+      ...(acceptsServerToken ? [{ serverToken: [] }] : []),
+      ...(roles.length > 0 ? [{ token: [] }, {}] : []),
+    ],
     'x-callers': acceptsServerToken ? [...roles, 'server-token'] : roles,
     responses: {
-      ...(roles.includes('player') && { 429: retryableResponse('The player exceeded the rate limit.') }),
+      ...((roles.includes('player') || acceptsServerToken) && {
+        429: retryableResponse('The caller exceeded the rate limit.'),
+      }),
       ...operation.responses,
       401: problemResponse('The token is missing or invalid.'),
       403: problemResponse('The token does not allow this operation, or belongs to another user or region.'),

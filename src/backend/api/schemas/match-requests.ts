@@ -1,7 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
-import { MAX_MATCH_PLAYERS, MAX_SKILL } from '../../matches/queue.ts'
+import { MAX_MATCH_PLAYERS, MAX_SERVER_BYTES, MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../../matches/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
@@ -17,6 +17,28 @@ const name = boundedString(MAX_NAME_LENGTH).refine(
   (value) => value.isWellFormed(),
   'must not contain lone surrogates',
 )
+
+/**
+ * Serializes the value, so that a request does not hold parsed JSON while it waits for the store.
+ *
+ * Rejects lone surrogates. Some game engines cannot parse a lone surrogate, so storing one would break the live feed
+ * for those games.
+ */
+const jsonValue = z
+  .unknown()
+  .refine((value) => value !== undefined, { error: 'is required', abort: true })
+  .transform((value) => JSON.stringify(value))
+  // `JSON.stringify` escapes a surrogate only if it is unpaired.
+  .refine((json) => !json.replaceAll('\\\\', '').includes('\\ud'), 'must not contain lone surrogates')
+
+const stateValue = jsonValue.meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
+
+function smallJson(maxBytes: number) {
+  return jsonValue.refine(
+    (json) => Buffer.byteLength(json) <= maxBytes,
+    `must be at most ${maxBytes} bytes of JSON`,
+  )
+}
 
 const NUMBER_DESCRIPTION =
   'Makes the request safe to retry. A player’s first ticket is number 1, and each new ticket takes the next number.'
@@ -35,8 +57,14 @@ export const ticketRequest = z
         example: ['user123'],
       }),
     latencies_ms: latencies.optional().meta({
-      description: 'The player’s round-trip time to each region, in milliseconds.',
+      description:
+        'The player’s round-trip time to each region, in milliseconds. Without it, the ticket prefers the region of the player’s session.',
     }),
+    data: smallJson(MAX_TICKET_DATA_BYTES)
+      .optional()
+      .meta({
+        description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes. The allocator and the webhook receive it, but other players do not.`,
+      }),
   })
   .meta({ id: 'TicketRequest' })
 
@@ -61,24 +89,10 @@ export const cancelQuery = z.strictObject({
 
 export const matchParams = z.object({ match_id: sessionIdInput })
 
-/**
- * Serializes the value, so that a request does not hold parsed JSON while it waits for the store.
- *
- * Rejects lone surrogates. Some game engines cannot parse a lone surrogate, so storing one would break the live feed
- * for those games.
- */
-const jsonValue = z
-  .unknown()
-  .refine((value) => value !== undefined, { error: 'is required', abort: true })
-  .transform((value) => JSON.stringify(value))
-  // `JSON.stringify` escapes a surrogate only if it is unpaired.
-  .refine((json) => !json.replaceAll('\\\\', '').includes('\\ud'), 'must not contain lone surrogates')
-  .meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
-
 export const stateRequest = z
   .strictObject({
     state_version: integer(0).meta({ description: 'The version that the new state is based on.' }),
-    state: jsonValue,
+    state: stateValue,
     update_id: name
       .refine((value) => value !== '', 'must not be empty')
       .optional()
@@ -89,7 +103,17 @@ export const stateRequest = z
   })
   .meta({ id: 'StateRequest' })
 
-export const endRequest = z.strictObject({ result: jsonValue.optional() }).meta({ id: 'EndRequest' })
+export const endRequest = z.strictObject({ result: stateValue.optional() }).meta({ id: 'EndRequest' })
+
+export const readyRequest = z
+  .strictObject({
+    server: smallJson(MAX_SERVER_BYTES)
+      .refine((json) => json !== 'null', 'must not be null')
+      .meta({
+        description: `Any JSON value of up to ${MAX_SERVER_BYTES} bytes that tells the players how to connect.`,
+      }),
+  })
+  .meta({ id: 'ReadyRequest' })
 
 const memberId = userId.optional().meta({
   description: 'The member that the request is for. It defaults to the user in a player token.',

@@ -1,7 +1,7 @@
 import { SerializedJson } from '../../../base/serialized-json.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match } from '../../matches/match.ts'
 import type { TicketState } from '../../matches/ticket.ts'
-import { joinToken } from '../../matches/tokens.ts'
+import { joinToken } from '../../matches/hosting/tokens.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
@@ -13,6 +13,7 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
     status,
     ...(ticket.request && { queue: ticket.request.queue, pool: ticket.request.pool }),
     ...(ticket.request?.party && { party_size: ticket.request.party.size }),
+    ...(ticket.isFromBackend && { from_backend: true }),
     ...(match &&
       hasStarted(match) && { match: memberMatchView(match, hasJoinToken ? ticket.userId : undefined) }),
   }
@@ -21,12 +22,14 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
 /** Returns a player's view of a match. In game-server mode, the view has a join token instead of the state. */
 export function memberMatchView(match: Match, userId: string | undefined) {
   const { hosting, status, left } = match
-  if (!hosting) return { ...summary(match), ...stateView(match) }
+  if (!hosting) return { ...matchSummary(match), ...stateView(match) }
   const epoch = currentEpoch(match)
+  const isWaitingForCapacity = hosting.wait && hosting.wait.rounds > 0 && hosting.wait.step !== 'starting'
   const canJoin = status === 'running' && userId !== undefined && !left.includes(userId)
   return {
-    ...summary(match),
+    ...matchSummary(match),
     epoch,
+    ...(status === 'placing' && { waiting_for: isWaitingForCapacity ? 'capacity' : 'server' }),
     ...(status === 'running' &&
       hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
     ...(canJoin && { join_token: joinToken(hosting.secret, epoch, userId) }),
@@ -35,13 +38,13 @@ export function memberMatchView(match: Match, userId: string | undefined) {
 
 /** Returns the view for game servers and operators. The view has the state and the epochs, but no tokens. */
 export function fullMatchView(match: Match) {
-  return { ...publicMatchView(match), ...stateView(match) }
+  return { ...publicMatchView(match), ...stateView(match), webhook: match.webhook }
 }
 
 /** Returns the view for unauthenticated callers. The view omits tokens and any state that a game server saved. */
 export function publicMatchView(match: Match) {
-  const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({
-    epoch: index + 1,
+  const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated, number }) => ({
+    epoch: number,
     region,
     began_at: new Date(beganAtMs).toISOString(),
     allocated: isAllocated,
@@ -53,8 +56,20 @@ export function stateView({ stateVersion, stateJson }: Match) {
   return { state_version: stateVersion, state: new SerializedJson(stateJson) }
 }
 
-function summary(match: Match) {
-  const { matchId, version, status, queue, teams, left, endReason, resultJson = 'null' } = match
+/** Returns the fields that every caller can see. */
+export function matchSummary(match: Match) {
+  const {
+    matchId,
+    version,
+    status,
+    queue,
+    teams,
+    left,
+    startedAtMs,
+    endedAtMs,
+    endReason,
+    resultJson = 'null',
+  } = match
   return {
     match_id: matchId,
     version,
@@ -63,6 +78,8 @@ function summary(match: Match) {
     region: currentRegion(match),
     teams: teams.map((team) => team.map(({ userId }) => userId)),
     left,
+    ...(startedAtMs !== undefined && { started_at: new Date(startedAtMs).toISOString() }),
+    ...(endedAtMs !== undefined && { ended_at: new Date(endedAtMs).toISOString() }),
     ...(status === 'ended' && { end_reason: endReason, result: new SerializedJson(resultJson) }),
   }
 }

@@ -10,6 +10,11 @@ const stateFields = {
   }),
 }
 
+const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost']).meta({
+  description:
+    '`finished`: a member, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`. `server_lost`: no game server could take over.',
+})
+
 export const matchResponse = z
   .strictObject({
     match_id: z.string().meta({ format: 'uuid' }),
@@ -22,6 +27,12 @@ export const matchResponse = z
     region: z.string().meta({ example: 'eu' }),
     teams: z.array(z.array(userId)),
     left: z.array(userId).meta({ description: 'The members who have left the match.' }),
+    started_at: timestamp.optional(),
+    ended_at: timestamp.optional(),
+    waiting_for: z.enum(['server', 'capacity']).optional().meta({
+      description:
+        'Present while the match is `placing`. `capacity` means that no region had a free game server.',
+    }),
     state_version: stateFields.state_version.optional(),
     state: stateFields.state.optional(),
     epoch: z.int().min(1).optional().meta({
@@ -44,14 +55,65 @@ export const matchResponse = z
       )
       .optional()
       .meta({
-        description: 'All allocation attempts, oldest first. Not sent to callers with a player token.',
+        description:
+          'The allocation attempts that had a game server, and the most recent others, oldest first. Not sent to callers with a player token.',
       }),
-    end_reason: z.enum(['finished', 'abandoned', 'expired', 'server_lost']).optional(),
+    webhook: z.enum(['pending', 'delivered']).optional().meta({
+      description: 'The state of the `match.ended` webhook. Sent only to game servers and operators.',
+    }),
+    end_reason: endReason.optional(),
     result: z.unknown().optional().meta({
       description: 'Present once the match has ended. It is `null` if the match has no result.',
     }),
   })
   .meta({ id: 'Match' })
+
+export const matchListResponse = z
+  .strictObject({
+    matches: z.array(matchResponse).meta({ description: 'Newest first, without states or tokens.' }),
+  })
+  .meta({ id: 'MatchList' })
+
+const member = z.object({
+  user_id: userId,
+  skill: z.int(),
+  data: z.unknown().meta({ description: 'The `data` of the member’s ticket, or `null`.' }),
+})
+const matchFields = {
+  match_id: matchResponse.shape.match_id,
+  queue: z.string(),
+  pool: z.string(),
+  region: regionName,
+}
+
+export const allocationRequest = z
+  .object({
+    ...matchFields,
+    epoch: z.int().min(1).meta({ description: 'Each request for a match has a higher epoch than the last.' }),
+    teams: z
+      .array(z.array(member.extend({ join_token: z.string() })))
+      .meta({ description: 'Omits the members who have left.' }),
+    server_token: z.string().meta({ description: 'The bearer token for this epoch’s game server.' }),
+    state: z.unknown().meta({ description: 'The last saved state, or `null` for a new match.' }),
+    state_version: stateFields.state_version,
+  })
+  .meta({ id: 'AllocationRequest' })
+
+export const matchEndedEvent = z
+  .object({
+    type: z.literal('match.ended'),
+    timestamp,
+    data: z.object({
+      ...matchFields,
+      started_at: timestamp,
+      ended_at: timestamp,
+      end_reason: endReason,
+      result: z.unknown().meta({ description: '`null` unless `end_reason` is `finished`.' }),
+      teams: z.array(z.array(member)),
+      left: z.array(userId).meta({ description: 'The members who left, in the order in which they left.' }),
+    }),
+  })
+  .meta({ id: 'MatchEndedEvent' })
 
 export const ticketResponse = z
   .strictObject({
@@ -60,13 +122,19 @@ export const ticketResponse = z
       .min(1)
       .meta({ description: 'The ticket’s sequence number. A player’s first ticket is number 1.' }),
     version: z.int().meta({ format: 'int64', description: 'Increases with every change to the ticket.' }),
-    status: z.enum(['waiting', 'matched', 'canceled', 'timed_out']),
+    status: z.enum(['waiting', 'matched', 'canceled', 'timed_out', 'rejected']).meta({
+      description: '`rejected`: the allocator responded with 400 or 422.',
+    }),
     queue: z
       .string()
       .optional()
       .meta({ description: 'Absent if the ticket’s `DELETE` arrived before its `PUT`.' }),
     pool: z.string().optional(),
     party_size: z.int().min(2).optional().meta({ description: 'Absent if the player is not in a party.' }),
+    from_backend: z
+      .literal(true)
+      .optional()
+      .meta({ description: 'Present if a game server or an operator created the ticket.' }),
     match: matchResponse.optional().meta({ description: 'Present if the status is `matched`.' }),
   })
   .meta({ id: 'Ticket' })

@@ -51,7 +51,7 @@ export function* toGroups(
       if (members.length < party.size || members.length > queue.teamSize) return
       parties.delete(key)
     }
-    groups.push(toGroup(groups.length, members, pool.id, regions, nowMs))
+    groups.push(toGroup(groups.length, members, pool.id, queue, regions, nowMs))
   })
   return groups
 }
@@ -60,6 +60,7 @@ function toGroup(
   id: number,
   offers: readonly Offer[],
   poolId: number,
+  queue: Queue,
   regions: readonly string[],
   nowMs: number,
 ): Group {
@@ -73,14 +74,18 @@ function toGroup(
     poolId,
     skill: offers.reduce((sum, { request }) => sum + request.skill, 0) / offers.length,
     waitedMs: Math.max(0, nowMs - createdAtMs),
-    latenciesMs: offers.map((offer) => playerLatencies(offer, regions)).reduce(highestLatencies),
+    latenciesMs: offers.map((offer) => playerLatencies(offer, queue, regions)).reduce(highestLatencies),
   }
 }
 
 /**
- * If a player has not measured any available region, the player can play anywhere and does not affect region selection.
+ * If a player has not measured any available region, the player can play anywhere. The region of the player's session
+ * then counts as the nearest, and every other region as barely acceptable.
  */
-function playerLatencies({ request: { latenciesMs } }: Offer, regions: readonly string[]): readonly number[] {
+function playerLatencies({ request }: Offer, queue: Queue, regions: readonly string[]): readonly number[] {
+  const { latenciesMs, sessionRegion } = request
+  if (sessionRegion !== undefined && regions.includes(sessionRegion))
+    return regions.map((region) => (region === sessionRegion ? 0 : queue.latencyMs[0]))
   const measured = regions.map((region) =>
     Object.hasOwn(latenciesMs, region) ? latenciesMs[region] : undefined,
   )

@@ -184,6 +184,11 @@ export class RegionHealth {
     return this.#lastContent?.removedRegions ?? []
   }
 
+  /** The time since which this server has had uninterrupted access to the store, or Infinity if it has none now. */
+  get storeAvailableSinceMs(): number {
+    return this.#isStoreSilent() ? Number.POSITIVE_INFINITY : this.#storeRecoveredAtMs
+  }
+
   /** Returns whether the region has a running server, according to the mesh, a heartbeat or a lease. */
   hasLiveServer(region: string): boolean {
     const content = this.#lastContent
@@ -293,7 +298,7 @@ export class RegionHealth {
    */
   #trustMeshAfterMs(server: ServerLease): number {
     if (this.#missedRenewals(server) >= CONFIRMED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
-    return this.#isStoreSilent() ? Number.POSITIVE_INFINITY : this.#storeRecoveredAtMs
+    return this.storeAvailableSinceMs
   }
 
   #isStoreSilent(): boolean {

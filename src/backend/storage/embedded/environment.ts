@@ -16,16 +16,15 @@ export interface ServerRow {
   readonly ttlMs?: number
 }
 
-/** A ticket, a match, or the unreachability reports for one epoch. */
+/** A row or entry of the match store. An entry's version is 0. */
 export interface MatchRow {
   readonly version: number
   readonly data: string
-  /** Undefined for a ticket, which never expires. */
-  readonly expiresAtMs?: number
+  readonly expiresAtMs: number
 }
 
-export type ExpiringTable = 'matches' | 'matchReports'
-type ExpiryKey = [expiresAtMs: number, table: ExpiringTable, key: string]
+/** A row's key is `[table, key]`, and an entry's key is `[table, partition, key]`. */
+export type MatchKey = [table: string, ...key: string[]]
 
 /** Renaming a table or a stored field requires a new `FORMAT`. */
 interface Tables {
@@ -53,13 +52,10 @@ interface Tables {
   readonly playerRemovals: Database<string, string>
   /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
   readonly ranking: Database<Buffer, Buffer>
-  /** Maps a user ID to the user's latest ticket. */
-  readonly tickets: Database<MatchRow, string>
-  readonly matches: Database<MatchRow, string>
-  /** Stores players' reports of an unreachable game server. The key is the match ID and the epoch. */
-  readonly matchReports: Database<MatchRow, string>
-  /** Indexes matches and reports by expiry time. The values are empty. */
-  readonly matchExpiry: Database<string, ExpiryKey>
+  /** Holds every table of the match store. */
+  readonly matchRows: Database<MatchRow, MatchKey>
+  /** Indexes `matchRows` by expiry time. The values are empty. */
+  readonly matchExpiry: Database<string, [expiresAtMs: number, ...key: MatchKey]>
 }
 
 /** The file mode. Only the owner has access, because the files contain the cluster secret. */
@@ -245,10 +241,8 @@ function openDatabases(root: Tables['root']): Tables {
     protectedMetadata: root.openDB<string, string>('protected-metadata', { encoding: 'string' }),
     playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
-    tickets: root.openDB<MatchRow, string>('tickets', { encoding: 'json' }),
-    matches: root.openDB<MatchRow, string>('matches', { encoding: 'json' }),
-    matchReports: root.openDB<MatchRow, string>('match-reports', { encoding: 'json' }),
-    matchExpiry: root.openDB<string, ExpiryKey>('match-expiry', { encoding: 'string' }),
+    matchRows: root.openDB('match-rows', { encoding: 'json' }),
+    matchExpiry: root.openDB('match-expiry', { encoding: 'string' }),
   }
 }
 

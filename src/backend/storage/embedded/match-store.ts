@@ -1,22 +1,25 @@
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import {
-  MATCH_TTL_MS,
+  type Entry,
+  ENTRY_TTL_MS,
+  type EntryTable,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
-  REPORT_TTL_MS,
+  ROW_TTL_MS,
   type VersionedRow,
 } from '../../matches/ports.ts'
-import type { Environment, ExpiringTable, MatchRow } from './environment.ts'
+import type { Environment, MatchKey, MatchRow } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 
 type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
-type Report = [userId: string, expiresAtMs: number]
 
 /** The maximum number of expired rows to delete per transaction, which keeps transactions short. */
 const MAX_EXPIRED_PER_WRITE = 100
+/** Sorts after the key of every entry. */
+const LAST_KEY = '\uffff'
 
-/** Stores tickets, matches and reports in the data folder. Both `local` and `serial` reads see the latest commit. */
+/** Stores tickets, matches, heartbeats and reminders in the data folder. Both `local` and `serial` reads see the latest commit. */
 export class EmbeddedMatchStore implements MatchStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit
@@ -31,7 +34,7 @@ export class EmbeddedMatchStore implements MatchStore {
   }
 
   async read(table: MatchTable, key: string, _level: MatchReadLevel, deadline: Deadline) {
-    const row = this.#read(`the read from ${table}`, deadline, () => this.#get(table, key))
+    const row = this.#read(`the read from ${table}`, deadline, () => this.#get([table, key]))
     return row && { version: row.version, data: row.data }
   }
 
@@ -45,11 +48,8 @@ export class EmbeddedMatchStore implements MatchStore {
     return this.#writeIf(
       `the write to ${table}`,
       deadline,
-      () => this.#get(table, key)?.version === expected,
-      () => {
-        if (table === 'tickets') this.#environment.tables.tickets.putSync(key, row)
-        else this.#putExpiring(table, key, row, MATCH_TTL_MS)
-      },
+      () => this.#get([table, key])?.version === expected,
+      () => this.#put([table, key], row, ROW_TTL_MS),
     )
   }
 
@@ -57,40 +57,37 @@ export class EmbeddedMatchStore implements MatchStore {
     return this.#writeIf(
       'the ticket deletion',
       deadline,
-      () => this.#get('tickets', userId)?.version === expected,
-      () => this.#environment.tables.tickets.removeSync(userId),
+      () => this.#get(['tickets', userId])?.version === expected,
+      () => this.#remove(['tickets', userId]),
     )
   }
 
-  /** All reports for an epoch share one row. The row expires together with the most recent report. */
-  async addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void> {
-    const key = reportsKey(matchId, epoch)
-    const write = () => {
-      const reports = this.#getReports(key).set(userId, this.#runtime.wallNowMs() + REPORT_TTL_MS)
-      this.#putExpiring(
-        'matchReports',
-        key,
-        { version: 0, data: JSON.stringify([...reports]) },
-        REPORT_TTL_MS,
-      )
+  async putEntry(table: EntryTable, partition: string, { key, value }: Entry, deadline: Deadline) {
+    const write = () => this.#put([table, partition, key], { version: 0, data: value }, ENTRY_TTL_MS[table])
+    await this.#writeIf(`the write to ${table}`, deadline, () => true, write)
+  }
+
+  async listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
+    const range = {
+      start: [table, partition, after],
+      end: [table, partition, LAST_KEY],
+      exclusiveStart: true,
     }
-    await this.#writeIf('the report', deadline, () => true, write)
+    return this.#read(`the read from ${table}`, deadline, () => {
+      const entries: Entry[] = []
+      for (const { key, value } of this.#environment.tables.matchRows.getRange(range)) {
+        if (value.expiresAtMs > this.#expiryNowMs()) entries.push({ key: key[2] ?? '', value: value.data })
+        if (entries.length === limit) break
+      }
+      return entries
+    })
   }
 
-  async listReports(matchId: string, epoch: number, deadline: Deadline): Promise<string[]> {
-    const key = reportsKey(matchId, epoch)
-    return this.#read('the list of reports', deadline, () => [...this.#getReports(key).keys()])
-  }
-
-  /** Deletes the oldest expired matches and reports. Call it inside a write transaction. */
+  /** Deletes the oldest expired rows and entries. Call it inside a write transaction. */
   deleteExpired(): void {
-    const { tables } = this.#environment
     const range = { end: [this.#expiryNowMs()], limit: MAX_EXPIRED_PER_WRITE }
-    for (const entry of Array.from(tables.matchExpiry.getKeys(range))) {
-      const [, table, key] = entry
-      tables[table].removeSync(key)
-      tables.matchExpiry.removeSync(entry)
-    }
+    for (const [, ...key] of Array.from(this.#environment.tables.matchExpiry.getKeys(range)))
+      this.#remove(key)
   }
 
   async #writeIf(operationName: string, deadline: Deadline, condition: () => boolean, write: () => void) {
@@ -100,31 +97,29 @@ export class EmbeddedMatchStore implements MatchStore {
     return decision.write !== undefined
   }
 
-  #get(table: MatchTable | ExpiringTable, key: string): MatchRow | undefined {
-    const row = this.#environment.tables[table].get(key)
-    return (row?.expiresAtMs ?? Infinity) > this.#expiryNowMs() ? row : undefined
+  #get(key: MatchKey): MatchRow | undefined {
+    const row = this.#environment.tables.matchRows.get(key)
+    return row && row.expiresAtMs > this.#expiryNowMs() ? row : undefined
   }
 
-  #getReports(key: string): Map<string, number> {
-    const reports: Report[] = JSON.parse(this.#get('matchReports', key)?.data ?? '[]')
-    return new Map(reports.filter(([, expiresAtMs]) => expiresAtMs > this.#runtime.wallNowMs()))
-  }
-
-  #putExpiring(table: ExpiringTable, key: string, row: VersionedRow, ttlMs: number): void {
-    const { [table]: rows, matchExpiry } = this.#environment.tables
-    const previousMs = rows.get(key)?.expiresAtMs
-    if (previousMs !== undefined) matchExpiry.removeSync([previousMs, table, key])
+  #put(key: MatchKey, row: VersionedRow, ttlMs: number): void {
+    const { matchRows, matchExpiry } = this.#environment.tables
     const expiresAtMs = this.#runtime.wallNowMs() + ttlMs
-    rows.putSync(key, { ...row, expiresAtMs })
-    matchExpiry.putSync([expiresAtMs, table, key], '')
+    this.#remove(key)
+    matchRows.putSync(key, { ...row, expiresAtMs })
+    matchExpiry.putSync([expiresAtMs, ...key], '')
     this.deleteExpired()
+  }
+
+  #remove(key: MatchKey): void {
+    const { matchRows, matchExpiry } = this.#environment.tables
+    const row = matchRows.get(key)
+    if (!row) return
+    matchExpiry.removeSync([row.expiresAtMs, ...key])
+    matchRows.removeSync(key)
   }
 
   #expiryNowMs(): number {
     return this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs()
   }
-}
-
-function reportsKey(matchId: string, epoch: number): string {
-  return `${matchId} ${epoch}`
 }

@@ -84,6 +84,7 @@ function startTiming(
       request_id: locals.context.requestId,
       user_id: caller.kind === 'player' ? caller.userId : locals.userId,
       session_id: locals.sessionId,
+      match_id: locals.matchId,
       operator,
       game_server: caller.kind === 'game-server' ? caller.name : undefined,
       client_ip: isRejected ? remoteAddress : undefined,

@@ -236,3 +236,11 @@ describe('a backlog', () => {
     expect(steps).toBeLessThan(5 * offers.length)
   })
 })
+
+it('[MATCH-24] a ticket without latencies prefers the region of its player’s session, but accepts any region', () => {
+  const inUs = { sessionRegion: 'us' }
+  const regions = [inUs, { latenciesMs: { eu: 20, us: 30 } }, { latenciesMs: { eu: 20, us: 500 } }].map(
+    (opponent) => runRound([offer('ann', inUs), offer('bob', opponent)], DUEL)[0]?.regions[0],
+  )
+  expect(regions).toEqual(['us', 'us', 'eu'])
+})

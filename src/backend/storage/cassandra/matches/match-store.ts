@@ -1,11 +1,13 @@
 import cassandra from 'cassandra-driver'
 import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
 import {
-  MATCH_TTL_MS,
+  type Entry,
+  ENTRY_TTL_MS,
+  type EntryTable,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
-  REPORT_TTL_MS,
+  ROW_TTL_MS,
   type VersionedRow,
 } from '../../../matches/ports.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
@@ -24,7 +26,7 @@ interface MatchStoreDeps {
   readonly runtime: Runtime
 }
 
-/** Stores tickets, matches and reports. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
+/** Stores tickets, matches, heartbeats and reminders. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
 export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
@@ -61,19 +63,19 @@ export class CassandraMatchStore implements MatchStore {
     return this.#writeIf('tickets', statement, deadline)
   }
 
-  addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void> {
-    const statement = { query: this.#cql.addReport, params: [matchId, epoch, userId] }
-    return this.#runCall('saving the report', deadline, (call) =>
+  putEntry(table: EntryTable, partition: string, { key, value }: Entry, deadline: Deadline): Promise<void> {
+    const statement = { query: this.#cql[table].write, params: [partition, key, value] }
+    return this.#runCall(`writing to ${table}`, deadline, (call) =>
       call.write(async () => void (await this.#execute(statement, this.#deps.levels.global))),
     )
   }
 
-  async listReports(matchId: string, epoch: number, deadline: Deadline): Promise<string[]> {
-    const statement = { query: this.#cql.listReports, params: [matchId, epoch] }
-    const rows = await this.#runCall('reading the reports', deadline, (call) =>
+  async listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
+    const statement = { query: this.#cql[table].read, params: [partition, after, limit] }
+    const rows = await this.#runCall(`reading from ${table}`, deadline, (call) =>
       call.read(() => this.#execute(statement, this.#deps.levels.read('quorum'))),
     )
-    return rows.map((row) => String(row['user_id']))
+    return rows.map((row) => ({ key: String(row['key']), value: String(row['value'] ?? '') }))
   }
 
   /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */
@@ -124,17 +126,20 @@ export class CassandraMatchStore implements MatchStore {
 }
 
 function statements(keyspace: string) {
-  const versioned = (table: MatchTable, key: string, ttlMs: number) => ({
+  const versioned = (table: MatchTable, key: string) => ({
     read: `SELECT version, data FROM ${keyspace}.${table} WHERE ${key} = ?`,
-    write: `UPDATE ${keyspace}.${table} USING TTL ${ttlMs / 1_000} SET version = ?, data = ? WHERE ${key} = ? IF version = ?`,
+    write: `UPDATE ${keyspace}.${table} USING TTL ${ROW_TTL_MS / 1_000} SET version = ?, data = ? WHERE ${key} = ? IF version = ?`,
   })
-  const reports = `${keyspace}.match_reports`
+  const entries = (table: EntryTable) => ({
+    read: `SELECT key, value FROM ${keyspace}.${table} WHERE bucket = ? AND key > ? LIMIT ?`,
+    write: `INSERT INTO ${keyspace}.${table} (bucket, key, value) VALUES (?, ?, ?) USING TTL ${ENTRY_TTL_MS[table] / 1_000}`,
+  })
   return {
-    // A TTL of 0 means that the row never expires.
-    tickets: versioned('tickets', 'user_id', 0),
-    matches: versioned('matches', 'match_id', MATCH_TTL_MS),
+    tickets: versioned('tickets', 'user_id'),
+    matches: versioned('matches', 'match_id'),
+    match_cursors: versioned('match_cursors', 'shard'),
+    match_heartbeats: entries('match_heartbeats'),
+    match_reminders: entries('match_reminders'),
     deleteTicket: `DELETE FROM ${keyspace}.tickets WHERE user_id = ? IF version = ?`,
-    addReport: `INSERT INTO ${reports} (match_id, epoch, user_id) VALUES (?, ?, ?) USING TTL ${REPORT_TTL_MS / 1_000}`,
-    listReports: `SELECT user_id FROM ${reports} WHERE match_id = ? AND epoch = ?`,
   }
 }

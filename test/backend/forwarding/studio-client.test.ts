@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { Webhook } from 'standardwebhooks'
-import { HttpAllocator } from '../../../src/backend/forwarding/http-allocator.ts'
+import { StudioClient } from '../../../src/backend/forwarding/studio-client.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import { errorMessage } from '../../../src/base/errors.ts'
 import { Deadline } from '../../../src/base/runtime-port.ts'
@@ -19,7 +19,7 @@ const REQUEST: AllocationRequest = {
   queue: 'race',
   pool: '',
   region: 'eu',
-  teams: [[{ user_id: 'Алиса', skill: 1500, join_token: 'join-token' }]],
+  teams: [[{ user_id: 'Алиса', skill: 1500, data: null, join_token: 'join-token' }]],
   server_token: 'gms_2_token',
   state: { laps: 3 },
   state_version: 7,
@@ -55,7 +55,7 @@ function manualDeadline() {
 }
 
 function allocate(url: string, deadline = manualDeadline().deadline): Promise<unknown> {
-  return new HttpAllocator([SECRET]).allocate(url, REQUEST, deadline)
+  return new StudioClient([SECRET]).allocate(url, REQUEST, deadline)
 }
 
 describe('the request', () => {
@@ -65,9 +65,9 @@ describe('the request', () => {
     const trace = { traceparent: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`, tracestate: 'vendor=1' }
 
     const { deadline } = manualDeadline()
-    const server = await new HttpAllocator(secrets).allocate(`${url}?key=1`, REQUEST, deadline, trace)
+    const server = await new StudioClient(secrets).allocate(`${url}?key=1`, REQUEST, deadline, trace)
 
-    expect(server).toEqual({ port: 7777 })
+    expect(server).toEqual({ kind: 'ready', server: { port: 7777 } })
     const headers = { 'webhook-id': `${REQUEST.match_id}_2`, 'content-type': 'application/json', ...trace }
     expect(received).toMatchObject([{ url: '/eu?key=1', headers }])
     const verify = (secret: string) =>
@@ -80,7 +80,7 @@ describe('the request', () => {
     const { url, received } = await startAllocator((response) =>
       received.length === 2 ? response.socket?.resetAndDestroy() : response.end('{"server":"a"}'),
     )
-    expect(await allocate(url)).toBe('a')
+    expect(await allocate(url)).toMatchObject({ server: 'a' })
     await expect(allocate(url)).rejects.toThrow('ECONNRESET')
     expect(received).toHaveLength(2)
   })
@@ -111,7 +111,50 @@ describe('the request', () => {
   })
 })
 
+describe('a webhook', () => {
+  const send = (url: string, deadline = manualDeadline().deadline) =>
+    new StudioClient([SECRET]).send(url, 'id', '{"a":1}', deadline)
+
+  it('[MATCH-95] is signed, and is delivered by any 2xx status even if the body never ends', async () => {
+    const { url, received } = await startAllocator((response) => response.writeHead(202).write('<html>'))
+    await send(url)
+    const headers = received[0]?.headers as Record<string, string>
+    expect([new Webhook(SECRET).verify(received[0]?.body ?? '', headers), headers['webhook-id']]).toEqual([
+      { a: 1 },
+      'id',
+    ])
+  })
+
+  it.each([
+    ['redirects', 'HTTP/1.1 307 Moved\r\nlocation: /eu\r\ncontent-length: 0\r\n\r\n'],
+    ['is overloaded', 'HTTP/1.1 429 Busy\r\ncontent-length: 0\r\n\r\n'],
+    ['responds with garbage', '\0\0SSH-2.0\r\n'],
+    ['hangs', ''],
+  ])('[MATCH-95] fails if the receiver %s', async (_what, sent) => {
+    const { deadline, expire } = manualDeadline()
+    const { url, received } = await startAllocator(({ socket }) => (sent ? socket?.write(sent) : expire()))
+    await expect(send(url, deadline)).rejects.toThrow(`POST ${url} failed`)
+    expect(received).toHaveLength(1)
+  })
+})
+
 describe('the response', () => {
+  it.each([
+    [202, {}, { kind: 'starting' }],
+    [400, {}, { kind: 'rejected' }],
+    [422, {}, { kind: 'rejected' }],
+    [503, {}, { kind: 'no_capacity', retryAfterMs: 0 }],
+    [429, { 'retry-after': '10' }, { kind: 'no_capacity', retryAfterMs: 10_000 }],
+    [429, { 'retry-after': 'soon' }, { kind: 'no_capacity', retryAfterMs: 0 }],
+    [429, { 'retry-after': 'Fri, 01 Jan 2100 00:00:00 GMT' }, { kind: 'no_capacity', retryAfterMs: 60_000 }],
+  ])(
+    '[MATCH-90, MATCH-91, MATCH-92] with the status %d and the headers %j means %j',
+    async (status, headers, meaning) => {
+      const { url } = await startAllocator((response) => response.writeHead(status, headers).end())
+      expect(await allocate(url)).toEqual(meaning)
+    },
+  )
+
   it.each([
     ['before the headers', ''],
     ['in the middle of the body', 'HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"server":'],
@@ -188,17 +231,17 @@ describe('the response', () => {
     for (let attempt = 0; attempt < 20; attempt++) await expect(allocate(url)).rejects.toThrow('failed')
   })
 
-  it('[MATCH-62] can have a 2 KiB server value, extra fields and any 2xx status', async () => {
+  it('[MATCH-62] can have a 2 KiB server value, extra fields and the status 201', async () => {
     const server = 'я'.repeat(1_023)
     const { url } = await startAllocator((response) =>
       response.writeHead(201).end(JSON.stringify({ server, log: 'x'.repeat(4_000) })),
     )
-    expect(await allocate(url)).toBe(server)
+    expect(await allocate(url)).toMatchObject({ server })
   })
 
   it.each([
     [200, 'is not valid JSON; respond with JSON such as {"server": {"url": "wss://game.example"}}'],
-    [401, 'has status 401; check that the allocator has the same MATCH_WEBHOOK_SECRET'],
+    [401, 'has status 401; check that the receiver has the same MATCH_WEBHOOK_SECRET'],
     [500, 'has status 500'],
   ])(
     '[MATCH-62] is reported without its body or the query string if its status is %d',

@@ -1,5 +1,5 @@
-import type { Runtime } from '../../base/runtime-port.ts'
-import { Breaker } from '../regions/dispatch/breakers.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { Breaker } from '../../regions/dispatch/breakers.ts'
 
 /** Keeps one allocator circuit breaker for each combination of queue and region. */
 export class AllocationBreakers {

@@ -1,42 +1,43 @@
 import { Webhook } from 'standardwebhooks'
-import { Client } from 'undici'
+import { Client, type Dispatcher } from 'undici'
 import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { JSON_TYPE } from '../../platform/http/headers.ts'
-import type { AllocationRequest, Allocator } from '../matches/ports.ts'
+import type { Allocation, AllocationRequest, Allocator, WebhookClient } from '../matches/ports.ts'
+import { MAX_SERVER_BYTES } from '../matches/queue.ts'
 import { describeError } from './undici-region-client.ts'
 
-const MAX_SERVER_BYTES = 2 * 1024
 /** Leaves room for whitespace and extra fields. Only the `server` field of the response is used. */
 const MAX_RESPONSE_BYTES = 16 * 1024
 const EXPECTED_RESPONSE = 'respond with JSON such as {"server": {"url": "wss://game.example"}}'
+/** A longer `Retry-After` is shortened, so that one bad response cannot pause a queue for hours. */
+const MAX_RETRY_AFTER_MS = 60_000
+
+type Response = Dispatcher.ResponseData
 
 /**
- * Calls a game studio's allocator. Requests are signed according to the Standard Webhooks specification. Error messages
- * omit the response body, because the body could echo the request's tokens.
+ * Calls a game studio's allocator and webhook receiver. Requests are signed according to the Standard Webhooks
+ * specification. Error messages omit the response body, because the body could echo the request's tokens.
  */
-export class HttpAllocator implements Allocator {
+export class StudioClient implements Allocator, WebhookClient {
   readonly #signers: readonly Webhook[]
 
-  /** Each request has one signature per secret, so that the allocator can use either secret during a rotation. */
+  /** Each request has one signature per secret, so that the studio can use either secret during a rotation. */
   constructor(secrets: readonly string[]) {
     this.#signers = secrets.map((secret) => new Webhook(secret))
   }
 
-  async allocate(url: string, request: AllocationRequest, deadline: Deadline, trace?: TraceContext) {
-    const target = new URL(url)
+  allocate(url: string, request: AllocationRequest, deadline: Deadline, trace?: TraceContext) {
     const body = JSON.stringify(request)
     const headers = { ...trace, ...this.#sign(`${request.match_id}_${request.epoch}`, body) }
-    try {
-      return parseServer(await post(target, headers, body, deadline.signal))
-    } catch (error) {
-      const reason = deadline.signal.aborted ? deadline.signal.reason : error
-      // The query string is left out, because it can contain an API key.
-      throw new Error(`POST ${target.origin}${target.pathname} failed: ${describeError(reason)}`, {
-        cause: error,
-      })
-    }
+    return post(new URL(url), headers, body, deadline.signal, readAllocation)
+  }
+
+  send(url: string, id: string, body: string, deadline: Deadline): Promise<void> {
+    return post(new URL(url), this.#sign(id, body), body, deadline.signal, async ({ statusCode }) =>
+      checkStatus(statusCode),
+    )
   }
 
   #sign(id: string, body: string): Record<string, string> {
@@ -50,16 +51,22 @@ export class HttpAllocator implements Allocator {
 }
 
 /**
- * Opens a new connection for each request. A reused connection can fail if the allocator has just closed it. Allocation
+ * Opens a new connection for each request. A reused connection can fail if the studio has just closed it. Allocation
  * requests are never resent, so such a failure would waste one of the match's three allocation attempts.
  */
-async function post(url: URL, headers: Record<string, string>, body: string, signal: AbortSignal) {
-  signal.throwIfAborted()
+async function post<T>(
+  url: URL,
+  headers: Record<string, string>,
+  body: string,
+  signal: AbortSignal,
+  read: (response: Response) => Promise<T>,
+): Promise<T> {
   // The deadline limits the whole request. Only the signal can cancel a connection attempt or a TLS handshake.
   const client = new Client(url.origin, { connectTimeout: 0, connect: { signal } })
   const disconnect = () => void client.destroy()
   signal.addEventListener('abort', disconnect)
   try {
+    signal.throwIfAborted()
     const response = await client.request({
       method: 'POST',
       path: url.pathname + url.search,
@@ -68,12 +75,30 @@ async function post(url: URL, headers: Record<string, string>, body: string, sig
     })
     // Disconnecting makes an unread body emit an error, which would crash the process without a listener.
     response.body.on('error', () => {})
-    checkStatus(response.statusCode)
-    return await readBody(response.body)
+    return await read(response)
+  } catch (error) {
+    const reason = describeError(signal.aborted ? signal.reason : error)
+    // The query string is left out, because it can contain an API key.
+    throw new Error(`POST ${url.origin}${url.pathname} failed: ${reason}`, { cause: error })
   } finally {
     signal.removeEventListener('abort', disconnect)
     disconnect()
   }
+}
+
+async function readAllocation({ statusCode: status, headers, body }: Response): Promise<Allocation> {
+  if (status === 202) return { kind: 'starting' }
+  if (status === 400 || status === 422) return { kind: 'rejected' }
+  if (status === 429 || status === 503)
+    return { kind: 'no_capacity', retryAfterMs: parseRetryAfter(String(headers['retry-after'])) }
+  checkStatus(status)
+  return { kind: 'ready', server: parseServer(await readBody(body)) }
+}
+
+/** The header has either a number of seconds or a date. */
+function parseRetryAfter(value: string): number {
+  const ms = /^\d+$/.test(value) ? 1_000 * Number(value) : Date.parse(value) - Date.now()
+  return ms > 0 ? Math.min(ms, MAX_RETRY_AFTER_MS) : 0
 }
 
 function checkStatus(status: number): void {
@@ -82,7 +107,7 @@ function checkStatus(status: number): void {
   if (status >= 300 && status < 400)
     throw new Error(`${problem}, but redirects are not followed; put the final URL in MATCH_QUEUES`)
   if (status === 401 || status === 403)
-    throw new Error(`${problem}; check that the allocator has the same MATCH_WEBHOOK_SECRET`)
+    throw new Error(`${problem}; check that the receiver has the same MATCH_WEBHOOK_SECRET`)
   throw new Error(problem)
 }
 

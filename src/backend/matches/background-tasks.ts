@@ -1,0 +1,63 @@
+import { errorMessage, OperatingError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { type Deadline, type Priority, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
+import type { Match } from './match.ts'
+
+const STORE_TIMEOUT_MS = 5_000
+
+/** Runs the work on matches that no request waits for. If a task fails, a later poll or sweep repeats the work. */
+export class BackgroundTasks {
+  readonly #runtime: Runtime
+  readonly #log: Logger
+  readonly #tracer: BackgroundTracer | undefined
+  readonly #stop = new AbortController()
+  readonly #tasks = new Set<Promise<void>>()
+
+  constructor(runtime: Runtime, log: Logger, tracer: BackgroundTracer | undefined) {
+    this.#runtime = runtime
+    this.#log = log
+    this.#tracer = tracer
+  }
+
+  get stopped(): AbortSignal {
+    return this.#stop.signal
+  }
+
+  /** Never rejects. */
+  run(work: () => Promise<unknown>): Promise<void> {
+    const task: Promise<void> = work()
+      .catch((error: unknown) => {
+        if (!(error instanceof OperatingError)) this.#runtime.reportError(error)
+        else
+          this.#log.debug('background work on a match failed and will be retried', {
+            error: errorMessage(error),
+          })
+      })
+      .then(() => void this.#tasks.delete(task))
+    this.#tasks.add(task)
+    return task
+  }
+
+  /** Gives `work` a deadline for its store calls. */
+  withTimeout<T>(priority: Priority, work: (deadline: Deadline) => Promise<T>, span?: Span): Promise<T> {
+    return withDeadline(this.#runtime, STORE_TIMEOUT_MS, (deadline) => {
+      deadline.span = span
+      deadline.priority = priority
+      return work(deadline)
+    })
+  }
+
+  /** Starts a tracing span, or returns undefined if none of the match's tickets is traced. */
+  startSpan(name: string, { trace, matchId, queue }: Match): Span | undefined {
+    return (
+      trace && this.#tracer?.resume(name, trace, { 'gamemesh.match_id': matchId, 'gamemesh.queue': queue })
+    )
+  }
+
+  /** Ends the tasks that are sleeping, and waits for the others. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all(this.#tasks)
+  }
+}

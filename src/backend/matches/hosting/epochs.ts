@@ -1,0 +1,137 @@
+import {
+  closeMatch,
+  currentEpoch,
+  currentRegion,
+  hasStarted,
+  type Hosting,
+  type Match,
+  remainingMembers,
+  type Wait,
+} from '../match.ts'
+import type { Allocation } from '../ports.ts'
+
+/** The number of consecutive failed allocations after which the match is closed. */
+const MAX_FAILURES = 3
+const MAX_FAILOVERS = 5
+/** The row lists every epoch that had a game server, but only this many of the others. */
+const RECENT_EPOCHS = 5
+/** The bounds of the backoff between two rounds of requests, which is added to the allocator's `Retry-After`. */
+const FIRST_BACKOFF_MS = 1_000
+export const MAX_ROUND_BACKOFF_MS = 4_000
+
+export const NEW_WAIT: Wait = { step: 'calling', waitedMs: 0, failures: 0, rounds: 0, tried: [] }
+
+/** `timer` means that the current step has taken all the time that it may take. */
+export type WaitEvent = Allocation | { readonly kind: 'failed' | 'timer' }
+
+export interface WaitContext {
+  /** The regions that can host a game server now. */
+  readonly available: readonly string[]
+  /** The queue's `allocation_wait_seconds`. */
+  readonly limitMs: number
+  /** How long the current step took, on the caller's own timer. */
+  readonly elapsedMs: number
+  /** A random number from 0 to 1. */
+  readonly jitter: number
+  readonly nowMs: number
+}
+
+type PlacingMatch = Match & { readonly hosting: Hosting & { readonly wait: Wait } }
+
+export function isPlacing(match: Match | undefined): match is PlacingMatch {
+  return match?.status === 'placing'
+}
+
+/** Returns true if both versions of a match are waiting in the same step of the same epoch. */
+export function isSameStep(a: Match, b: Match): boolean {
+  return (
+    isPlacing(a) &&
+    isPlacing(b) &&
+    currentEpoch(a) === currentEpoch(b) &&
+    a.hosting.wait.step === b.hosting.wait.step
+  )
+}
+
+export function isRunningEpoch(match: Match, epoch: number): boolean {
+  return match.status === 'running' && currentEpoch(match) === epoch
+}
+
+/** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
+export function failOver(match: Match, available: readonly string[], nowMs: number): Match {
+  if (remainingMembers(match).length === 0) return closeMatch(match, 'abandoned', nowMs)
+  const serversUsed = match.hosting?.epochs.filter(({ isAllocated }) => isAllocated).length ?? 0
+  if (serversUsed > MAX_FAILOVERS) return closeMatch(match, 'server_lost', nowMs)
+  return beginEpoch(match, NEW_WAIT, available, nowMs)
+}
+
+/**
+ * Moves a match that is waiting for a game server to its next step. The match tries the regions in rounds. If a round
+ * ends and any region had no capacity, a running match backs off before the next round, and a new match becomes void.
+ */
+export function advanceWait(match: PlacingMatch, event: WaitEvent, context: WaitContext): Match {
+  const { available, limitMs, elapsedMs, jitter, nowMs } = context
+  const { step, waitedMs, failures, rounds, tried, retryAfterMs } = match.hosting.wait
+  const current = { ...match.hosting.wait, waitedMs: waitedMs + Math.ceil(elapsedMs) }
+  const remainingMs = Math.max(0, limitMs - current.waitedMs)
+  const giveUp = () => closeMatch(match, 'server_lost', nowMs)
+
+  if (event.kind === 'ready') return markEpochRunning(match, JSON.stringify(event.server), nowMs)
+  if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
+  if (event.kind === 'rejected' && !hasStarted(match)) return { ...giveUp(), isRejected: true }
+  if (step === 'starting') return giveUp()
+  if (step === 'backing-off')
+    return beginEpoch(match, { ...NEW_WAIT, waitedMs: current.waitedMs, rounds }, available, nowMs)
+
+  // If the response was never recorded, the allocator may not have failed, so only the time limit applies.
+  const isUnknown = event.kind === 'timer' && hasStarted(match)
+  const wait: Wait = {
+    ...current,
+    tried: [...new Set([...tried, currentRegion(match)])],
+    ...(event.kind === 'no_capacity'
+      ? { failures: 0, retryAfterMs: Math.max(retryAfterMs ?? 0, event.retryAfterMs) }
+      : { failures: isUnknown ? failures : failures + 1 }),
+  }
+  if (wait.failures >= MAX_FAILURES || (isUnknown && remainingMs === 0)) return giveUp()
+  if (wait.retryAfterMs === undefined || available.some((region) => !wait.tried.includes(region)))
+    return beginEpoch(match, wait, available, nowMs)
+  if (!hasStarted(match) || remainingMs === 0) return giveUp()
+  const backoffMs = (Math.min(MAX_ROUND_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** rounds) * (1 + jitter)) / 2
+  const stepMs = Math.min(remainingMs, Math.ceil(wait.retryAfterMs + backoffMs))
+  return withWait(match, { ...wait, step: 'backing-off', stepMs, rounds: rounds + 1 })
+}
+
+/** Records the game server of the current epoch. */
+export function markEpochRunning(match: PlacingMatch, serverJson: string, nowMs: number): Match {
+  const { secret, epochs } = match.hosting
+  return {
+    ...match,
+    version: match.version + 1,
+    status: 'running',
+    startedAtMs: match.startedAtMs ?? nowMs,
+    hosting: {
+      secret,
+      epochs: epochs.map((epoch) => (epoch === epochs.at(-1) ? { ...epoch, isAllocated: true } : epoch)),
+      serverJson,
+    },
+  }
+}
+
+/** Chooses the best available region that this round has not tried, or the best of all if it has tried every region. */
+function beginEpoch(match: Match, wait: Wait, available: readonly string[], nowMs: number): Match {
+  if (!match.hosting) return match
+  const { secret, epochs } = match.hosting
+  const ranked = [...new Set([...match.regions, ...available])].filter((region) => available.includes(region))
+  const region = ranked.find((name) => !wait.tried.includes(name)) ?? ranked[0] ?? currentRegion(match)
+  const number = currentEpoch(match) + 1
+  const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
+  return {
+    ...match,
+    version: match.version + 1,
+    status: 'placing',
+    hosting: { secret, epochs: [...kept, { number, region, beganAtMs: nowMs, isAllocated: false }], wait },
+  }
+}
+
+function withWait(match: PlacingMatch, wait: Wait): Match {
+  return { ...match, version: match.version + 1, hosting: { ...match.hosting, wait } }
+}

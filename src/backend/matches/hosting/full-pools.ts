@@ -1,0 +1,43 @@
+import { between } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Match } from '../match.ts'
+import { MAX_ROUND_BACKOFF_MS } from './epochs.ts'
+
+/** Even with jitter, new matches back off for longer than running matches, so that running matches get capacity first. */
+const FIRST_BACKOFF_MS = 2 * MAX_ROUND_BACKOFF_MS
+const MAX_BACKOFF_MS = 30_000
+const MAX_POOLS = 10_000
+
+/**
+ * The pools in which no region had capacity. Each pool backs off separately, because players choose their pool and
+ * could otherwise pause the whole queue.
+ */
+export class FullPools {
+  readonly #runtime: Runtime
+  readonly #pools = new Map<string, { readonly untilMs: number; readonly backoffMs: number }>()
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+  }
+
+  has(queue: string, pool: string): boolean {
+    const full = this.#pools.size > 0 ? this.#pools.get(`${queue} ${pool}`) : undefined
+    return full !== undefined && this.#runtime.monotonicNowMs() < full.untilMs
+  }
+
+  add({ queue, pool }: Match, retryAfterMs: number): void {
+    if (this.has(queue, pool)) return
+    const key = `${queue} ${pool}`
+    const previous = this.#pools.get(key)
+    const backoffMs = previous ? Math.min(MAX_BACKOFF_MS, 2 * previous.backoffMs) : FIRST_BACKOFF_MS
+    const delayMs = retryAfterMs + between(this.#runtime.random('allocation'), backoffMs / 2, backoffMs)
+    this.#pools.set(key, { untilMs: this.#runtime.monotonicNowMs() + delayMs, backoffMs })
+    const [oldest = ''] = this.#pools.keys()
+    if (this.#pools.size > MAX_POOLS) this.#pools.delete(oldest)
+  }
+
+  /** Resets the backoff after an allocation. A pause in progress continues, because other matches may still be waiting. */
+  reset({ queue, pool }: Match): void {
+    if (!this.has(queue, pool)) this.#pools.delete(`${queue} ${pool}`)
+  }
+}

@@ -1,0 +1,140 @@
+import { between } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchRows } from '../match-rows.ts'
+import { isActive } from '../match.ts'
+import type { MatchStore } from '../ports.ts'
+import type { Queues } from '../queue.ts'
+import {
+  addReminder,
+  BUCKET_MS,
+  nextRetryMs,
+  parseReminder,
+  reminderKey,
+  reminderPartition,
+  shardName,
+  SHARDS,
+} from './reminders.ts'
+import { isUndelivered, type ResultSender } from './result-sender.ts'
+
+/** The sweep stays this far behind the clock, so that it does not pass a reminder that is still being written. */
+const LAG_MS = 15_000
+const INTERVAL_MS = 5_000
+const PAGE_SIZE = 100
+/** While no reminders are due, the cursor is saved only this often. */
+const IDLE_SAVE_INTERVAL_MS = 60_000
+/** A shard that has no cursor yet starts this far in the past, because an outage may have delayed its first sweep. */
+const FIRST_LOOKBACK_MS = 24 * 3_600_000
+/** A shard whose cursor is in the future restarts this far in the past. */
+const RESET_LOOKBACK_MS = 3_600_000
+
+export interface OutboxSweepDeps {
+  readonly queues: Queues
+  readonly store: MatchStore
+  readonly rows: MatchRows
+  readonly sender: Pick<ResultSender, 'send'>
+  /** Returns whether this server sweeps the shard. If two servers sweep it, results are only delivered twice. */
+  readonly isAssigned: (shard: string) => boolean
+  readonly tasks: BackgroundTasks
+  readonly runtime: Runtime
+}
+
+/**
+ * Follows the reminders of the queues that have a webhook. The stored cursor passes a reminder only once its match has
+ * been delivered or has a later reminder, so no crash can lose a result.
+ */
+export class OutboxSweep {
+  readonly #deps: OutboxSweepDeps
+
+  constructor(deps: OutboxSweepDeps) {
+    this.#deps = deps
+  }
+
+  start(): void {
+    const { queues, tasks } = this.#deps
+    for (const { name } of queues.values().filter(({ webhook }) => webhook !== undefined))
+      for (let shard = 0; shard < SHARDS; shard++)
+        void tasks.run(() => this.#followWhileAssigned(shardName(name, shard)))
+  }
+
+  async #followWhileAssigned(shard: string): Promise<void> {
+    const { isAssigned, tasks } = this.#deps
+    while (await this.#pause()) if (isAssigned(shard)) await tasks.run(() => this.#follow(shard))
+  }
+
+  /** Returns when the shard is reassigned or another server moves its cursor. */
+  async #follow(shard: string): Promise<void> {
+    const { store, isAssigned, tasks } = this.#deps
+    let saved = await tasks.withTimeout('low', (deadline) =>
+      store.read('match_cursors', shard, 'serial', deadline),
+    )
+    const nowMs = this.#nowMs()
+    // A cursor in the future was saved by a server whose clock was wrong.
+    const isValid = saved !== undefined && parseReminder(saved.data).dueAtMs <= nowMs
+    const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
+    let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
+    while (isAssigned(shard) && !tasks.stopped.aborted) {
+      const end = reminderKey(Math.max(0, this.#nowMs() - LAG_MS))
+      const { due, next } = await this.#readPage(shard, cursor, end)
+      if (!(await this.#checkAll(due))) return
+      cursor = next
+      const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - parseReminder(saved?.data ?? '').dueAtMs)
+      if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
+        const [expected, row] = [saved?.version, { version: (saved?.version ?? 0) + 1, data: cursor }]
+        const isSaved = await tasks.withTimeout('normal', (deadline) =>
+          store.compareAndSet('match_cursors', shard, expected, row, deadline),
+        )
+        if (!isSaved) return
+        saved = row
+      }
+      if (cursor >= end) await this.#pause()
+    }
+  }
+
+  /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
+  async #readPage(shard: string, cursor: string, end: string): Promise<{ due: string[]; next: string }> {
+    const { store, tasks } = this.#deps
+    const entries = await tasks.withTimeout('low', (deadline) =>
+      store.listEntries('match_reminders', reminderPartition(shard, cursor), cursor, PAGE_SIZE, deadline),
+    )
+    const due = entries.map(({ key }) => key).filter((key) => key < end)
+    const nextBucket = reminderKey((Math.floor(parseReminder(cursor).dueAtMs / BUCKET_MS) + 1) * BUCKET_MS)
+    const limit = end < nextBucket ? end : nextBucket
+    return { due, next: due[PAGE_SIZE - 1] ?? (limit > cursor ? limit : cursor) }
+  }
+
+  /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
+  async #checkAll(reminders: readonly string[]): Promise<boolean> {
+    const pending = new Set(reminders.map((key) => parseReminder(key).matchId))
+    const check = (matchId: string) =>
+      this.#deps.tasks.run(() => this.#check(matchId).then(() => pending.delete(matchId)))
+    do await Promise.all([...pending].map(check))
+    while (pending.size > 0 && (await this.#pause()))
+    return pending.size === 0
+  }
+
+  /** Reading the match ends it if it has expired. */
+  async #check(matchId: string): Promise<void> {
+    const { store, rows, sender, tasks } = this.#deps
+    const match = await tasks.withTimeout('normal', (deadline) =>
+      rows.read('serial', deadline, (attempt) => attempt.readMatch(matchId)),
+    )
+    if (!match || !(isActive(match) || (isUndelivered(match) && (await sender.send(match))))) return
+    const dueAtMs = isActive(match)
+      ? Math.max(match.expiresAtMs, this.#nowMs())
+      : nextRetryMs(match, this.#nowMs())
+    await tasks.withTimeout('normal', (deadline) => addReminder(store, match, dueAtMs, deadline))
+  }
+
+  /** Resolves to false if the server is stopping. */
+  async #pause(): Promise<boolean> {
+    const { tasks, runtime } = this.#deps
+    await runtime.sleep(between(runtime.random('outbox'), INTERVAL_MS / 2, 1.5 * INTERVAL_MS), tasks.stopped)
+    return !tasks.stopped.aborted
+  }
+
+  /** A clock jump must not carry the cursor past reminders that have not been written yet. */
+  #nowMs(): number {
+    return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
+  }
+}

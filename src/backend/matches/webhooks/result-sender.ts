@@ -1,0 +1,118 @@
+import { errorMessage } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
+import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchRows } from '../match-rows.ts'
+import { currentRegion, type Match } from '../match.ts'
+import type { MatchMetrics, WebhookClient } from '../ports.ts'
+import type { Queues } from '../queue.ts'
+
+/** The timeout is short, because shutdown waits for the deliveries in flight. */
+const DELIVERY_TIMEOUT_MS = 5_000
+/** While a queue has this many deliveries in flight, a match that ends waits for its reminder. */
+const MAX_IN_FLIGHT = 100
+const OVERDUE_AFTER_MS = 300_000
+const GIVE_UP_AFTER_MS = 24 * 3_600_000
+
+export interface ResultSenderDeps {
+  readonly queues: Queues
+  readonly rows: MatchRows
+  readonly webhooks: WebhookClient
+  readonly tasks: BackgroundTasks
+  readonly metrics?: MatchMetrics | undefined
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** Sends the `match.ended` webhook, and records its delivery in the match. */
+export class ResultSender {
+  readonly #deps: ResultSenderDeps
+  /** The deliveries in flight, by queue and match ID. */
+  readonly #inFlight: ReadonlyMap<string, Map<string, Promise<boolean>>>
+
+  constructor(deps: ResultSenderDeps) {
+    this.#deps = deps
+    this.#inFlight = new Map(deps.queues.keys().map((queue) => [queue, new Map()]))
+  }
+
+  /** Delivers the result of a match that this server has just ended. */
+  matchChanged(match: Match): void {
+    const { tasks } = this.#deps
+    const hasRoom = (this.#inFlight.get(match.queue)?.size ?? Infinity) < MAX_IN_FLIGHT
+    if (isUndelivered(match) && hasRoom && !tasks.stopped.aborted) void tasks.run(() => this.send(match))
+  }
+
+  /** Makes one attempt. Resolves to true if the delivery must be retried. */
+  send(match: Match): Promise<boolean> {
+    const inFlight = this.#inFlight.get(match.queue)
+    const attempt =
+      inFlight?.get(match.matchId) ?? this.#send(match).finally(() => inFlight?.delete(match.matchId))
+    inFlight?.set(match.matchId, attempt)
+    return attempt
+  }
+
+  async #send(match: Match): Promise<boolean> {
+    const { queues, rows, webhooks, tasks, metrics, runtime } = this.#deps
+    const { matchId, queue, startedAtMs } = match
+    const url = queues.get(queue)?.webhook
+    if (url === undefined) return true
+    try {
+      await withDeadline(runtime, DELIVERY_TIMEOUT_MS, (deadline) =>
+        webhooks.send(url, `${matchId}_${startedAtMs}`, matchEndedJson(match), deadline),
+      )
+    } catch (error) {
+      return this.#recordFailure(match, error)
+    }
+    metrics?.webhookSent(queue, 'delivered')
+    await tasks.withTimeout('normal', (deadline) => rows.markDelivered(match, deadline))
+    return false
+  }
+
+  #recordFailure({ matchId, queue, endedAtMs = 0 }: Match, error: unknown): boolean {
+    const { metrics, runtime, log } = this.#deps
+    const ageMs = runtime.wallNowMs() - runtime.clockUncertaintyMs() - endedAtMs
+    const fields = { match_id: matchId, queue, error: errorMessage(error) }
+    if (ageMs < GIVE_UP_AFTER_MS) {
+      metrics?.webhookSent(queue, ageMs < OVERDUE_AFTER_MS ? 'failed' : 'overdue')
+      log.warn('failed to deliver a match result; the webhook will be retried', fields)
+      return true
+    }
+    metrics?.webhookSent(queue, 'dropped')
+    const remedy = `read the result with: gamemesh matches show ${matchId}`
+    log.error('gave up on delivering a match result after 24 hours', { ...fields, remedy })
+    return false
+  }
+}
+
+export function isUndelivered({ status, webhook }: Match): boolean {
+  return status === 'ended' && webhook === 'pending'
+}
+
+/** An ended match never changes, so every delivery has the same body. */
+function matchEndedJson(match: Match): string {
+  const { startedAtMs = 0, endedAtMs = 0, resultJson = 'null' } = match
+  const endedAt = new Date(endedAtMs).toISOString()
+  return stringifyJson({
+    type: 'match.ended',
+    timestamp: endedAt,
+    data: {
+      match_id: match.matchId,
+      queue: match.queue,
+      pool: match.pool,
+      region: currentRegion(match),
+      started_at: new Date(startedAtMs).toISOString(),
+      ended_at: endedAt,
+      end_reason: match.endReason,
+      result: new SerializedJson(resultJson),
+      teams: match.teams.map((team) =>
+        team.map(({ userId, skill, dataJson = 'null' }) => ({
+          user_id: userId,
+          skill,
+          data: new SerializedJson(dataJson),
+        })),
+      ),
+      left: match.left,
+    },
+  })
+}
