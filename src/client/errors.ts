@@ -7,8 +7,8 @@ type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: strin
 export class GamemeshError extends Error {
   /**
    * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
-   * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`, `session_ended`
-   * or `outcome_unknown`.
+   * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`, `ticket_rejected`,
+   * `session_ended` or `outcome_unknown`.
    */
   readonly code: string
   /** The HTTP status, if the error came from a server. */

@@ -43,7 +43,10 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
 }
 
 export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
-  return code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
+  // A cooldown can last minutes, so the game should show it instead of waiting.
+  return (
+    code !== INVALID_ARGUMENT && code !== 'cooldown' && (status >= 500 || status === 408 || status === 429)
+  )
 }
 
 /**

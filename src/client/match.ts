@@ -1,7 +1,14 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import { ATTEMPT_TIMEOUT_MS, isTemporary, newIdempotencyKey, RETRY_TIMEOUT_MS, sleep } from './http.ts'
+import {
+  ATTEMPT_TIMEOUT_MS,
+  isTemporary,
+  newIdempotencyKey,
+  RETRY_TIMEOUT_MS,
+  retryDelayMs,
+  sleep,
+} from './http.ts'
 import type { Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
@@ -13,6 +20,8 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    * `reportUnreachable()` does not trigger a failover, the event fires again 2 s after that call.
    */
   server: { readonly server: Server; readonly joinToken: string; readonly epoch: number }
+  /** The match has lost its game server and is waiting for another. `capacity` means that none is free yet. */
+  placing: { readonly waitingFor: 'server' | 'capacity' }
   /**
    * The match is over for this player. `reason` is one of:
    *
@@ -38,6 +47,7 @@ export interface MatchSnapshot extends StateSnapshot {
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
   readonly epoch?: number
+  readonly waiting_for?: MatchEvents['placing']['waitingFor']
   readonly server?: unknown
   readonly join_token?: string
   readonly end_reason?: MatchEvents['ended']['reason']
@@ -58,11 +68,12 @@ export interface MatchDeps {
 const MAX_STATE_LENGTH = 16 * 1024
 const MAX_STATE_DEPTH = 31
 const MAX_QUEUED_WRITES = 100
-/**
- * The delay before the game retries a game server. Each failed retry renews the player's report that the server is
- * unreachable. Without renewal, the report expires after 15 s.
- */
+/** The delay before the game retries a game server. */
 const REJOIN_DELAY_MS = 2_000
+/** The first reports cover the default `server_timeout_seconds` twice. Later reports back off. */
+const REPORT_INTERVAL_MS = 2_000
+const FREQUENT_REPORTS = 15
+const MAX_REPORT_INTERVAL_MS = 30_000
 /** When an update is retried, only these errors guarantee that none of its earlier attempts was applied. */
 const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden']
 
@@ -73,7 +84,7 @@ export class Match<State = unknown, Server = unknown> {
   /** The user IDs on each team. The list is the same for every member and never changes. */
   readonly teams: readonly (readonly string[])[]
   readonly #deps: MatchDeps
-  readonly #events = new Emitter<MatchEvents<State, Server>>(['change', 'server', 'ended'])
+  readonly #events = new Emitter<MatchEvents<State, Server>>(['change', 'server', 'placing', 'ended'])
   /** The current value of each event. */
   readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<State, Server>[K] | undefined } = {}
   #snapshot: MatchSnapshot
@@ -88,6 +99,8 @@ export class Match<State = unknown, Server = unknown> {
   readonly #joins = new Set<{ readonly epoch: number }>()
   /** The epoch for which a repeat of the `server` event is scheduled. */
   #rejoinEpoch: number | undefined
+  /** Identifies the loop that repeats the report. Replacing it ends the loop. */
+  #reporting: { readonly epoch: number } | undefined
 
   constructor(snapshot: MatchSnapshot, deps: MatchDeps) {
     this.id = snapshot.match_id
@@ -174,9 +187,10 @@ export class Match<State = unknown, Server = unknown> {
   }
 
   /**
-   * Reports that a connection to the game server failed or was lost. The match fails over when most members have sent a
-   * report. If no failover happens within 2 s of this call, the `server` event fires once more, so the game needs no
-   * retry loop. This method never rejects.
+   * Reports that a connection to the game server failed or was lost. The client repeats the report until the
+   * match fails over or you call `reportConnected()`. The match fails over only if its game server has also stopped
+   * sending heartbeats. If no failover happens within 2 s of this call, the `server` event fires once more, so the game
+   * needs no retry loop. This method never rejects.
    *
    * If you call this method after your `server` listener has finished, pass that event's `epoch`. Without the epoch, a
    * late report about the previous game server would count against the current game server.
@@ -189,12 +203,18 @@ export class Match<State = unknown, Server = unknown> {
     // The call may come from a listener that failed to connect to a previous game server. Such a listener settles
     // before this timer fires. Send the report only if none of the listeners for previous servers has settled.
     setTimeout(() => {
-      if (staleJoins.every((join) => this.#joins.has(join))) void this.#report(current)
+      if (staleJoins.every((join) => this.#joins.has(join))) this.#report(current)
     }, 0)
   }
 
-  async #report(epoch: number): Promise<void> {
-    const { userId, stopped } = this.#deps
+  /** Stops the reports that `reportUnreachable()` started. Call it when the game has connected to its game server. */
+  reportConnected(): void {
+    this.#reporting = undefined
+  }
+
+  #report(epoch: number): void {
+    const { stopped } = this.#deps
+    if (this.#reporting?.epoch !== epoch) void this.#repeatReport(epoch)
     if (this.#rejoinEpoch === epoch) return
     this.#rejoinEpoch = epoch
     void sleep(REJOIN_DELAY_MS, stopped).then(() => {
@@ -203,9 +223,23 @@ export class Match<State = unknown, Server = unknown> {
       this.#rejoinEpoch = undefined
       this.#events.emit('server', server)
     })
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)])
-    // A lost report is harmless, because the next failed connection sends a new report.
-    await this.#send('POST', 'unreachable', { body: { epoch, user_id: userId }, signal }).catch(() => {})
+  }
+
+  async #repeatReport(epoch: number): Promise<void> {
+    const { userId, stopped } = this.#deps
+    const loop = (this.#reporting = { epoch })
+    for (
+      let count = 0;
+      this.#reporting === loop && this.#current.server?.epoch === epoch && !stopped.aborted;
+      count++
+    ) {
+      const signal = AbortSignal.any([stopped, AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)])
+      await this.#send('POST', 'unreachable', { body: { epoch, user_id: userId }, signal }).catch(() => {})
+      await sleep(
+        retryDelayMs(Math.max(0, count - FREQUENT_REPORTS), REPORT_INTERVAL_MS, MAX_REPORT_INTERVAL_MS),
+        stopped,
+      )
+    }
   }
 
   /** Runs this client's writes one at a time in call order, so that they do not conflict with each other. */
@@ -258,6 +292,7 @@ export class Match<State = unknown, Server = unknown> {
       epoch = 0,
       server,
       join_token: joinToken,
+      waiting_for: waitingFor,
       end_reason,
       result = null,
     } = this.#snapshot
@@ -265,7 +300,9 @@ export class Match<State = unknown, Server = unknown> {
       this.#events.emit('change', (current.change = { state: this.state, left }))
     const reason = left.includes(this.#deps.userId) ? 'left' : end_reason
     if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
+    if (reason || waitingFor !== current.placing?.waitingFor) current.placing = undefined
     if (reason) this.#events.emit('ended', (current.ended = { reason, result }))
+    else if (waitingFor && !current.placing) this.#events.emit('placing', (current.placing = { waitingFor }))
     else if (joinToken && !current.server)
       this.#events.emit('server', (current.server = { server: server as Server, joinToken, epoch }))
   }

@@ -34,6 +34,8 @@ export interface Server {
   /** Undefined for a main server. Also undefined until the client learns which region the address belongs to. */
   region?: string | undefined
   latencyMs?: number
+  /** When `latencyMs` was last confirmed by a second sample. */
+  confirmedAtMs?: number | undefined
   /** When the server last failed, or undefined if it is healthy. Failed servers are tried last. */
   failedAtMs?: number | undefined
 }
@@ -225,6 +227,20 @@ export class Servers {
   }
 
   /**
+   * Measures each latency twice more unless that was done recently, and keeps the lower sample. One delayed response
+   * could otherwise keep the player out of every match.
+   */
+  async confirmLatencies(): Promise<void> {
+    const confirm = async (server: Server) => {
+      const { region, latencyMs, failedAtMs, confirmedAtMs = -Infinity } = server
+      if (!region || !latencyMs || failedAtMs || performance.now() - confirmedAtMs < MEMORY_MS) return
+      server.confirmedAtMs = performance.now()
+      server.latencyMs = Math.min(await roundTripMs(server), await roundTripMs(server))
+    }
+    await withTimeout(MAX_MEASUREMENT_WAIT_MS, Promise.allSettled(this.#servers.map(confirm))).catch(() => {})
+  }
+
+  /**
    * Fetches the list of regions from all servers concurrently, and measures the latency to each server. Resolves as
    * soon as the nearest region is known. The other measurements continue in the background. Rejects if no server
    * responds.
@@ -268,7 +284,8 @@ export class Servers {
           )
             resolve()
           resolveAfter(MAX_MEASUREMENT_WAIT_MS)
-          if (server.region || probed.size > 1) server.latencyMs = await roundTripMs(server)
+          if (server.region || probed.size > 1)
+            Object.assign(server, { latencyMs: await roundTripMs(server), confirmedAtMs: undefined })
           if (listed.has(server.region ?? '') || !this.regions.some(({ url }) => url))
             resolveAfter(MEASUREMENT_ROUND_TRIPS * (server.latencyMs ?? 0) + MEASUREMENT_SLACK_MS)
         } catch (error) {

@@ -142,6 +142,7 @@ export class GameSession {
           budget: this.#budget,
           order: () => servers.ranked(this.region),
         }),
+      confirmLatencies: () => servers.confirmLatencies(),
       latencies: () => Object.fromEntries(servers.latencies),
       matched: (match) => this.#events.emit('match', match),
     })
@@ -179,8 +180,8 @@ export class GameSession {
 
   /**
    * Joins a matchmaking queue and resolves when the match starts. If the player is already waiting or playing in this
-   * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `ticket_timed_out`,
-   * `ticket_canceled` or `session_ended`, or with the signal's reason.
+   * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
+   * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
    */
   play<State = unknown, Server = unknown>(
     queue: string,

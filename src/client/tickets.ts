@@ -1,4 +1,4 @@
-import { check, checkOptions } from './arguments.ts'
+import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
 import { Match, type MatchDeps, type MatchSnapshot } from './match.ts'
@@ -18,6 +18,8 @@ export interface PlayOptions {
    * same list.
    */
   readonly party?: readonly string[]
+  /** Up to 256 bytes of JSON for your allocator and webhook, such as the player's character. Other players cannot see it. */
+  readonly data?: unknown
   /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
   readonly signal?: AbortSignal
 }
@@ -25,15 +27,17 @@ export interface PlayOptions {
 export interface Ticket {
   readonly number: number
   readonly version: number
-  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out'
+  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
   readonly queue?: string
   readonly pool?: string
   readonly party_size?: number
+  readonly from_backend?: boolean
   readonly match?: MatchSnapshot
 }
 
 interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
   readonly budget: RetryBudget
+  confirmLatencies(): Promise<void>
   latencies(): Record<string, number>
   matched(match: Match): void
 }
@@ -48,6 +52,8 @@ const POLL_MS = 8_000
 const GAME_SERVER_POLL_MS = 30_000
 /** The maximum number of times that `play` retries after another tab or device changes the player's ticket. */
 const MAX_CONFLICTS = 5
+const MAX_DATA_LENGTH = 256
+const MAX_DATA_DEPTH = 31
 
 export function ticketPath(userId: string): string {
   return `/game/players/${encodeURIComponent(userId)}/ticket`
@@ -84,7 +90,8 @@ export class Tickets {
   async play(queue: string, options: PlayOptions): Promise<Match> {
     check(typeof queue === 'string', 'queue', 'be a string')
     checkOptions(options)
-    const { signal } = options
+    const { signal, data } = options
+    if (data !== undefined) checkJson(data, 'data', MAX_DATA_LENGTH, MAX_DATA_DEPTH)
     signal?.throwIfAborted()
     const previous = this.#pending
     if (previous && !previous.cancel.signal.aborted)
@@ -153,6 +160,11 @@ export class Tickets {
     canceled.throwIfAborted()
     if (ticket?.status === 'timed_out')
       throw new GamemeshError('ticket_timed_out', 'No match was found in time. Call play() to try again.')
+    if (ticket?.status === 'rejected')
+      throw new GamemeshError(
+        'ticket_rejected',
+        'The allocator rejected the match. Check the pool and the data.',
+      )
     throw new GamemeshError(
       'ticket_canceled',
       'Another tab, another device or an operator canceled the ticket.',
@@ -164,8 +176,9 @@ export class Tickets {
    * have been created.
    */
   async #openTicket(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<number> {
-    const { skill, pool, party } = options
+    const { skill, pool, party, data } = options
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
+    const measuring = this.#deps.confirmLatencies()
     // Ignore permanent errors. A 404 means that the player has no ticket yet, and the PUT below reports any other
     // error.
     let last = await this.#request('GET').catch((error: GamemeshError) => {
@@ -173,8 +186,11 @@ export class Tickets {
     })
     for (let conflicts = 0; ; conflicts++) {
       const open = this.#isOpen && last?.queue === queue ? last : undefined
-      const isSameRequest = (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size
-      if (open && (this.#isPlaying || isSameRequest)) return open.number
+      const isSameRequest =
+        (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size && data === undefined
+      // Replacing a ticket from the game's backend would lose its skill, and strand the rest of its party.
+      if (open && (this.#isPlaying || open.from_backend || isSameRequest)) return open.number
+      await measuring
       canceled.throwIfAborted()
       // The client cannot see the open ticket's party members, so it cannot determine whether this request is the same.
       // Try the open ticket's number first. The server accepts that number only for an identical request.
@@ -182,7 +198,7 @@ export class Tickets {
       const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
       const latenciesKey = `${this.#path} latencies`
       const latencies = (isRepeat && loadItem(latenciesKey)) || JSON.stringify(this.#deps.latencies())
-      const body = { queue, skill, pool, party, latencies_ms: JSON.parse(latencies), number }
+      const body = { queue, skill, pool, party, data, latencies_ms: JSON.parse(latencies), number }
       saveItem(latenciesKey, latencies)
       this.#remember(number)
       try {
@@ -194,9 +210,10 @@ export class Tickets {
         // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
         if (open && error.code === 'forbidden') return open.number
         if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
-        if (this.#isPlaying && this.#ticket?.queue !== queue) throw error
+        const mustKeep = this.#isOpen && (this.#isPlaying || this.#ticket?.from_backend)
+        if (mustKeep && this.#ticket?.queue !== queue) throw error
         // Deleting the old ticket is safe at this point, because the server has validated the new request.
-        if (error.code === 'ticket_open') await this.#delete(number - 1)
+        if (error.code === 'ticket_open' && !mustKeep) await this.#delete(number - 1)
         last = this.#ticket
       }
     }

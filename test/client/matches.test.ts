@@ -12,6 +12,7 @@ type Reply = readonly [status: number, body: object]
 
 const realFetch = fetch
 const SHARED = { state_version: 0, state: null }
+let servers: Servers
 let session: GameSession
 let requests: { readonly action: string; readonly body: Body }[]
 let respond: (action: string, body: Body) => Reply | Promise<Reply>
@@ -33,7 +34,7 @@ beforeEach(() => {
       text: async () => JSON.stringify(json),
     } as Response
   }
-  const servers = new Servers([], undefined)
+  servers = new Servers([], undefined)
   servers.add('http://game.example', 'eu').latencyMs = 12
   session = new GameSession(servers, {
     session_id: 'a-session',
@@ -92,7 +93,9 @@ describe('tickets', () => {
         : [200, { number: 7, version: 1, status: 'canceled' }]
     const playing = session.play('duel', { skill: 1500 })
     await advance()
-    expect(sent('PUT ticket')).toEqual([{ queue: 'duel', skill: 1500, number: 8, latencies_ms: { eu: 12 } }])
+    expect(sent('PUT ticket')).toEqual([
+      { queue: 'duel', skill: 1500, number: 8, latencies_ms: { eu: expect.any(Number) } },
+    ])
     respond = () => [200, { ...ticket(snapshot(1, SHARED)), number: 8, version: 3 }]
     await advance(9_000)
     expect((await playing).id).toBe('m')
@@ -120,6 +123,45 @@ describe('tickets', () => {
     }
     await expect(session.play('ranked', { signal: controller.signal })).rejects.toThrow('stop')
     expect(requests.at(-1)?.action).toBe('DELETE ticket?number=4')
+  })
+})
+
+describe('play', () => {
+  const NO_TICKET: Reply = [404, { code: 'ticket_not_found' }]
+
+  it('[MATCH-99] measures a latency that came from one slow sample again', async () => {
+    respond = (action) =>
+      action === 'GET ticket' ? NO_TICKET : [200, { number: 1, version: 1, status: 'waiting' }]
+    servers.add('http://game.example').latencyMs = 60_000
+    session.play('duel').catch(() => {})
+    await advance()
+    expect(sent('PUT ticket')).toMatchObject([{ latencies_ms: { eu: expect.closeTo(0, -4) } }])
+  })
+
+  it('[MATCH-99] resumes a party ticket that the backend created, and never replaces it', async () => {
+    const ranked = {
+      number: 4,
+      version: 1,
+      status: 'waiting',
+      queue: 'ranked',
+      party_size: 2,
+      from_backend: true,
+    }
+    respond = (action) =>
+      action === 'PUT ticket' ? [409, { code: 'ticket_open', ticket: ranked }] : [200, ranked]
+    await expect(session.play('duel')).rejects.toMatchObject({ code: 'ticket_open' })
+    session.play('ranked').catch(() => {})
+    await advance(1_000)
+    expect(requests.filter(({ action }) => /^(PUT|DELETE)/.test(action))).toHaveLength(1)
+  })
+
+  it.each<[string, Reply]>([
+    ['cooldown', [429, { code: 'cooldown' }]],
+    ['ticket_rejected', [201, { number: 1, version: 1, status: 'rejected' }]],
+  ])('[MATCH-51] rejects with %s at once', async (code, reply) => {
+    respond = (action) => (action === 'PUT ticket' ? reply : NO_TICKET)
+    await expect(session.play('duel')).rejects.toMatchObject({ code })
+    expect(sent('PUT ticket')).toHaveLength(1)
   })
 })
 
@@ -212,10 +254,24 @@ describe('reportUnreachable', () => {
       ({ server }) => attempts.push(server) && server === 'server-1' && match.reportUnreachable(),
     )
     await advance(21_000)
-    expect(reportedEpochs()).toEqual(Array(11).fill(1))
     feed(hosted(2))
+    const reports = reportedEpochs().length
+    expect(reports).toBeGreaterThanOrEqual(10)
     await advance(5_000)
+    expect(reportedEpochs()).toEqual(Array(reports).fill(1))
     expect(attempts).toEqual([...Array(11).fill('server-1'), 'server-2'])
+  })
+
+  it('[MATCH-54] repeats one report with backoff until the game has connected', async () => {
+    const match = feed(hosted(1))
+    respond = (action) => [200, action === 'GET ticket' ? ticket(hosted(1)) : hosted(1)]
+    await match.reportUnreachable()
+    await advance(200_000)
+    const reports = reportedEpochs().length
+    expect([reports > 20, reports < 35]).toEqual([true, true])
+    match.reportConnected()
+    await advance(60_000)
+    expect(reportedEpochs()).toHaveLength(reports)
   })
 
   it.each([

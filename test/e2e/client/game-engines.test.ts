@@ -23,12 +23,21 @@ interface EngineFile {
   readonly onClose: Readonly<Record<string, string>>
   /** Whether the example tries the exit on every server, including servers in other regions. */
   readonly exitsAnywhere: boolean
+  /** The ticket statuses that the example documents. */
+  readonly ticketStatuses: readonly string[]
+  /** Whether the function that retries requests gives up after a cooldown. */
+  readonly stopsOnCooldown: boolean
+  /** Whether the example sends `unreachable` in a loop with a pause. */
+  readonly repeatsReports: boolean
 }
 
 const VALUES: Fields = { user_id: 'ann', score: 1500, write: 1 }
 
 const fileOf = (path: string) => readFileSync(new URL(`../../../examples/${path}`, import.meta.url), 'utf8')
 const all = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, ...groups]) => groups)
+
+const documentedStatuses = (text: string) =>
+  all(/is ("waiting".*?)\./.exec(text)?.[1] ?? '', /"(\w+)"/g).flat()
 
 const byCode = (branches: string[][]) =>
   Object.fromEntries(
@@ -64,6 +73,9 @@ function unityFile(): EngineFile {
     exitsAnywhere:
       /foreach \(var url in Urls\(\)\)[^;]*url \+ "\/game\/exit"/.test(text) &&
       /Urls\(\) =>[^;]*regions\.Select/.test(text),
+    ticketStatuses: documentedStatuses(text),
+    stopsOnCooldown: /&& code != "cooldown"\) continue;/.test(text),
+    repeatsReports: /while \(.*reporting == loop.*(?:\n.+)+\/unreachable.*(?:\n.+)+Delay\(2_000\)/.test(text),
   }
 }
 
@@ -98,6 +110,9 @@ function godotFile(): EngineFile {
     onClose: byCode(all(text, /^\t\t([\d, ]+):\n((?:\t\t\t.*\n)+)/gm)),
     exitsAnywhere:
       /for url in _urls\(\):\n.*url \+ "\/game\/exit"/.test(text) && /for url in .*_region_urls/.test(text),
+    ticketStatuses: documentedStatuses(text),
+    stopsOnCooldown: /== "cooldown":\n\t+return "cooldown"/.test(text),
+    repeatsReports: /while .*_reporting == loop.*\n.*await _call.*(?:\n.+)+create_timer\(2\)/.test(text),
   }
 }
 
@@ -170,7 +185,9 @@ it.each([
 describe.each([
   ['Unity', unityFile()],
   ['Godot', godotFile()],
-])('the source of the %s example', (_engine, { onClose, exitsAnywhere, ticketFields }) => {
+])('the source of the %s example', (_engine, file) => {
+  const { onClose, exitsAnywhere, ticketFields } = file
+
   it('[GAME-2] reads only ticket and match fields that the API defines', () => {
     const defined = Object.keys({ ...ticketResponse.shape, ...matchResponse.shape })
     expect(ticketFields).toEqual(expect.arrayContaining(['number', 'version', 'match_id']))
@@ -189,6 +206,14 @@ describe.each([
 
   it('[GAME-2] sends the exit to any server', () => {
     expect(exitsAnywhere).toBe(true)
+  })
+
+  it('[GAME-2] documents every ticket status', () => {
+    expect(new Set(file.ticketStatuses)).toEqual(new Set(ticketResponse.shape.status.options))
+  })
+
+  it('[MATCH-104] does not retry during a cooldown, and repeats an unreachable report', () => {
+    expect(file).toMatchObject({ stopsOnCooldown: true, repeatsReports: true })
   })
 })
 

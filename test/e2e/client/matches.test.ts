@@ -31,7 +31,11 @@ let bob: string
 beforeAll(async () => {
   await once(allocator.listen(0, '127.0.0.1'), 'listening')
   const duel = { teams: 2, team_size: 1, latency_ms: [5_000, 5_000] }
-  const hosted = { ...duel, allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}` }
+  const hosted = {
+    ...duel,
+    server_timeout_seconds: 3,
+    allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}`,
+  }
   const queues = join(folder, 'queues.json')
   const brief = { ...duel, timeout_seconds: 1 }
   writeFileSync(queues, JSON.stringify({ duel, hosted, brief, doubles: { ...duel, team_size: 2 } }))
