@@ -1,6 +1,6 @@
 import { between, integerBelow, type RandomStream, seededStream } from '../../../src/base/rng.ts'
 import { SESSION_POLICIES, type SessionRules } from '../../../src/backend/sessions/session.ts'
-import { MATCH_TTL_MS } from '../../../src/backend/matches/ports.ts'
+import { ROW_TTL_MS } from '../../../src/backend/matches/ports.ts'
 import { GOOD_LINKS, type LinkQuality } from '../../../src/lab/simulator/world/links.ts'
 import { REQUEST_FAULTS, type RequestFaults } from '../world/sim-network.ts'
 import {
@@ -77,8 +77,13 @@ export interface FleetPlan {
 
 export interface MatchPlan {
   readonly allocatorFailureShare: number
+  /** The fraction of game servers that call `ready` after the allocator has responded with 202. */
+  readonly slowStartShare: number
+  readonly receiverFailureShare: number
   readonly maxDurationMs: number
-  /** A shutdown of the whole cluster. The shutdown lasts for days, so that tickets become old and match rows expire. */
+  /** A period in which the allocator responds to `share` of the requests with 429. */
+  readonly shortage?: { readonly atMs: number; readonly forMs: number; readonly share: number }
+  /** A shutdown of the whole cluster. The run skips this time, so that reminders become due and rows expire. */
   readonly shutdown?: { readonly atMs: number; readonly forMs: number }
 }
 
@@ -120,9 +125,14 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 
 const MATCH_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
-const SHARE_WITH_SHUTDOWN = 0.3
-/** The possible shutdown durations: well below, just below and well above the TTL of match rows. */
-const SHUTDOWNS_MS = [MATCH_TTL_MS / 2, MATCH_TTL_MS - 8_000, MATCH_TTL_MS * 2]
+const SHARE_WITH_SHUTDOWN = 0.4
+/**
+ * The outbox sweep lags by most of a fault window, so it meets due reminders under faults only after a shutdown. The last
+ * two shutdowns end just before and long after the rows expire.
+ */
+const SHUTDOWNS_MS = [60_000, 60_000, 4 * 3_600_000, ROW_TTL_MS - 8_000, ROW_TTL_MS * 2]
+const SLOW_START_SHARES = [0, 0.3, 0.8]
+const RECEIVER_FAILURE_SHARES = [0, 0.3, 1]
 const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.4, 0.8]
 const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
 
@@ -146,6 +156,11 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
     return { atMs: (random.next() * faultWindowMs) / 4, point, passes: 0 }
   })
   const shutdown = { atMs: between(random, 0.3, 0.7) * faultWindowMs, forMs: pick(random, SHUTDOWNS_MS) }
+  const shortage = {
+    atMs: between(random, 0.15, 0.5) * faultWindowMs,
+    forMs: between(random, 0.1, 0.8) * faultWindowMs,
+    share: pick(random, [0.5, 1, 1]),
+  }
   return {
     rules: { policy: 'resume', ttlMs: 0 },
     retentionMs: 0,
@@ -156,7 +171,10 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
     ],
     matches: {
       allocatorFailureShare: pick(random, ALLOCATOR_FAILURE_SHARES),
+      slowStartShare: pick(random, SLOW_START_SHARES),
+      receiverFailureShare: pick(random, RECEIVER_FAILURE_SHARES),
       maxDurationMs: pick(random, MAX_DURATIONS_MS),
+      ...(random.next() < SHARE_OF_SEEDS && { shortage }),
       ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
     },
   }

@@ -12,6 +12,7 @@ import { type FleetPlan, WORLD_FAULTS } from './fleet-plan.ts'
 import type { Sabotage } from './fleet-server.ts'
 import { type FleetReport, runFleet } from './fleet.ts'
 import { ALLOCATOR_FAULTS } from './matches/sim-studio.ts'
+import { RECEIVER_FAULTS } from './matches/sim-receiver.ts'
 import { SITUATIONS } from './matches/match-history.ts'
 
 export interface FleetSeedOptions {
@@ -33,7 +34,9 @@ export const FAULT_KINDS: readonly string[] = [
   ...READ_FAULTS.map((kind) => `read ${kind}`),
   ...WRITE_FAULTS.map((kind) => `write ${kind}`),
   ...ALLOCATOR_FAULTS.map((kind) => `allocator ${kind}`),
-  'multi-day shutdown',
+  'allocator has no capacity',
+  ...RECEIVER_FAULTS.map((kind) => `webhook receiver ${kind}`),
+  'cluster shutdown',
   'late request',
   'late duplicate',
   'message lost or blocked',

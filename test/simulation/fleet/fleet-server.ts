@@ -8,7 +8,7 @@ import type { RegionClient } from '../../../src/backend/regions/ports.ts'
 import type { ServerRegistry } from '../../../src/backend/regions/discovery/server-registry.ts'
 import { type ComposedServer, composeServer } from '../../../src/backend/wiring/compose-server.ts'
 import type { ComposeDeps } from '../../../src/backend/wiring/deps.ts'
-import type { Allocator, MatchStore } from '../../../src/backend/matches/ports.ts'
+import type { Allocator, MatchStore, WebhookClient } from '../../../src/backend/matches/ports.ts'
 import type { Queues } from '../../../src/backend/matches/queue.ts'
 import type { RegionalConfig, ServerConfig } from '../../../src/backend/config/server-config.ts'
 import { openMeshNode } from '../../../src/backend/startup/mesh-node.ts'
@@ -39,16 +39,18 @@ interface ServerLocation {
   readonly mainUrl?: string
 }
 
-/** The queues and the allocator that a game studio provides for matchmaking. */
+/** The queues, the allocator and the webhook receiver that a game studio provides for matchmaking. */
 export interface Studio {
   readonly queues: Queues
   /** Returns an allocator client for the given server process. */
   allocator(simProcess: SimProcess): Allocator
+  webhooks(simProcess: SimProcess): WebhookClient
 }
 
 export const NO_STUDIO: Studio = {
   queues: new Map(),
   allocator: () => ({ allocate: () => Promise.reject(new Error('no queue has an allocator')) }),
+  webhooks: () => ({ send: () => Promise.reject(new Error('no queue has a webhook')) }),
 }
 
 /**
@@ -209,8 +211,9 @@ export class FleetServer {
       trace: this.#world.trace,
     }
     const tables = new SimTables(database, plan.consistency, new Coordinator(connection))
-    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches })
+    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches, clock: this.clock })
     const allocator = this.#studio.allocator(simProcess)
+    const webhooks = this.#studio.webhooks(simProcess)
     const repository = new SessionRepository({
       tables: this.#sabotage.tables?.(tables, server) ?? tables,
       rules: plan.rules,
@@ -242,6 +245,8 @@ export class FleetServer {
         queues: this.#studio.queues,
         store: this.#sabotage.matches?.(matches, server) ?? matches,
         allocator: this.#sabotage.allocator?.(allocator, server) ?? allocator,
+        webhooks: this.#sabotage.webhooks?.(webhooks, server) ?? webhooks,
+        tokenKey: 'simulated',
       },
       config: this.#config(),
       version: 'simulated',
@@ -336,6 +341,7 @@ export interface Sabotage {
   players?(players: PlayerStore, server: SabotagedServer): PlayerStore
   matches?(store: MatchStore, server: SabotagedServer): MatchStore
   allocator?(allocator: Allocator, server: SabotagedServer): Allocator
+  webhooks?(webhooks: WebhookClient, server: SabotagedServer): WebhookClient
   registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
   mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
   http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer

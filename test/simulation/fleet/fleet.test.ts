@@ -64,11 +64,18 @@ describe('the fleet simulation', () => {
   })
 
   it('[SIM-12] starts, fails over and finishes matches deterministically under faults', async () => {
-    const plan = { worldFaults: [], matches: { allocatorFailureShare: 0.15, maxDurationMs: 7_200_000 } }
+    const shares = { allocatorFailureShare: 0.15, slowStartShare: 0.3, receiverFailureShare: 0.3 }
+    const plan = { worldFaults: [], matches: { ...shares, maxDurationMs: 7_200_000 } }
     const { violations, report } = await checkFleetSeed(3, { seconds: SECONDS, twice: true, plan })
     expect(violations).toEqual([])
     expect(Object.keys(report?.matchmaking ?? {})).toEqual(
-      expect.arrayContaining(['shared-state match', 'match with a party', 'failover', 'match finished']),
+      expect.arrayContaining([
+        'shared-state match',
+        'match with a party',
+        'failover',
+        'match finished',
+        'webhook delivered after a failure',
+      ]),
     )
   })
 })

@@ -1,8 +1,15 @@
 import { tryParseJson } from '../../../src/base/exact-json.ts'
 import { type Deadline, withDeadline } from '../../../src/base/runtime-port.ts'
-import { currentEpoch, type Match } from '../../../src/backend/matches/match.ts'
-import type { MatchStore, MatchTable, VersionedRow } from '../../../src/backend/matches/ports.ts'
+import type { Match } from '../../../src/backend/matches/match.ts'
+import type {
+  Entry,
+  EntryTable,
+  MatchStore,
+  MatchTable,
+  VersionedRow,
+} from '../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../src/backend/matches/ticket.ts'
+import { parseReminder } from '../../../src/backend/matches/webhooks/reminders.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'
@@ -10,8 +17,13 @@ import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer, SimRequest, SimResponse } from '../world/sim-http.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
-const DAY_MS = 24 * 3_600_000
-const MATCHES: MatchPlan = { allocatorFailureShare: 0.3, maxDurationMs: DAY_MS }
+const HOUR_MS = 3_600_000
+const MATCHES: MatchPlan = {
+  allocatorFailureShare: 0.3,
+  slowStartShare: 0.2,
+  receiverFailureShare: 0.3,
+  maxDurationMs: 2 * HOUR_MS,
+}
 /**
  * This plan has slow statements and unknown outcomes but no outages, so that each run has many matches and many races.
  */
@@ -27,6 +39,11 @@ const RACES: Partial<FleetPlan> = {
     siteLatencyMs: 60,
     lag: { localMs: 200, remoteMs: 2_000 },
   },
+}
+/** After the shutdown, every reminder is due while the receiver is still down. */
+const AFTER_SHUTDOWN: Partial<FleetPlan> = {
+  ...RACES,
+  matches: { ...MATCHES, receiverFailureShare: 1, shutdown: { atMs: 6_000, forMs: 4 * HOUR_MS } },
 }
 
 /** One compare-and-set that a server is about to send. */
@@ -50,6 +67,7 @@ function onWrite<T>(
 ): Sabotage {
   const wrap = (store: MatchStore): MatchStore['compareAndSet'] => {
     return (table, key, expected, row, deadline) => {
+      if (table !== only) return store.compareAndSet(table, key, expected, row, deadline)
       const value: T = JSON.parse(row.data)
       const send = (sent = value) => store.compareAndSet(table, key, expected, withData(row, sent), deadline)
       const overwrite = async () => {
@@ -57,7 +75,7 @@ function onWrite<T>(
         return store.compareAndSet(table, key, version, { ...row, version: version + 1 }, deadline)
       }
       const write = { value, isInsert: expected === undefined, send, overwrite }
-      return (table === only ? intercept(write) : undefined) ?? send()
+      return intercept(write) ?? send()
     }
   }
   return { matches: (store) => withMethods(store, { compareAndSet: wrap(store) }) }
@@ -68,6 +86,29 @@ function unconditional<T>(table: MatchTable, isSelected: (write: Write<T>) => bo
   return onWrite<T>(table, (write) =>
     isSelected(write) ? write.send().then((isApplied) => isApplied || write.overwrite()) : undefined,
   )
+}
+
+/** Changes the entries that are written to a table. If `change` returns undefined, the write is skipped. */
+function onEntry(
+  only: EntryTable,
+  change: (entry: Entry, server: SabotagedServer) => Entry | undefined,
+): Sabotage {
+  return {
+    matches: (store, server) =>
+      withMethods(store, {
+        async putEntry(table, partition, entry, deadline) {
+          const changed = table === only ? change(entry, server) : entry
+          if (changed) await store.putEntry(table, partition, changed, deadline)
+        },
+      }),
+  }
+}
+
+function dropReminders(isDropped: (dueInMs: number, matchId: string) => boolean): Sabotage {
+  return onEntry('match_reminders', (entry, { runtime }) => {
+    const { dueAtMs, matchId } = parseReminder(entry.key)
+    return isDropped(dueAtMs - runtime.wallNowMs(), matchId) ? undefined : entry
+  })
 }
 
 /** Intercepts the requests whose method and path match `route`. */
@@ -136,6 +177,7 @@ const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !va
 const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.teams.length === 0
 const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
 const PUT_STATE = /^PUT .*\/state$/
+const POST_END = /^POST .*\/end$/
 const PUT_TICKET = /^PUT .*\/ticket$/
 
 const TICKET_BUGS = [
@@ -151,7 +193,7 @@ const TICKET_BUGS = [
   ),
   matchBug('a cancel does not void a placing match', () =>
     onWrite<Match>('matches', ({ value, isInsert }) =>
-      !isInsert && value.status === 'void' && currentEpoch(value) < 3 ? Promise.resolve(true) : undefined,
+      !isInsert && value.status === 'void' && value.left.length > 0 ? Promise.resolve(true) : undefined,
     ),
   ),
   matchBug('an abandoned claim is never voided', () =>
@@ -179,25 +221,6 @@ const TICKET_BUGS = [
       }),
     }
   }),
-  matchBug(
-    'an expired match is voided like an abandoned claim',
-    () => ({
-      // This bug makes every ticket look recent, so a missing match row always looks like an undecided claim.
-      matches: (store, { runtime }) =>
-        withMethods(store, {
-          async read(table, ...args) {
-            const row = await store.read(table, ...args)
-            if (!row || table !== 'tickets') return row
-            const ticket: Ticket = JSON.parse(row.data)
-            return withData(row, {
-              ...ticket,
-              createdAtMs: Math.max(ticket.createdAtMs, runtime.wallNowMs() - DAY_MS),
-            })
-          },
-        }),
-    }),
-    { ...RACES, matches: { ...MATCHES, shutdown: { atMs: 8_000, forMs: 8 * DAY_MS } } },
-  ),
   matchBug('a party is split across teams', () =>
     onWrite<Match>('matches', ({ value, isInsert, send }) => {
       const members = value.teams.flat()
@@ -230,7 +253,7 @@ const EPOCH_BUGS = [
         withMethods(store, {
           async read(table, key, ...args) {
             const row = await store.read(table, key, ...args)
-            if (row)
+            if (row && table === 'matches')
               reads.set(`${name} ${key}`, [...(reads.get(`${name} ${key}`) ?? []), JSON.parse(row.data)])
             return row
           },
@@ -247,7 +270,7 @@ const EPOCH_BUGS = [
     }
   }),
   matchBug('an old epoch can save', () => unfenced(PUT_STATE)),
-  matchBug('an old epoch can end the match', () => unfenced(/^POST .*\/end$/)),
+  matchBug('an old epoch can end the match', () => unfenced(POST_END)),
   matchBug('a late save overwrites a newer state', () =>
     onRequest(PUT_STATE, async (request, http) => {
       if (!request.headers['authorization']) return http.handle(request)
@@ -280,26 +303,17 @@ const EPOCH_BUGS = [
             throw error
           }),
       }),
-      ...onWrite<Match>('matches', ({ value: { matchId, status, hosting } }) => {
-        const { epochs = [] } = hosting ?? {}
-        const isRetry = status === 'placing' && epochs.at(-2)?.isAllocated === false
-        return isRetry && !failed.has(`${matchId} ${epochs.length - 1}`) ? failWrite() : undefined
+      ...onWrite<Match>('matches', ({ value: { matchId, status, endReason, hosting } }) => {
+        const { epochs = [], wait } = hosting ?? {}
+        // The time limit would otherwise end the abandoned epoch's match.
+        const ended =
+          status === 'placing' ? epochs.at(-2) : endReason === 'server_lost' ? epochs.at(-1) : undefined
+        const isAbandoned =
+          ended?.isAllocated === false &&
+          wait?.step === 'calling' &&
+          !failed.has(`${matchId} ${ended.number}`)
+        return isAbandoned ? failWrite() : undefined
       }),
-    }
-  }),
-  matchBug('one report counts as a majority', () => {
-    const members = new Map<string, string[]>()
-    return {
-      allocator: (allocator) => ({
-        allocate(url, request, deadline) {
-          members.set(
-            request.match_id,
-            request.teams.flat().map((member) => member.user_id),
-          )
-          return allocator.allocate(url, request, deadline)
-        },
-      }),
-      matches: (store) => withMethods(store, { listReports: async (matchId) => members.get(matchId) ?? [] }),
     }
   }),
   matchBug('a game server gets the wrong join tokens', () => ({
@@ -318,6 +332,64 @@ const EPOCH_BUGS = [
           { ...request, region: request.region === 'region0' ? 'region1' : 'region0' },
           deadline,
         ),
+    }),
+  })),
+]
+
+const HOSTING_BUGS = [
+  matchBug('reports ignore heartbeats', () => onEntry('match_heartbeats', () => undefined)),
+  matchBug(
+    'a lack of capacity counts as a failed allocation',
+    () => ({
+      allocator: (allocator) => ({
+        async allocate(...args) {
+          const allocation = await allocator.allocate(...args)
+          if (allocation.kind === 'no_capacity') throw new Error('the response has status 429')
+          return allocation
+        },
+      }),
+    }),
+    { ...RACES, matches: { ...MATCHES, shortage: { atMs: 6_000, forMs: HOUR_MS, share: 1 } } },
+  ),
+  matchBug('a result is acknowledged although the match ended without it', () =>
+    onRequest(POST_END, async (request, http) => {
+      const response = await http.handle(request)
+      return response.status === 409 ? { ...response, status: 204, body: '' } : response
+    }),
+  ),
+]
+
+const WEBHOOK_BUGS = [
+  matchBug('a match ends without a reminder', () => dropReminders((dueInMs) => dueInMs < 10_000)),
+  matchBug(
+    'a match starts without a reminder for its expiry',
+    () => dropReminders((dueInMs) => dueInMs > HOUR_MS),
+    AFTER_SHUTDOWN,
+  ),
+  matchBug(
+    'the sweep passes a failed delivery without a new reminder',
+    () => {
+      const failed = new Set<string>()
+      return {
+        webhooks: (webhooks) => ({
+          send: (url, id, ...args) =>
+            webhooks.send(url, id, ...args).catch((error: unknown) => {
+              failed.add(id.replace(/_.*/, ''))
+              throw error
+            }),
+        }),
+        ...dropReminders((_dueInMs, matchId) => failed.has(matchId)),
+      }
+    },
+    AFTER_SHUTDOWN,
+  ),
+  matchBug('a repeated webhook has a new end time', () => ({
+    webhooks: (webhooks, { runtime }) => ({
+      send(url, id, body, deadline) {
+        const event = JSON.parse(body)
+        const data = { ...event.data, ended_at: new Date(runtime.wallNowMs()).toISOString() }
+        return webhooks.send(url, id, JSON.stringify({ ...event, data }), deadline)
+      },
     }),
   })),
 ]
@@ -348,5 +420,11 @@ const UPDATE_BUGS = [
   }),
 ]
 
-/** Bugs in tickets, claims, epochs and match state. */
-export const MATCH_BUGS: readonly PlantedBug[] = [...TICKET_BUGS, ...EPOCH_BUGS, ...UPDATE_BUGS]
+/** Bugs in tickets, claims, epochs, heartbeats, webhooks and match state. */
+export const MATCH_BUGS: readonly PlantedBug[] = [
+  ...TICKET_BUGS,
+  ...EPOCH_BUGS,
+  ...HOSTING_BUGS,
+  ...WEBHOOK_BUGS,
+  ...UPDATE_BUGS,
+]

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
-import { findBug } from './find-bug.ts'
+import { findBug, type Search } from './find-bug.ts'
 import { PLANTED_BUGS } from './backend-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
 import { PLANTED_SEEDS } from './planted-seeds.ts'
@@ -22,13 +22,42 @@ function cleanRun(seed: number, plan: PlantedBug['plan']) {
   return run
 }
 
+const searches = new Map<string, Promise<Search>>()
+
+function search(bug: PlantedBug): Promise<Search> {
+  const range = { from: PLANTED_SEEDS[bug.name] ?? 1, seeds: SEARCHED_SEEDS }
+  const found = searches.get(bug.name) ?? findBug(bug, SECONDS, range)
+  searches.set(bug.name, found)
+  return found
+}
+
 describe('the history checker', () => {
-  it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))('[SIM-13] detects: %s', async (name, bug) => {
-    const { seed, rules } = await findBug(bug, SECONDS, {
-      from: PLANTED_SEEDS[name] ?? 1,
-      seeds: SEARCHED_SEEDS,
-    })
+  it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))('[SIM-13] detects: %s', async (_name, bug) => {
+    const { seed, rules } = await search(bug)
     expect(rules).not.toEqual([])
     expect((await cleanRun(seed ?? 1, bug.plan)).violations).toEqual([])
+  })
+
+  it.each([
+    [
+      '[MATCH-120]',
+      'a result was never delivered',
+      'the sweep passes a failed delivery without a new reminder',
+    ],
+    ['[MATCH-120]', 'two webhooks of a match differ', 'a repeated webhook has a new end time'],
+    ['[MATCH-121]', 'a report replaced a live game server', 'reports ignore heartbeats'],
+    [
+      '[MATCH-122]',
+      'a match stopped waiting for a game server too early',
+      'a lack of capacity counts as a failed allocation',
+    ],
+    [
+      '[MATCH-123]',
+      'an acknowledged result was dropped',
+      'a result is acknowledged although the match ended without it',
+    ],
+  ])('%s reports that %s if %s', async (_id, rule, name) => {
+    const bug = PLANTED_BUGS.find((planted) => planted.name === name)
+    expect(bug && (await search(bug)).rules).toContain(rule)
   })
 })

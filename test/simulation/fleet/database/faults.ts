@@ -102,7 +102,7 @@ const STATEMENTS = [
   ...DELETION_STATEMENTS,
 ] as const
 
-/** The crash points in matchmaking. The list includes the allocator call, although it is not a database statement. */
+/** The crash points in matchmaking. The list includes the calls to the studio, which are not database statements. */
 const MATCH_STATEMENTS = [
   'read ticket',
   'create ticket',
@@ -113,13 +113,20 @@ const MATCH_STATEMENTS = [
   'insert match',
   'void match',
   'call allocator',
+  'record wait',
   'run epoch',
   'begin epoch',
   'write state',
   'leave match',
   'end match',
-  'write report',
-  'read reports',
+  'write heartbeat',
+  'read heartbeats',
+  'write reminder',
+  'read reminders',
+  'read cursor',
+  'write cursor',
+  'call webhook',
+  'mark delivered',
 ] as const
 type PlayerStatement =
   | `read ${'players' | 'ranking' | 'protected metadata'}`

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { MATCH_TTL_MS, REPORT_TTL_MS } from '../../../../src/backend/matches/ports.ts'
+import { ENTRY_TTL_MS, type MatchStore, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
+import { withDeadline } from '../../../../src/base/runtime-port.ts'
 import { CrashPlan, DatabaseHealth, HEALTHY_DATABASE } from './faults.ts'
 import { MatchTables, SimMatchStore } from './sim-matches.ts'
-import type { DataCenter } from './sites.ts'
 import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
 import { SimClock } from '../../world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
@@ -20,8 +20,15 @@ function openSites() {
   const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock: new SimClock(scheduler) })
   const [tables, health, injectedFaults] = [new MatchTables(), new DatabaseHealth(), new Tally()]
   const deps = { tables, health, scheduler, simProcess, injectedFaults, crashes: new CrashPlan(new Tally()) }
-  const open = (dc: DataCenter) =>
-    new SimMatchStore({ ...deps, dc, consistency: 'LOCAL_QUORUM', random: seededStream(1, dc) })
+  const clocks = { dc1: new SimClock(scheduler), dc2: new SimClock(scheduler) }
+  const open = (dc: keyof typeof clocks) =>
+    new SimMatchStore({
+      ...deps,
+      dc,
+      clock: clocks[dc],
+      consistency: 'LOCAL_QUORUM',
+      random: seededStream(1, dc),
+    })
   const stores = [open('dc1'), open('dc2')] as const
   let previous = Promise.resolve()
   // Concurrent calls take turns advancing the clock.
@@ -36,7 +43,20 @@ function openSites() {
   }
   const clock = { runtime, settle }
   const [near, far] = [matchStoreClient(stores[0], clock), matchStoreClient(stores[1], clock)]
-  return { ...clock, stores, near, far, scheduler, tables, health, dispose: async () => {} }
+  const heartbeat = (store: MatchStore, value: string) =>
+    settle(
+      withDeadline(runtime, 1_000, (deadline) =>
+        store.putEntry('match_heartbeats', 'm', { key: 'k', value }, deadline),
+      ),
+    )
+  const heartbeats = () =>
+    settle(
+      withDeadline(runtime, 1_000, (deadline) =>
+        stores[1].listEntries('match_heartbeats', 'm', '', 10, deadline),
+      ),
+    )
+  const dispose = async () => {}
+  return { ...clock, stores, near, far, heartbeat, heartbeats, clocks, scheduler, tables, health, dispose }
 }
 
 matchStoreContract('simulated', async () => openSites())
@@ -44,7 +64,7 @@ matchStoreContract('simulated', async () => openSites())
 describe('the simulated match store', () => {
   it('[SIM-10] returns a stale row at another site until a serial read', async () => {
     const { near, far, health } = openSites()
-    health.faults = { ...HEALTHY_DATABASE, lag: { localMs: 0, remoteMs: MATCH_TTL_MS } }
+    health.faults = { ...HEALTHY_DATABASE, lag: { localMs: 0, remoteMs: ROW_TTL_MS } }
     await near.write('tickets', 'ann', undefined, row(1))
     expect(await far.read('tickets', 'ann', 'local')).toBeUndefined()
     expect(await far.read('tickets', 'ann', 'serial')).toEqual(row(1))
@@ -70,17 +90,25 @@ describe('the simulated match store', () => {
     expect(await near.read('matches', 'm', 'local')).toEqual(row(1))
   })
 
-  it('[SIM-10] expires reports and matches, but not tickets', async () => {
-    const { near, tables } = openSites()
+  it('[SIM-10] keeps the entry from the server whose clock is ahead', async () => {
+    const { stores, heartbeat, heartbeats, clocks } = openSites()
+    clocks.dc1.jump(60_000)
+    await heartbeat(stores[0], 'earlier')
+    await heartbeat(stores[1], 'later')
+    expect(await heartbeats()).toEqual([{ key: 'k', value: 'earlier' }])
+  })
+
+  it('[SIM-10] expires heartbeats, tickets and matches', async () => {
+    const { near, stores, heartbeat, heartbeats, tables } = openSites()
     await near.write('tickets', 'ann', undefined, row(1))
     await near.write('matches', 'm', undefined, row(1))
-    await near.report('m', 1, 'ann')
-    tables.skippedMs = REPORT_TTL_MS
-    expect(await near.reports('m', 1)).toEqual([])
+    await heartbeat(stores[0], '1')
+    tables.skippedMs = ENTRY_TTL_MS.match_heartbeats
+    expect(await heartbeats()).toEqual([])
     expect(await near.read('matches', 'm')).toEqual(row(1))
-    tables.skippedMs = MATCH_TTL_MS
+    tables.skippedMs = ROW_TTL_MS
+    expect(await near.read('tickets', 'ann')).toBeUndefined()
     expect(await near.read('matches', 'm')).toBeUndefined()
     expect(await near.write('matches', 'm', undefined, row(1))).toBe(true)
-    expect(await near.read('tickets', 'ann')).toEqual(row(1))
   })
 })

@@ -1,17 +1,20 @@
 import { errorMessage } from '../../../../src/base/errors.ts'
 import { tryParseJson } from '../../../../src/base/exact-json.ts'
 import { type Deadline, within } from '../../../../src/base/runtime-port.ts'
-import type { Match } from '../../../../src/backend/matches/match.ts'
+import { currentEpoch, type Match } from '../../../../src/backend/matches/match.ts'
 import {
-  MATCH_TTL_MS,
+  type Entry,
+  ENTRY_TTL_MS,
+  type EntryTable,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
-  REPORT_TTL_MS,
+  ROW_TTL_MS,
   type VersionedRow,
 } from '../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../src/backend/matches/ticket.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import type { SimClock } from '../../world/sim-clock.ts'
 import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import { deliverTo, ReplicatedRow, ReplicatedTable } from './replicas.ts'
@@ -20,6 +23,14 @@ import type { Consistency } from './sites.ts'
 import { nowhere } from './user-partition.ts'
 
 type ExpiringRow = VersionedRow & { readonly expiresAtMs: number }
+
+const STATEMENT_NAMES = {
+  tickets: { read: 'read ticket' },
+  matches: { read: 'read match' },
+  match_cursors: { read: 'read cursor' },
+  match_heartbeats: { read: 'read heartbeats', write: 'write heartbeat' },
+  match_reminders: { read: 'read reminders', write: 'write reminder' },
+} as const
 
 /** A row that changes only through Paxos rounds, which behave as they do in `UserPartition`. */
 class PaxosRow {
@@ -53,19 +64,20 @@ class PaxosRow {
   }
 }
 
-/** The tickets, matches and reports of the simulated database. */
+/** The matchmaking tables of the simulated database. */
 export class MatchTables {
-  readonly reports = new ReplicatedTable()
+  readonly entries = { match_heartbeats: new ReplicatedTable(), match_reminders: new ReplicatedTable() }
   /**
    * The duration of a simulated cluster shutdown. The simulation skips this time, but it still counts toward row TTLs.
    */
   skippedMs = 0
   onCommit: (table: MatchTable, key: string, row: VersionedRow | undefined) => void = () => {}
-  readonly #rows = { tickets: new Map<string, PaxosRow>(), matches: new Map<string, PaxosRow>() }
+  readonly #rows = new Map<string, PaxosRow>()
 
   row(table: MatchTable, key: string): PaxosRow {
-    const row = this.#rows[table].get(key) ?? new PaxosRow((written) => this.onCommit(table, key, written))
-    this.#rows[table].set(key, row)
+    const row =
+      this.#rows.get(`${table} ${key}`) ?? new PaxosRow((written) => this.onCommit(table, key, written))
+    this.#rows.set(`${table} ${key}`, row)
     return row
   }
 }
@@ -74,6 +86,8 @@ interface SimMatchStoreDeps extends CoordinatorDeps {
   readonly tables: MatchTables
   /** The value of `CASSANDRA_CONSISTENCY`. */
   readonly consistency: Consistency
+  /** The clock of the server's machine, from which the driver takes its write timestamps. */
+  readonly clock: Pick<SimClock, 'wallMs'>
 }
 
 /** Implements `MatchStore` on the simulated database, at the consistency levels that `CassandraMatchStore` uses. */
@@ -82,6 +96,7 @@ export class SimMatchStore implements MatchStore {
   readonly #coordinator: Coordinator
   /** The consistency level for local reads and Paxos commits. */
   readonly #plain: Consistency
+  #lastTimestampUs = 0
 
   constructor(deps: SimMatchStoreDeps) {
     this.#deps = deps
@@ -90,7 +105,7 @@ export class SimMatchStore implements MatchStore {
   }
 
   read(table: MatchTable, key: string, level: MatchReadLevel, deadline: Deadline) {
-    const name = table === 'tickets' ? 'read ticket' : 'read match'
+    const name = STATEMENT_NAMES[table].read
     return this.#read(name, level === 'local' ? this.#plain : 'QUORUM', deadline, (view) => {
       const stored = this.#deps.tables.row(table, key)
       if (level === 'serial') stored.settle(view)
@@ -105,9 +120,9 @@ export class SimMatchStore implements MatchStore {
     row: VersionedRow,
     deadline: Deadline,
   ) {
-    const expiresAtMs = table === 'matches' ? this.#nowMs + MATCH_TTL_MS : Infinity
+    const expiresAtMs = this.#nowMs + ROW_TTL_MS
     const previous = expected === undefined ? undefined : this.#deps.tables.row(table, key).latest
-    const name = table === 'tickets' ? ticketStatementName(row) : matchStatementName(row, previous)
+    const name = writeName(table, row, previous)
     return this.#decide(name, table, key, expected, { ...row, expiresAtMs }, deadline)
   }
 
@@ -115,29 +130,29 @@ export class SimMatchStore implements MatchStore {
     return this.#decide('delete ticket', 'tickets', userId, expected, undefined, deadline)
   }
 
-  addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void> {
-    const timestampUs = Math.floor(this.#nowMs * 1_000)
-    const cells = { userId, expiresAtMs: this.#nowMs + REPORT_TTL_MS }
+  putEntry(table: EntryTable, partition: string, entry: Entry, deadline: Deadline): Promise<void> {
+    const { tables, clock } = this.#deps
+    const name = STATEMENT_NAMES[table].write
+    // The driver's timestamps always increase within one process, even if the clock jumps back.
+    const timestampUs = Math.max(this.#lastTimestampUs + 1, Math.floor(clock.wallMs() * 1_000))
+    this.#lastTimestampUs = timestampUs
+    const cells = { ...entry, expiresAtMs: this.#nowMs + ENTRY_TTL_MS[table] }
     const row: RowWrite = {
       hintTtlMs: Infinity,
       store: (visibleAtMs, nowMs) =>
-        this.#deps.tables.reports.put(
-          `${matchId} ${epoch}`,
-          userId,
-          { timestampUs, cells, visibleAtMs },
-          nowMs,
-        ),
+        tables.entries[table].put(partition, entry.key, { timestampUs, cells, visibleAtMs }, nowMs),
     }
-    return write('write report', deadline, () =>
-      this.#coordinator.write('write report', 'QUORUM', [row], timestampUs),
-    )
+    return write(name, deadline, () => this.#coordinator.write(name, 'QUORUM', [row], timestampUs))
   }
 
-  listReports(matchId: string, epoch: number, deadline: Deadline): Promise<string[]> {
-    return this.#read('read reports', 'QUORUM', deadline, ({ replicas, nowMs }) =>
-      [...this.#deps.tables.reports.rows(`${matchId} ${epoch}`, replicas, nowMs)]
+  listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
+    return this.#read(STATEMENT_NAMES[table].read, 'QUORUM', deadline, ({ replicas, nowMs }) =>
+      [...this.#deps.tables.entries[table].rows(partition, replicas, nowMs)]
         .filter((cells) => this.#nowMs < Number(cells['expiresAtMs']))
-        .map((cells) => String(cells['userId'])),
+        .map((cells) => ({ key: String(cells['key']), value: String(cells['value']) }))
+        .filter(({ key }) => key > after)
+        .sort((a, b) => (a.key < b.key ? -1 : 1))
+        .slice(0, limit),
     )
   }
 
@@ -171,8 +186,7 @@ export class SimMatchStore implements MatchStore {
     const { skippedMs } = tables
     const stored = tables.row(table, key)
     const prepare = (view: ReadView) => {
-      // Drop the write if a simulated multi-day shutdown happened after it was sent. No real write stays in flight that
-      // long.
+      // Drop the write if a simulated shutdown happened after it was sent. No real write stays in flight that long.
       if (tables.skippedMs !== skippedMs) return false
       stored.settle(view)
       return this.#unexpired(stored.latest)?.version === expected
@@ -206,6 +220,11 @@ async function write<T>(name: StatementName, deadline: Deadline, send: () => Pro
 
 // Each write is named after its effect, so that a crash can target each step of the protocol.
 
+function writeName(table: MatchTable, row: VersionedRow, previous: VersionedRow | undefined): StatementName {
+  if (table === 'match_cursors') return 'write cursor'
+  return table === 'tickets' ? ticketStatementName(row) : matchStatementName(row, previous)
+}
+
 function ticketStatementName(row: VersionedRow): StatementName {
   const { closed, matchId }: Partial<Ticket> = Object(tryParseJson(row.data))
   if (closed) return 'close ticket'
@@ -213,12 +232,14 @@ function ticketStatementName(row: VersionedRow): StatementName {
 }
 
 function matchStatementName(row: VersionedRow, previous: VersionedRow | undefined): StatementName {
-  const next: Partial<Match> = Object(tryParseJson(row.data))
+  const next: Match = Object(tryParseJson(row.data))
   if (next.status === 'void') return 'void match'
   if (!previous) return 'insert match'
-  const { left, stateVersion }: Partial<Match> = Object(tryParseJson(previous.data))
-  if (next.left?.length !== left?.length) return 'leave match'
-  if (next.stateVersion !== stateVersion) return 'write state'
+  const before: Match = Object(tryParseJson(previous.data))
+  if (next.webhook !== before.webhook) return 'mark delivered'
+  if (next.left?.length !== before.left?.length) return 'leave match'
+  if (next.stateVersion !== before.stateVersion) return 'write state'
   if (next.status === 'ended') return 'end match'
-  return next.status === 'placing' ? 'begin epoch' : 'run epoch'
+  if (next.status !== 'placing') return 'run epoch'
+  return currentEpoch(next) === currentEpoch(before) ? 'record wait' : 'begin epoch'
 }

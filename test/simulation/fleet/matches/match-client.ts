@@ -2,7 +2,7 @@ import { OperatingError } from '../../../../src/base/errors.ts'
 import { tryParseJson } from '../../../../src/base/exact-json.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import { type Runtime, withDeadline } from '../../../../src/base/runtime-port.ts'
-import type { OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
+import type { IncomingResponse, OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
 import { SimClock } from '../../world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
 import type { Tally } from '../../../../src/lab/simulator/world/trace.ts'
@@ -42,6 +42,7 @@ export interface MatchResponse {
   readonly ticket?: TicketView | undefined
   readonly match?: MatchView | undefined
   readonly sessionId?: string | undefined
+  readonly retryAfterMs?: number
   /** The match's current state. The server returns it when an update conflicts. */
   readonly state?: UpdateLog | null | undefined
 }
@@ -146,22 +147,23 @@ export class MatchClient {
     ).catch((error: unknown) => {
       if (!(error instanceof OperatingError)) throw error
     })
-    const response = received ? parseResponse(received.status, received.body) : UNKNOWN
+    const response = received ? parseResponse(received) : UNKNOWN
     const { code, ticket, match } = response
     responses.add(code)
     const situation = SITUATIONS.find((known) => known === code)
     if (situation) history.count(situation)
     // Once a match row has expired, the match no longer exists and its server tokens are invalid.
-    const isExpired = world.matches.skippedMs > 0 && ['match_not_found', 'unauthorized'].includes(code)
+    const isExpired = history.canRowsExpire && ['match_not_found', 'unauthorized'].includes(code)
     if (!['ok', 'unknown', ...expected].includes(code) && !isExpired)
       history.fail('a request was rejected for no reason', `${name} ${method} ${path}: ${code}`)
+    if (code === 'cooldown') history.sawCooldown(name)
     if (ticket) history.sawTicket(name, ticket, sentMs)
     if (match) history.sawMatch(match)
     return response
   }
 }
 
-function parseResponse(status: number, body: string): MatchResponse {
+function parseResponse({ status, headers, body }: IncomingResponse): MatchResponse {
   if (status === 204) return { code: 'ok' }
   const json = Object(tryParseJson(body))
   const { code = 'ok', ticket, state, session_id: sessionId } = json
@@ -171,6 +173,7 @@ function parseResponse(status: number, body: string): MatchResponse {
     code,
     state,
     sessionId,
+    retryAfterMs: 1_000 * Number(headers['retry-after'] ?? 0),
     ticket: 'number' in json ? json : ticket,
     match: 'match_id' in json ? json : undefined,
   }

@@ -1,3 +1,4 @@
+import { hasStarted, type Match } from '../../../../src/backend/matches/match.ts'
 import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import { createServers, type FleetServer, type Sabotage } from '../fleet-server.ts'
@@ -15,6 +16,10 @@ const CONVERGE_MS = 15_000
  * poll detects that the match's failover was abandoned.
  */
 const FINISH_MS = 75_000
+/** Allows time for the sweep's lag and for one retry of a webhook. Retries also slow down the longer the faults last. */
+const DELIVERY_MS = 60_000
+/** Longer than a match's maximum duration plus the largest clock jump, so that every reminder becomes due. */
+const LAST_SHUTDOWN_MS = 4 * 3_600_000
 const STEP_MS = 1_000
 
 /** The queue of each group of players, and the size of the group. A group of two is a party. */
@@ -54,13 +59,19 @@ export class MatchFleet {
     const faults = new WorldFaults(world, this.#servers, this.#addPlayers(GROUPS, 'early'))
     faults.begin()
     const { shutdown } = this.#plan
-    if (shutdown) scheduler.at(shutdown.atMs, () => this.#shutDown(shutdown.forMs))
+    if (shutdown)
+      scheduler.at(shutdown.atMs, () => {
+        world.fault('cluster shutdown', String(shutdown.forMs))
+        this.#shutDown(shutdown.forMs)
+      })
     if (world.plan.erasureIntervalMs > 0) void this.#erasePlayers()
     await this.#runFor(faultWindowMs)
     faults.heal()
     this.#run.isHealed = true
     await this.#runFor(CONVERGE_MS)
+    await this.#runFor(this.#studio.backoffEndsAtMs - scheduler.nowMs)
     await this.#checkProgress()
+    await this.#checkDeliveries(DELIVERY_MS + faultWindowMs)
     history.finish()
     const counts = responses.counts()
     const operations = Object.values(counts).reduce((sum, count) => sum + count, 0)
@@ -100,6 +111,26 @@ export class MatchFleet {
       if (ticket?.status !== 'matched') history.fail('a player was not matched after the faults ended', name)
   }
 
+  /** Some webhooks are due only hours from now, such as those of matches that nobody ends. A shutdown skips that time. */
+  async #checkDeliveries(timeoutMs: number): Promise<void> {
+    const { history } = this.#run
+    const { receiver, queues } = this.#studio
+    const undelivered = () =>
+      [...history.matches.values()].filter(
+        (match) =>
+          hasStarted(match) && queues.get(match.queue)?.webhook && !receiver.hasAccepted(match.matchId),
+      )
+    const expectNone = async (rule: string, list: () => Match[]) => {
+      await this.#runFor(timeoutMs, () => list().length === 0)
+      if (history.violations.length === 0) for (const { matchId } of list()) history.fail(rule, matchId)
+    }
+    await expectNone('a result was delivered late', () =>
+      undelivered().filter((match) => receiver.isDueSoon(match)),
+    )
+    if (undelivered().length > 0) this.#shutDown(LAST_SHUTDOWN_MS)
+    await expectNone('a result was never delivered', undelivered)
+  }
+
   #addPlayers(groups: readonly (readonly [queue: string, size: number])[], pool: string): SimPlayer[] {
     const profiles = groups.flatMap(([queue, size], group) => {
       const party = Array.from({ length: size }, (_, member) => `${pool}-${queue}-${group}-${member}`)
@@ -111,18 +142,15 @@ export class MatchFleet {
         hasSocket: group % 3 !== 1,
       }))
     })
-    const players = profiles.map((profile) => new SimPlayer(this.#run, this.#studio, this.#players, profile))
+    const players = profiles.map((profile) => new SimPlayer(this.#run, this.#studio, profile))
     this.#players.push(...players)
     for (const player of players) void player.play()
     return players
   }
 
-  /**
-   * Simulates a multi-day shutdown: kills every server, and advances the server clocks and the database's TTL clock.
-   */
+  /** Kills every server, and advances the server clocks and the database's TTL clock. */
   #shutDown(forMs: number): void {
     const { world } = this.#run
-    world.fault('multi-day shutdown', String(forMs))
     world.matches.skippedMs += forMs
     for (const server of this.#servers) {
       server.simProcess?.kill()
@@ -138,7 +166,9 @@ export class MatchFleet {
       history.erasedUsers.add(userId)
       const { code } = await client.send({ method: 'DELETE', path: `/api/users/${userId}` })
       const after = history.tickets.get(userId)
-      if (code === 'ok' && before && after && rowId(before) === rowId(after))
+      const { expiresAtMs = 0 } = world.matches.row('tickets', userId).latest ?? {}
+      const isExpired = expiresAtMs <= world.scheduler.nowMs + world.matches.skippedMs
+      if (code === 'ok' && before && after && rowId(before) === rowId(after) && !isExpired)
         history.fail('an erasure did not delete a ticket', userId)
     }
     while (!this.#run.isHealed) {

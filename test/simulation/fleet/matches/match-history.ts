@@ -1,14 +1,15 @@
 import {
-  currentEpoch,
   hasStarted,
   isActive,
+  isMember,
   type Match,
   remainingMembers,
 } from '../../../../src/backend/matches/match.ts'
-import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
+import { type AllocationRequest, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
 import type { Ticket, TicketStatus } from '../../../../src/backend/matches/ticket.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
+import { HostingHistory } from './hosting-history.ts'
 
 /**
  * The situations that a long simulation campaign must cover. The campaign fails unless each one occurs at least once.
@@ -22,7 +23,24 @@ export const SITUATIONS = [
   'next epoch after a failed allocation',
   'failover',
   'failover from a saved state',
+  'failover after a wait for capacity',
+  'wait for capacity timed out',
+  'wait for ready timed out',
+  'new match without capacity',
+  'ready before the 202',
+  'ready after the 202',
+  'ready repeated',
+  'ready superseded',
+  'false report ignored',
   'member left',
+  'member removed by the game server',
+  'result after the last member left',
+  'result superseded',
+  'webhook delivered',
+  'webhook delivered again',
+  'webhook delivered after a failure',
+  'webhook delivered after a shutdown',
+  'webhook for an expired match',
   'match finished',
   'match abandoned',
   'match expired',
@@ -31,7 +49,8 @@ export const SITUATIONS = [
   'ticket timed_out',
   'ticket canceled before its PUT',
   'ticket erased',
-  'ticket outlived its match row',
+  'ticket rejected',
+  'ticket row expired',
   'update applied',
   'update resent',
   'update confirmed after the end',
@@ -44,6 +63,7 @@ export const SITUATIONS = [
   'superseded',
   'match_not_running',
   'rate_limited',
+  'cooldown',
 ] as const
 type Situation = (typeof SITUATIONS)[number]
 
@@ -71,6 +91,9 @@ export interface TicketView {
   readonly match?: MatchView
 }
 
+/** A player can be matched this many times without a cooldown. */
+const MATCH_BURST = 5
+
 export interface UpdateCall {
   readonly matchId: string
   readonly id: string
@@ -93,21 +116,24 @@ export function rowId({ version }: Pick<Ticket, 'version'>): number {
 export class MatchHistory {
   readonly violations: Violation[] = []
   readonly situations = new Tally()
-  /** Each user's current ticket. */
+  readonly hosting = new HostingHistory(this)
+  /** Each user's last ticket, unless it was erased. */
   readonly tickets = new Map<string, Ticket>()
   readonly matches = new Map<string, Match>()
+  /** When each match's end was committed. */
+  readonly endedAtMs = new Map<string, number>()
   readonly erasedUsers = new Set<string>()
   readonly #world: FleetWorld
   readonly #ticketVersions = new Map<string, Ticket>()
   readonly #matchedAtMs = new Map<string, number>()
   readonly #firstSeen = new Map<string, string | undefined>()
-  readonly #reporters = new Set<string>()
   readonly #allocations = new Map<string, AllocationRequest>()
   readonly #updates: (UpdateCall & { readonly isApplied: boolean })[] = []
 
   constructor(world: FleetWorld) {
     this.#world = world
     world.matches.onCommit = (table, key, row) => {
+      if (table === 'match_cursors') return
       const value = row && { ...JSON.parse(row.data), version: row.version }
       if (table === 'tickets') this.#ticketCommitted(key, value)
       else this.#matchCommitted(value)
@@ -117,6 +143,11 @@ export class MatchHistory {
   /** The wall-clock time without clock skew, including any cluster downtime. */
   get nowMs(): number {
     return this.#world.trueMs + this.#world.matches.skippedMs
+  }
+
+  /** True after a shutdown that lasted about as long as the TTL of tickets and matches. */
+  get canRowsExpire(): boolean {
+    return this.#world.matches.skippedMs > ROW_TTL_MS / 2
   }
 
   count(situation: Situation): void {
@@ -139,16 +170,13 @@ export class MatchHistory {
     if (match) this.sawMatch(match)
     if (status === 'waiting') {
       if (wasMatched) this.fail('a matched ticket is waiting again', id)
-    } else if (status === 'timed_out' && this.#world.matches.skippedMs > 0) {
-      // An old ticket counts as timed out once its match row has expired.
-      if (wasMatched) this.count('ticket outlived its match row')
-    } else this.#checkConstant('a ticket has two outcomes', id, match?.match_id ?? status)
+    } else this.checkConstant('a ticket has two outcomes', id, match?.match_id ?? status)
   }
 
-  sawMatch({ match_id: id, status, teams, state, epoch, server, result }: MatchView): void {
-    this.#checkConstant('a roster changed', id, teams)
-    if (server !== undefined) this.#checkConstant('an epoch has two game servers', `${id} ${epoch}`, server)
-    if (status === 'ended') this.#checkConstant('a match has two results', id, result)
+  sawMatch({ match_id: id, teams, state, epoch, server, result }: MatchView): void {
+    this.checkConstant('a roster changed', id, teams)
+    if (server !== undefined) this.checkConstant('an epoch has two game servers', `${id} ${epoch}`, server)
+    if (result !== undefined) this.checkConstant('a match has two results', id, result)
     if (state) this.#checkState(id, state)
   }
 
@@ -158,8 +186,29 @@ export class MatchHistory {
     this.#allocations.set(key, request)
   }
 
-  reported(matchId: string, epoch: number, userId: string): void {
-    this.#reporters.add(`${matchId} ${epoch} ${userId}`)
+  sawCooldown(userId: string): void {
+    const matches = [...this.matches.values()].filter((match) => isMember(match, userId))
+    const counted = matches.filter((match) => hasStarted(match) || match.isRejected)
+    if (counted.length < MATCH_BURST && !matches.some(({ left }) => left[0] === userId))
+      this.fail('a player got a cooldown for no reason', userId)
+  }
+
+  leaveAcknowledged(matchId: string, userId: string): void {
+    const match = this.matches.get(matchId)
+    if (match?.status !== 'ended' && !match?.left.includes(userId))
+      this.fail('an acknowledged leave was lost', `${matchId}: ${userId}`)
+  }
+
+  /** Records whether a game server's `end` was acknowledged or superseded. No two game servers send the same result. */
+  resultSent(matchId: string, result: string, isAcknowledged: boolean): void {
+    const match = this.matches.get(matchId)
+    if ((match?.resultJson === JSON.stringify(result)) !== isAcknowledged)
+      this.fail(
+        isAcknowledged ? 'an acknowledged result was dropped' : 'a stored result was rejected',
+        `${matchId}: ${result}`,
+      )
+    if (!isAcknowledged) this.count('result superseded')
+    else if (match && remainingMembers(match).length === 0) this.count('result after the last member left')
   }
 
   /** Records whether an update was acknowledged or rejected, as seen by its caller. */
@@ -187,6 +236,8 @@ export class MatchHistory {
       this.tickets.delete(userId)
       return this.count('ticket erased')
     }
+    const previous = this.tickets.get(userId)
+    if (previous && rowId(previous) !== rowId(ticket)) this.count('ticket row expired')
     this.tickets.set(userId, ticket)
     this.#ticketVersions.set(`${userId} ${ticket.version}`, ticket)
     if (ticket.closed)
@@ -199,11 +250,14 @@ export class MatchHistory {
     this.matches.set(matchId, match)
     if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
     if (previous && match.left.length > previous.left.length) this.count('member left')
-    if (previous && currentEpoch(match) > currentEpoch(previous)) this.#checkNewEpoch(previous)
+    if (match.hosting) this.hosting.matchCommitted(match, previous)
     if (hasStarted(match) && !(previous && hasStarted(previous))) this.#checkStart(match)
-    if (endReason) {
+    if (endReason && !previous?.endReason) {
       this.count(`match ${endReason}`)
-      this.#checkConstant('a match has two results', matchId, JSON.parse(match.resultJson ?? 'null'))
+      this.endedAtMs.set(matchId, this.nowMs)
+    }
+    if (endReason) {
+      this.checkConstant('a match has two results', matchId, JSON.parse(match.resultJson ?? 'null'))
     }
   }
 
@@ -226,8 +280,8 @@ export class MatchHistory {
         const { userId, request } = ticket
         const id = ticketId(userId, ticket)
         this.#matchedAtMs.set(id, scheduler.nowMs)
-        this.#checkConstant('a ticket has two outcomes', id, matchId)
-        this.#checkConstant('a match mixes queues or pools', matchId, [request?.queue, request?.pool])
+        this.checkConstant('a ticket has two outcomes', id, matchId)
+        this.checkConstant('a match mixes queues or pools', matchId, [request?.queue, request?.pool])
         const partyMembers = team.filter((other) => other.request?.party?.key === request?.party?.key)
         if (request?.party && partyMembers.length !== request.party.size) this.fail('a party was split', id)
         if (ongoing.some((other) => remainingMembers(other).includes(userId)))
@@ -235,26 +289,15 @@ export class MatchHistory {
       }
   }
 
-  #checkNewEpoch(previous: Match): void {
-    if (previous.status !== 'running') return this.count('next epoch after a failed allocation')
-    this.count('failover')
-    if (previous.stateVersion > 0) this.count('failover from a saved state')
-    const key = `${previous.matchId} ${currentEpoch(previous)}`
-    // Include members who have left. A player can leave between the counting of the reports and the failover.
-    const reporters = previous.teams.flat().filter(({ userId }) => this.#reporters.has(`${key} ${userId}`))
-    if (2 * reporters.length <= remainingMembers(previous).length)
-      this.fail('a minority caused a failover', key)
-  }
-
   #checkState(matchId: string, state: UpdateLog): void {
     if (new Set(state).size < state.length)
       this.fail('an update was applied twice', `${matchId}: ${state.join()}`)
     for (const [index, id] of state.entries())
-      this.#checkConstant('an update was overwritten', `${matchId} version ${index + 1}`, id)
+      this.checkConstant('an update was overwritten', `${matchId} version ${index + 1}`, id)
   }
 
   /** Checks that the value of `subject` never changes. Reports a violation of `rule` if it does. */
-  #checkConstant(rule: string, subject: string, value: unknown): void {
+  checkConstant(rule: string, subject: string, value: unknown): void {
     const [key, json] = [`${rule} ${subject}`, JSON.stringify(value)]
     const known = this.#firstSeen.get(key) ?? json
     if (known !== json) this.fail(rule, `${subject}: ${known}, then ${json}`)

@@ -8,6 +8,9 @@ const MOVES_PER_MATCH = 5
 const PING_INTERVAL_MS = 3_000
 /** A player without a socket polls this often. */
 const POLL_INTERVAL_MS = 1_000
+/** A player who has finished playing polls this much later, which keeps the end of a run cheap. */
+const FINISHED_POLL_DELAY_MS = 7_000
+const REPORT_INTERVAL_MS = 700
 const MAX_CLOCK_ERROR_MS = 10_000
 /** After one of these WebSocket close codes, the player needs a new session. */
 const SESSION_GONE = [1000, 404]
@@ -21,8 +24,9 @@ const ACTION_PROBABILITIES = {
   putWhileOpen: 0.03,
   privatePool: 0.04,
   leave: 0.02,
+  leaveAfterAnother: 0.3,
   endEarly: 0.08,
-  falseReport: 0.04,
+  startFalseReports: 0.06,
 }
 
 export interface PlayerProfile {
@@ -43,7 +47,6 @@ export class SimPlayer {
   hasDisappeared = false
   readonly #run: MatchRun
   readonly #studio: SimStudio
-  readonly #players: readonly SimPlayer[]
   readonly #profile: PlayerProfile
   readonly #client: MatchClient
   readonly #path: string
@@ -53,12 +56,15 @@ export class SimPlayer {
   #isLoaded = false
   #nextPingAtMs = 0
   #nextPollAtMs = 0
+  #nextReportAtMs = 0
+  #cooldownEndsAtMs = 0
+  /** A healthy game server that the player keeps reporting, as a losing player might. */
+  #falselyReported: string | undefined
 
-  constructor(run: MatchRun, studio: SimStudio, players: readonly SimPlayer[], profile: PlayerProfile) {
+  constructor(run: MatchRun, studio: SimStudio, profile: PlayerProfile) {
     this.name = profile.userId
     this.#run = run
     this.#studio = studio
-    this.#players = players
     this.#profile = profile
     this.#client = new MatchClient(run, this.name)
     this.#path = `/game/players/${this.name}/ticket`
@@ -103,10 +109,11 @@ export class SimPlayer {
   }
 
   async #pollIfDue(): Promise<void> {
-    const { world, history } = this.#run
-    // The feed sends no message when a ticket is erased, so an erased player also polls.
-    const usesPolling = !this.#socket || history.erasedUsers.has(this.name)
-    if (this.#isLoaded && (!usesPolling || world.scheduler.nowMs < this.#nextPollAtMs)) return
+    const { world, history, isHealed } = this.#run
+    // The feed sends no message when a ticket is erased or expires, so such a player also polls.
+    const usesPolling = !this.#socket || history.erasedUsers.has(this.name) || history.canRowsExpire
+    const delayMs = isHealed && this.ticket && this.isIdle ? FINISHED_POLL_DELAY_MS : 0
+    if (this.#isLoaded && (!usesPolling || world.scheduler.nowMs < this.#nextPollAtMs + delayMs)) return
     this.#nextPollAtMs = world.scheduler.nowMs + POLL_INTERVAL_MS
     const known = this.ticket
     const response = await this.#client.send({ method: 'GET', path: this.#path }, ['ticket_not_found'])
@@ -120,7 +127,7 @@ export class SimPlayer {
     const { ticket } = this
     const { isHealed, history } = this.#run
     if (this.isIdle) {
-      if (!isHealed || !ticket) await this.#createTicket()
+      if ((!isHealed || !ticket) && history.nowMs >= this.#cooldownEndsAtMs) await this.#createTicket()
     } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
     else if (ticket?.match) await this.#playTurn(ticket.match)
     else if (ticket) {
@@ -143,8 +150,11 @@ export class SimPlayer {
       pool: client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
       skill: 1_000 + integerBelow(client.random, 150),
       latencies_ms: this.#latenciesMs,
+      data: { character: this.name },
     }
     const response = await this.#sendNumbered({ method: 'PUT', path: this.#path, body }, number)
+    if (response.code === 'cooldown')
+      this.#cooldownEndsAtMs = this.#run.history.nowMs + (response.retryAfterMs ?? 0)
     if (response.code === 'unknown' && client.misbehaves(ACTION_PROBABILITIES.cancelAfterUnknownPut))
       await this.#cancel(number)
   }
@@ -154,9 +164,11 @@ export class SimPlayer {
   }
 
   async #sendNumbered(request: Parameters<MatchClient['send']>[0], number: number): Promise<MatchResponse> {
-    // Erasing a user resets ticket numbers to 1, so the server can reject this player's next ticket number as invalid.
-    const afterErasure = this.#run.world.plan.erasureIntervalMs > 0 ? ['invalid_request'] : []
-    const expected = ['ticket_open', 'ticket_number_used', 'already_matched', ...afterErasure]
+    const { world } = this.#run
+    // Ticket numbers restart at 1 after the row is erased or expires, so the server can reject the next number as invalid.
+    const canLoseRow = world.plan.erasureIntervalMs > 0 || world.plan.matches?.shutdown !== undefined
+    const expected = ['ticket_open', 'ticket_number_used', 'already_matched', 'cooldown']
+    if (canLoseRow) expected.push('invalid_request')
     const response = await this.#client.send(request, expected)
     if (response.code === 'ok' && response.ticket?.number !== number)
       this.#run.history.fail('a request changed the wrong ticket', `${this.name} #${number}`)
@@ -166,8 +178,9 @@ export class SimPlayer {
 
   async #playTurn(match: MatchView): Promise<void> {
     const client = this.#client
-    const { match_id: matchId, epoch, state, server } = match
-    if (client.misbehaves(ACTION_PROBABILITIES.leave)) return this.#leave(matchId)
+    const { match_id: matchId, epoch, state, server, left } = match
+    if (client.misbehaves(ACTION_PROBABILITIES[left.length > 0 ? 'leaveAfterAnother' : 'leave']))
+      return this.#leave(matchId)
     if (epoch === undefined) {
       const isOver =
         (state?.length ?? 0) >= MOVES_PER_MATCH || client.misbehaves(ACTION_PROBABILITIES.endEarly)
@@ -178,24 +191,19 @@ export class SimPlayer {
     const gameServer = server === undefined ? undefined : this.#studio.gameServers.get(server)
     if (!gameServer) return
     gameServer.checkToken(this.name, match.join_token)
-    if (gameServer.isReachable && !client.misbehaves(ACTION_PROBABILITIES.falseReport)) return
-    const remaining = match.teams.flat().filter((userId) => !match.left.includes(userId))
-    const absent = this.#players.filter(
-      ({ name, hasDisappeared }) => hasDisappeared && remaining.includes(name),
-    )
-    // A failover needs reports from a majority of the players. If too many players are absent, a failover is
-    // impossible, so the remaining players leave.
-    if (2 * absent.length >= remaining.length) return this.#leave(matchId)
-    this.#run.history.reported(matchId, epoch, this.name)
-    await this.#post(matchId, 'unreachable', { user_id: this.name, epoch })
+    const { history, isHealed } = this.#run
+    if (client.misbehaves(ACTION_PROBABILITIES.startFalseReports)) this.#falselyReported = server
+    const isFalse = gameServer.isReachable
+    if (history.nowMs < this.#nextReportAtMs || (isFalse && (isHealed || this.#falselyReported !== server)))
+      return
+    this.#nextReportAtMs = history.nowMs + REPORT_INTERVAL_MS
+    const response = await this.#post(matchId, 'unreachable', { user_id: this.name, epoch })
+    if (isFalse && response.match?.server === server) history.count('false report ignored')
   }
 
   async #leave(matchId: string): Promise<void> {
-    const { history } = this.#run
     const { code } = await this.#post(matchId, 'leave', { user_id: this.name })
-    const stored = history.matches.get(matchId)
-    if (code === 'ok' && stored?.status !== 'ended' && !stored?.left.includes(this.name))
-      history.fail('an acknowledged leave was lost', `${matchId}: ${this.name}`)
+    if (code === 'ok') this.#run.history.leaveAcknowledged(matchId, this.name)
   }
 
   async #post(matchId: string, action: string, body: object): Promise<MatchResponse> {

@@ -1,29 +1,41 @@
-import { between, type RandomStream } from '../../../../src/base/rng.ts'
+import { between, integerBelow, type RandomStream } from '../../../../src/base/rng.ts'
 import { within } from '../../../../src/base/runtime-port.ts'
-import type { AllocationRequest, Allocator } from '../../../../src/backend/matches/ports.ts'
+import type {
+  Allocation,
+  AllocationRequest,
+  Allocator,
+  WebhookClient,
+} from '../../../../src/backend/matches/ports.ts'
 import type { Queue, Queues } from '../../../../src/backend/matches/queue.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import type { Studio } from '../fleet-server.ts'
-import { MatchClient, type MatchRun } from './match-client.ts'
-import type { UpdateLog } from './match-history.ts'
+import { ALLOCATION_WAIT_MS, ALLOCATOR_TIMEOUT_MS, SERVER_TIMEOUT_MS } from './hosting-history.ts'
+import type { MatchRun } from './match-client.ts'
+import { SimGameServer } from './sim-game-server.ts'
+import { SimReceiver } from './sim-receiver.ts'
 
-/**
- * The allocator's faults. With `fails`, no game server starts. With the other faults, a game server starts, but
- * Gamemesh may never receive its address.
- */
-export const ALLOCATOR_FAULTS = ['fails', 'fails after starting a server', 'is slow'] as const
+/** With the last two faults, a game server starts, but Gamemesh may never receive the allocator's response. */
+export const ALLOCATOR_FAULTS = [
+  'fails',
+  'rejects',
+  'starts a server that never gets ready',
+  'fails after starting a server',
+  'is slow',
+] as const
+type AllocatorFault = (typeof ALLOCATOR_FAULTS)[number]
 
-const ALLOCATOR_TIMEOUT_MS = 1_000
-const SAVES_PER_MATCH = 3
-const CUT_OFF_SHARE = 0.5
-/** The fraction of game servers that keep saving state after their players are gone. */
-const ZOMBIE_SHARE = 0.5
+/** The longest that a queue backs off after a 429, in addition to `Retry-After`. */
+const MAX_QUEUE_BACKOFF_MS = 30_000
+const WEBHOOK_RETRY_PERIOD_MS = 24 * 3_600_000
 
-/** Simulates a game studio's queues, allocator and game servers. The allocator is not idempotent. */
+/** Simulates a game studio's queues, allocator, game servers and webhook receiver. The allocator is not idempotent. */
 export class SimStudio implements Studio {
   readonly queues: Queues
-  readonly gameServers = new Map<string, GameServer>()
+  readonly gameServers = new Map<string, SimGameServer>()
+  readonly receiver: SimReceiver
+  /** The time by which every queue has stopped backing off. */
+  backoffEndsAtMs = 0
   /** The regions that every server should consider available. Undefined until the cluster has converged. */
   availableRegions: readonly string[] | undefined
   readonly #run: MatchRun
@@ -34,6 +46,9 @@ export class SimStudio implements Studio {
     this.#run = run
     this.#plan = plan
     this.#random = run.world.random('allocator')
+    this.receiver = new SimReceiver(run, plan.receiverFailureShare)
+    // Delivery is not guaranteed after a shutdown that outlasts the retries.
+    const hasWebhook = (plan.shutdown?.forMs ?? 0) < WEBHOOK_RETRY_PERIOD_MS
     const duel: Queue = {
       name: 'duel',
       teams: 2,
@@ -46,31 +61,53 @@ export class SimStudio implements Studio {
       ticketsBy: 'player',
       allocator: undefined,
       allocatorTimeoutMs: ALLOCATOR_TIMEOUT_MS,
+      allocationWaitMs: ALLOCATION_WAIT_MS,
+      serverTimeoutMs: SERVER_TIMEOUT_MS,
+      webhook: hasWebhook ? 'http://receiver' : undefined,
       maxDurationMs: plan.maxDurationMs,
     }
     const arena = { ...duel, name: 'arena', allocator: 'http://allocator/{region}' }
-    const squad = { ...arena, name: 'squad', teamSize: 2, minPlayers: 3 }
+    const squad = { ...arena, name: 'squad', teamSize: 2, minPlayers: 3, webhook: undefined }
     this.queues = new Map([duel, arena, squad].map((queue) => [queue.name, queue]))
   }
 
   allocator(simProcess: SimProcess): Allocator {
-    const { scheduler, crashes } = this.#run.world
+    const { world, history } = this.#run
+    const { scheduler, crashes } = world
     const send = (request: AllocationRequest) =>
-      new Promise((resolve, reject) => {
+      new Promise<Allocation>((resolve, reject) => {
         if (!simProcess.isAlive || crashes.pass(simProcess, 'before', 'call allocator')) return
-        const fault = this.#drawFault()
+        const isFull = this.#drawShortage()
+        const fault = isFull ? undefined : this.#drawFault()
         const delayMs = () => between(this.#random, 1, fault === 'is slow' ? 2 * ALLOCATOR_TIMEOUT_MS : 100)
         scheduler.after(delayMs(), () => {
-          this.#run.history.allocated(request)
+          history.allocated(request)
           this.#checkRegion(request)
-          const server = fault === 'fails' ? undefined : this.#startGameServer(request)
-          simProcess.arm(delayMs(), () =>
-            fault?.startsWith('fails') ? reject(new Error(fault)) : resolve(server),
-          )
+          const allocation = isFull ? this.#noCapacity() : this.#allocate(request, fault)
+          simProcess.arm(delayMs(), () => (allocation ? resolve(allocation) : reject(new Error(fault))))
         })
         crashes.pass(simProcess, 'after', 'call allocator')
       })
-    return { allocate: (_url, request, deadline) => within(deadline, 'the allocator call', send(request)) }
+    return {
+      allocate: async (_url, request, deadline) => {
+        const allocation = await within(deadline, 'the allocator call', send(request))
+        if (allocation.kind !== 'no_capacity') return allocation
+        history.hosting.sawNoCapacity(request.match_id, request.epoch)
+        const endsAtMs = scheduler.nowMs + allocation.retryAfterMs + MAX_QUEUE_BACKOFF_MS
+        this.backoffEndsAtMs = Math.max(this.backoffEndsAtMs, endsAtMs)
+        return allocation
+      },
+    }
+  }
+
+  webhooks(simProcess: SimProcess): WebhookClient {
+    return this.receiver.client(simProcess)
+  }
+
+  #drawShortage(): boolean {
+    const { atMs = Infinity, forMs = 0, share = 0 } = this.#plan.shortage ?? {}
+    const { nowMs } = this.#run.world.scheduler
+    return !this.#run.isHealed && atMs <= nowMs && nowMs < atMs + forMs && this.#random.next() < share
   }
 
   #drawFault() {
@@ -80,12 +117,23 @@ export class SimStudio implements Studio {
     return fault
   }
 
-  #startGameServer(request: AllocationRequest): string {
-    const name = `game${this.gameServers.size}`
-    const gameServer = new GameServer(this.#run, name, request)
-    this.gameServers.set(name, gameServer)
-    void gameServer.host()
-    return name
+  #noCapacity(): Allocation {
+    this.#run.world.fault('allocator has no capacity')
+    return { kind: 'no_capacity', retryAfterMs: 1_000 * integerBelow(this.#random, 3) }
+  }
+
+  /** Returns undefined if the request fails. */
+  #allocate(request: AllocationRequest, fault: AllocatorFault | undefined): Allocation | undefined {
+    if (fault === 'fails') return undefined
+    if (fault === 'rejects') return { kind: 'rejected' }
+    if (fault === 'starts a server that never gets ready') return { kind: 'starting' }
+    const server = `game${this.gameServers.size}`
+    const gameServer = new SimGameServer(this.#run, server, request)
+    const callsReady = this.#random.next() < this.#plan.slowStartShare
+    this.gameServers.set(server, gameServer)
+    void gameServer.host(callsReady)
+    if (fault === 'fails after starting a server') return undefined
+    return callsReady ? { kind: 'starting' } : { kind: 'ready', server }
   }
 
   #checkRegion({ match_id: matchId, epoch, region, teams }: AllocationRequest): void {
@@ -100,61 +148,5 @@ export class SimStudio implements Studio {
       this.availableRegions.some((other) => worstMs(other) < worstMs(region))
     )
       history.fail('a match did not start in the best available region', `${matchId}: ${region}`)
-  }
-}
-
-class GameServer {
-  isReachable = true
-  readonly #run: MatchRun
-  readonly #client: MatchClient
-  readonly #request: AllocationRequest
-
-  constructor(run: MatchRun, name: string, request: AllocationRequest) {
-    this.#run = run
-    this.#client = new MatchClient(run, name, { token: request.server_token, epoch: request.epoch })
-    this.#request = request
-  }
-
-  /**
-   * Checks that the player received the same join token as this game server, and that no other player received that
-   * token.
-   */
-  checkToken(userId: string, token: string | undefined): void {
-    const { history } = this.#run
-    history.count('join token checked')
-    const owners = this.#request.teams.flat().filter((member) => member.join_token === token)
-    if (owners.map((member) => member.user_id).join() !== userId)
-      history.fail('a game server rejected a join token', `${this.#request.match_id}: ${userId}`)
-  }
-
-  async host(): Promise<void> {
-    await this.#play()
-    this.isReachable = false
-  }
-
-  async #play(): Promise<void> {
-    const client = this.#client
-    const { match_id: matchId, epoch } = this.#request
-    let state = (this.#request.state ?? []) as UpdateLog
-    for (let saves = 0; saves === 0 || state.length < SAVES_PER_MATCH; saves++) {
-      await client.pause(saves === 0 ? 0 : 700, 1_200)
-      if (this.isReachable && client.misbehaves(CUT_OFF_SHARE)) {
-        this.isReachable = false
-        if (client.random.next() >= ZOMBIE_SHARE) return
-      }
-      const { code, match } = await client.update(matchId, state, ['superseded'])
-      // Some game servers try to end the match even after their save was rejected.
-      if (code !== 'ok' && client.random.next() < 0.5) return
-      if (code !== 'ok') break
-      state = match?.state ?? state
-    }
-    const end = { method: 'POST', path: `/game/matches/${matchId}/end`, body: { result: epoch } } as const
-    for (;;) {
-      const { code, match } = await client.send(end, ['superseded', 'match_not_running'])
-      if (match && match.epoch !== epoch)
-        this.#run.history.fail('an old epoch ended a match', `${matchId} ${epoch}`)
-      if (code !== 'unknown' && code !== 'match_not_running') return
-      await client.pause(200, 1_000)
-    }
   }
 }
