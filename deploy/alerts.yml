@@ -87,7 +87,8 @@ groups:
           summary: 'The main server cannot forward session starts to {{ $value }} running server(s) in {{ $labels.to_region }}'
 
       # A long wait is not a symptom, because a lone player or an incomplete party also waits. Each clause checks one
-      # step between a ticket and its match, and sets the `cause` label.
+      # step between a ticket and its match, and sets the `cause` label. A queue without capacity starts no
+      # matches and can skip its rounds, so the two clauses that would then blame the wrong step exclude it.
       - alert: GamemeshQueueStalled
         expr: >-
           label_replace(
@@ -98,17 +99,58 @@ groups:
             count by (queue) (gamemesh_queue_size > 0) > 1,
             "cause", "queue_split", "", "")
           or label_replace(
-            sum by (queue) (gamemesh_queue_size > 0 and rate(gamemesh_matcher_rounds_total[3m]) == 0),
+            sum by (queue) (gamemesh_queue_size > 0 and rate(gamemesh_matcher_rounds_total[3m]) == 0)
+            unless sum by (queue) (rate(gamemesh_allocator_calls_total{outcome="no_capacity"}[3m])) > 0,
             "cause", "matcher_stuck", "", "")
           or label_replace(
             sum by (queue) (rate(gamemesh_matches_total{event="proposed"}[3m])) > 0
-            unless sum by (queue) (rate(gamemesh_matches_total{event="started"}[3m])) > 0,
+            unless sum by (queue) (rate(gamemesh_matches_total{event="started"}[3m])) > 0
+            unless (
+              sum by (queue) (rate(gamemesh_allocator_calls_total{outcome="no_capacity"}[3m])) > 0
+              unless sum by (queue) (rate(gamemesh_allocator_calls_total{outcome!="no_capacity"}[3m])) > 0),
             "cause", "matches_failing", "", "")
+          or label_replace(
+            sum by (queue) (rate(gamemesh_allocator_calls_total{outcome="no_capacity"}[3m])) > 0
+            unless sum by (queue) (rate(gamemesh_matches_total{event="started"}[3m])) > 0,
+            "cause", "no_capacity", "", "")
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: 'The matchmaking queue {{ $labels.queue }} is stalled ({{ $labels.cause }})'
+
+      # The gauge drops to 0 during each call to the allocator, so the range bridges those gaps. The alert ignores a
+      # wait of up to 30 seconds, and fires before the default limit of 2 minutes.
+      - alert: GamemeshMatchesWaitingForCapacity
+        expr: max by (queue) (max_over_time(gamemesh_matches_waiting_for_capacity[1m])) > 0
+        for: 90s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Running matches in the queue {{ $labels.queue }} have lost their game servers, and no other server is free'
+
+      - alert: GamemeshGameServersExhausted
+        expr: sum by (queue, to_region) (rate(gamemesh_allocator_calls_total{outcome="no_capacity"}[3m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Region {{ $labels.to_region }} keeps running out of game servers for the queue {{ $labels.queue }}'
+
+      # The range exceeds the longest retry interval of 15 minutes, so that the alert does not resolve between retries.
+      - alert: GamemeshWebhooksOverdue
+        expr: sum by (queue) (increase(gamemesh_webhooks_total{outcome="overdue"}[20m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Match results of the queue {{ $labels.queue }} have been undelivered for over 5 minutes'
+
+      - alert: GamemeshWebhooksDropped
+        expr: sum by (queue) (increase(gamemesh_webhooks_total{outcome="dropped"}[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Gamemesh gave up on delivering match results of the queue {{ $labels.queue }} after 24 hours'
 
       - alert: GamemeshEventLoopLate
         expr: nodejs_eventloop_lag_p99_seconds{server_region!=""} > 0.2

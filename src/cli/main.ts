@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   'demo-players': async () => (await import('./up/demo-players.ts')).demoPlayers,
   serve: async () => (await import('./start.ts')).serve,
   sessions: async () => (await import('./api/sessions.ts')).sessions,
+  matches: async () => (await import('./api/matches.ts')).matches,
   regions: async () => (await import('./api/regions.ts')).regions,
   top: async () => (await import('./api/top.ts')).top,
   doctor: async () => (await import('./doctor.ts')).doctor,
@@ -56,6 +57,7 @@ Run servers:
 
 Manage a cluster:
   sessions   list, show and end sessions
+  matches    list, show, end and fail over matches
   regions    list, drain, undrain and remove regions
   top        show a live overview of the cluster
   doctor     check the configuration, the store, the regions and the servers

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
+import { eventually } from '../e2e/gamemesh-process.ts'
 import { readProjectFile } from '../tidy/project-files.ts'
 import { openBrowser } from './browser.ts'
 
@@ -26,7 +27,7 @@ afterAll(async () => {
   await cluster.close()
 })
 
-const status = (page: Page, text: string) => page.getByRole('status').getByText(text).waitFor()
+const status = (page: Page, text: string | RegExp) => page.getByRole('status').getByText(text).waitFor()
 const square = (page: Page, number: number) => page.getByRole('button', { name: `Square ${number}` })
 const board = (page: Page) =>
   page.evaluate(`[...document.querySelectorAll('#board button')].map(({ value }) => value || '.').join('')`)
@@ -90,7 +91,13 @@ it('[GAME-1] two tabs play as two players, and a player loses by resigning or by
   await second.getByRole('button', { name: 'Resign' }).click()
   await Promise.all([status(first, 'Your opponent resigned. You win!'), status(second, 'You resigned.')])
 
-  for (const page of [first, second]) await page.getByRole('button', { name: 'Play again' }).click()
+  await first.getByRole('button', { name: 'Play again' }).click()
+  // Resigning so early starts a cooldown. The page shows it, and offers the button again.
+  await eventually('the cooldown ends', async () => {
+    await second.getByRole('button', { name: 'Play again' }).click()
+    await status(second, /Try again in \d s|You are/)
+    return (await second.getByText('You are').isVisible()) || undefined
+  })
   const [x, o] = await byMark(first, second)
   await x.close()
   await o.clock.setFixedTime(START_MS + 30_000)

@@ -79,7 +79,13 @@ it('[DOC-20] the commands and code in docs/tutorial.md build a game that survive
 
   appendTo('main.js')
   await expectText([first], 'Looking for an opponent…')
+  const cooldown = { code: 'cooldown', detail: 'Try again in 5 s.' }
+  const headers = { 'access-control-allow-origin': '*' }
+  await second.route('**/ticket', (route) => route.fulfill({ status: 429, headers, json: cooldown }))
   await second.goto(gameUrl)
+  await second.getByText(cooldown.detail).waitFor()
+  await second.unrouteAll()
+  await second.reload()
   await expectText(tabs, 'Opponent found.')
 
   appendTo('main.js')

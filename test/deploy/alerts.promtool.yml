@@ -188,3 +188,99 @@ tests:
         exp_samples:
           [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="matches_failing"}', value: 1 }]
       - { expr: *stalled, eval_time: 12m, exp_samples: [] }
+
+  - name: no game server is free for 15 minutes, and the queue backs off for 90 seconds at a time
+    input_series:
+      - *main
+      - *size
+      - &backingOff {
+          series: 'gamemesh_matcher_rounds_total{instance="main",queue="duel"}',
+          values: 0 0 1 2 2 3 4 4 5 6 6 7 8 8 9 10+1x5,
+        }
+      - &proposed {
+          series: 'gamemesh_matches_total{instance="main",queue="duel",event="proposed"}',
+          values: 0 0 1 2 2 3 4 4 5 6 6 7 8 8 9 10+1x5,
+        }
+      - &noCapacity {
+          series: 'gamemesh_allocator_calls_total{instance="main",queue="duel",to_region="eu",outcome="no_capacity"}',
+          values: _ _ 1 2 2 3 4 4 5 6 6 7 8 8 9 10x5,
+        }
+      - { series: 'gamemesh_matches_total{instance="main",queue="duel",event="started"}', values: 0x15 1+1x4 }
+    promql_expr_test:
+      - expr: count by (alertname, to_region, cause) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GamemeshQueueStalled",cause="no_capacity"}', value: 1 }
+          - { labels: '{alertname="GamemeshGameServersExhausted",to_region="eu"}', value: 1 }
+      - { expr: *stalled, eval_time: 19m, exp_samples: [] }
+
+  - name: running matches keep renewing the queue's backoff, so the matcher completes no rounds
+    input_series:
+      - *main
+      - *size
+      - *noCapacity
+      - *notStarted
+      - { series: 'gamemesh_matcher_rounds_total{instance="main",queue="duel"}', values: 0x20 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 9m
+        exp_samples:
+          [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="no_capacity"}', value: 1 }]
+
+  - name: one region is full, and the allocator of the other fails
+    input_series:
+      - *main
+      - *size
+      - *backingOff
+      - *proposed
+      - *noCapacity
+      - *notStarted
+      - {
+          series: 'gamemesh_allocator_calls_total{instance="main",queue="duel",to_region="us",outcome="error"}',
+          values: 0+1x20,
+        }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="no_capacity"}', value: 1 }
+          - { labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="matches_failing"}', value: 1 }
+
+  - name: one region is full, and matches start in the other
+    input_series:
+      - *main
+      - *proposed
+      - *noCapacity
+      - { series: 'gamemesh_matches_total{instance="main",queue="duel",event="started"}', values: 0+1x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: [{ labels: '{alertname="GamemeshGameServersExhausted",to_region="eu"}', value: 1 }]
+
+  - name: one queue's matches wait for capacity for two minutes, and another's only briefly
+    interval: 15s
+    input_series:
+      - *main
+      - { series: 'gamemesh_matches_waiting_for_capacity{queue="arena"}', values: 5 5 5 5 0 5 5 5 0x12 }
+      - { series: 'gamemesh_matches_waiting_for_capacity{queue="duel"}', values: 1 1 0x18 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="GamemeshMatchesWaitingForCapacity",queue="arena"}', value: 1 }]
+      - { expr: *stalled, eval_time: 3m, exp_samples: [] }
+
+  - name: one result is retried every 15 minutes and then dropped, and another queue's failures are brief
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }
+      - { series: 'gamemesh_webhooks_total{queue="arena",outcome="overdue"}', values: 0 1x14 2x14 3x89 }
+      - { series: 'gamemesh_webhooks_total{queue="arena",outcome="dropped"}', values: 0x45 1x74 }
+      - { series: 'gamemesh_webhooks_total{queue="duel",outcome="failed"}', values: 0+1x120 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 1m
+        exp_samples: &overdue [{ labels: '{alertname="GamemeshWebhooksOverdue",queue="arena"}', value: 1 }]
+      - { expr: *stalled, eval_time: 30m, exp_samples: *overdue }
+      - expr: *stalled
+        eval_time: 55m
+        exp_samples: [{ labels: '{alertname="GamemeshWebhooksDropped",queue="arena"}', value: 1 }]
+      - { expr: *stalled, eval_time: 110m, exp_samples: [] }

@@ -82,6 +82,8 @@ async function metricsAfterFailures(): Promise<Series[]> {
   await post(app, '/game/start', { user_id: 'user123' })
   store.start = () => Promise.reject(new StoreUnavailableError('gone'))
   await post(app, '/game/start', { user_id: 'user456' })
+  matchMetrics.matches.allocatorCalled('duel', 'eu', 'no_capacity')
+  matchMetrics.matches.allocatorCalled('duel', 'eu', 'error')
   const { text } = await get(app, '/metrics')
   await main.stop()
   return parseSeries(text + (await matchMetrics.text()).text)

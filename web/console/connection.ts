@@ -1,4 +1,4 @@
-import { signal } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import type { TokenProblem } from './i18n/messages.ts'
 import type {
   Cluster,
@@ -25,6 +25,8 @@ export const lastMessageAtMs = signal(0)
 
 const TOKEN_KEY = 'gamemesh operator token'
 export const token = signal(sessionStorage.getItem(TOKEN_KEY) ?? '')
+/** A token starts with its role. This only hides actions; the server enforces the role. */
+export const isReadOnly = computed(() => token.value.startsWith('reader-'))
 /**
  * The reason why the current view needs a different token. This can be set even while the WebSocket is connected. A
  * cluster without player authentication accepts the WebSocket without a token, but still requires a token for operator
@@ -129,6 +131,13 @@ export function saveToken(value: string): void {
   if (link.value !== 'rejected') return
   link.value = 'connecting'
   connectToServer()
+}
+
+/** Prompts for a token and throws, unless the user has already entered one. */
+export function requireToken(): void {
+  if (token.value !== '') return
+  tokenProblem.value = 'missing'
+  throw new Error(strings.token.problems.missing)
 }
 
 /** The server rejected a request. The message comes from the problem document. */

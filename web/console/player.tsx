@@ -4,7 +4,7 @@ import { Stats } from '../components/stats.tsx'
 import { callApi, cluster } from './connection.ts'
 import { formatDateTime, strings } from './language.ts'
 import { formatScore, type Score } from './leaderboard.tsx'
-import { MatchDetails } from './matches.tsx'
+import { type Match, MatchDetails, MatchStatus } from './match-details.tsx'
 import { findResource, usePolling } from './polling.ts'
 import { playerUrl, type Route } from './route.ts'
 import type { Session } from './session-pages.ts'
@@ -13,6 +13,8 @@ import { LoadError, ShortId, Table } from './table.tsx'
 
 const labels = strings.players
 const SESSIONS_PER_PAGE = '10'
+/** The history is polled rarely, because it costs a store read for each match. */
+const MATCH_HISTORY_INTERVAL_MS = 10_000
 
 interface Profile {
   readonly score?: Score
@@ -21,7 +23,7 @@ interface Profile {
 }
 
 interface Ticket {
-  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out'
+  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
   readonly queue?: string
   readonly match?: { readonly match_id: string; readonly status: string; readonly left: readonly string[] }
 }
@@ -80,10 +82,12 @@ export function Player({ argument: userId, query }: Route) {
       )}
       {match && (
         <MatchDetails
+          key={match.match_id}
           id={match.match_id}
           title={isPlaying(userId, match) ? labels.currentMatch : labels.lastMatch}
         />
       )}
+      {player && <MatchHistory userId={userId} latest={match} />}
       <Metadata title={labels.metadata} value={metadata} />
       <Metadata title={labels.protectedMetadata} value={protectedMetadata} />
     </>
@@ -122,6 +126,33 @@ function playerStats(
     { name: labels.score, value: profile?.score === undefined ? '-' : formatScore(profile.score) },
     { name: labels.matchmaking, ...activity },
   ]
+}
+
+/** Reloads at once when the player's latest match starts, fails over or ends. */
+function MatchHistory({ userId, latest }: { readonly userId: string; readonly latest: Ticket['match'] }) {
+  const { data, error } = usePolling(
+    JSON.stringify([userId, latest?.match_id, latest?.status]),
+    () => callApi<{ matches: Match[] }>('GET', `game/players/${encodeURIComponent(userId)}/matches`),
+    MATCH_HISTORY_INTERVAL_MS,
+  )
+  if (!data?.matches.length) return <LoadError error={error} />
+  return (
+    <section class="panel scrolls" tabIndex={0}>
+      <h2>{labels.matchHistory}</h2>
+      <Table
+        columns={labels.matchColumns}
+        rows={data.matches.map((match) => ({
+          key: match.match_id,
+          cells: [
+            <ShortId key="id" id={match.match_id} href={`#matches/${match.match_id}`} />,
+            match.queue,
+            <MatchStatus key="status" match={match} />,
+            formatDateTime(match.started_at),
+          ],
+        }))}
+      />
+    </section>
+  )
 }
 
 function Metadata({ title, value }: { readonly title: string; readonly value: unknown }) {

@@ -66,6 +66,7 @@ function explainProblem(
     case 'forbidden':
       return [`${response}; ${TOKEN_HINT}`, EXIT_UNAUTHORIZED]
     case 'session_not_found':
+    case 'match_not_found':
     case 'region_not_found':
       return [detail, EXIT_NOT_FOUND]
     case 'not_found':

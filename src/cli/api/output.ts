@@ -2,14 +2,14 @@ import type { Flags } from '../flags.ts'
 import { printable } from '../terminal.ts'
 import { TARGET_FLAGS } from './target.ts'
 
-/** The flags that all `sessions` and `regions` commands share. */
+/** The flags that all `sessions`, `matches` and `regions` commands share. */
 export const COMMON_FLAGS = {
   json: { description: 'print the result as JSON' },
   ...TARGET_FLAGS,
 } satisfies Flags
 
 export const EXIT_STATUS_HELP =
-  'Exit status: 0 success, 1 failure, 2 invalid usage, 3 unknown session or region, 4 token missing or rejected.'
+  'Exit status: 0 success, 1 failure, 2 invalid usage, 3 unknown session, match or region, 4 token missing or rejected.'
 
 /**
  * Prints a command's result as JSON or text. Control characters are escaped, because user IDs are untrusted

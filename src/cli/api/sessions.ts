@@ -21,6 +21,8 @@ const parseUserId: Parser<string> = (value) => {
   return value
 }
 
+export const USER_FLAG = { placeholder: 'USER_ID', parse: parseUserId, letter: 'u' }
+
 const parseCursor: Parser<string> = (value) => {
   if (decodeCursor(value)) return value
   throw new Error(`${quote(value)} is not a cursor from a previous page`)
@@ -37,12 +39,7 @@ const LIST = {
   name: 'sessions list',
   description: "Lists the active sessions, or all of one user's sessions, newest first.",
   flags: {
-    user: {
-      placeholder: 'USER_ID',
-      parse: parseUserId,
-      letter: 'u',
-      description: "list this user's sessions, including those that have ended",
-    },
+    user: { ...USER_FLAG, description: "list this user's sessions, including those that have ended" },
     region: {
       placeholder: 'REGION',
       parse: regionName,

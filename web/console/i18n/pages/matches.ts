@@ -11,16 +11,28 @@ export interface MatchesMessages {
   readonly mode: Readonly<Record<'shared_state' | 'game_server', string>>
   readonly duration: (ms: number) => string
   readonly windowHint: (minutes: number) => string
+  readonly match: string
   readonly matchId: string
   readonly recentTitle: string
   readonly noMatches: string
   readonly matchColumns: readonly string[]
-  readonly status: Readonly<Record<'placing' | 'running' | 'ended', string>>
+  readonly status: Readonly<Record<'placing' | 'running' | 'ended' | 'void', string>>
+  readonly waitingForCapacity: string
   readonly endReason: Readonly<Record<'finished' | 'abandoned' | 'expired' | 'server_lost', string>>
   readonly team: (number: number) => string
   readonly left: string
   readonly epochColumns: readonly string[]
   readonly epochOutcome: Readonly<Record<'pending' | 'allocated' | 'replaced' | 'failed', string>>
+  readonly started: string
+  readonly ended: string
+  readonly result: string
+  readonly noResult: string
+  readonly webhook: string
+  readonly webhookState: Readonly<Record<'pending' | 'delivered', string>>
+  readonly failOver: string
+  readonly confirmFailOver: string
+  readonly end: string
+  readonly confirmEnd: string
 }
 
 export const MATCHES_EN: MatchesMessages = {
@@ -50,11 +62,13 @@ export const MATCHES_EN: MatchesMessages = {
   duration: (ms) => formatDuration(ms, 'ms', 's'),
   windowHint: (minutes) =>
     `Matched tickets, wait times, timeouts and failed starts cover the last ${minutes} minutes.`,
+  match: 'Match',
   matchId: 'Match ID',
   recentTitle: 'Recent matches',
   noMatches: 'No matches have started yet.',
   matchColumns: ['Match', 'Queue', 'Status', 'Region', 'Players', 'Started'],
-  status: { placing: 'waiting for a game server', running: 'running', ended: 'ended' },
+  status: { placing: 'waiting for a game server', running: 'running', ended: 'ended', void: 'never started' },
+  waitingForCapacity: 'waiting for capacity: no game server is free',
   endReason: {
     finished: 'finished',
     abandoned: 'ended: all players left',
@@ -70,6 +84,16 @@ export const MATCHES_EN: MatchesMessages = {
     replaced: 'replaced',
     failed: 'allocation failed',
   },
+  started: 'Started',
+  ended: 'Ended',
+  result: 'Result',
+  noResult: 'This match has no result.',
+  webhook: 'Webhook',
+  webhookState: { pending: 'not delivered', delivered: 'delivered' },
+  failOver: 'Fail over',
+  confirmFailOver: 'Move this match to a new game server? Progress since the last save will be lost.',
+  end: 'End match',
+  confirmEnd: 'End this match for all players? It will have no result.',
 }
 
 export const MATCHES_RU: MatchesMessages = {
@@ -99,11 +123,13 @@ export const MATCHES_RU: MatchesMessages = {
   duration: (ms) => formatDuration(ms, 'мс', 'с'),
   windowHint: (minutes) =>
     `Подобранные заявки, время ожидания, тайм-ауты и сбои запуска указаны за последние ${minutes} мин.`,
+  match: 'Матч',
   matchId: 'ID матча',
   recentTitle: 'Последние матчи',
   noMatches: 'Матчей пока не было.',
   matchColumns: ['Матч', 'Очередь', 'Статус', 'Регион', 'Игроки', 'Начало'],
-  status: { placing: 'ожидает игровой сервер', running: 'идёт', ended: 'завершён' },
+  status: { placing: 'ожидает игровой сервер', running: 'идёт', ended: 'завершён', void: 'не состоялся' },
+  waitingForCapacity: 'ожидает: нет свободных игровых серверов',
   endReason: {
     finished: 'завершён',
     abandoned: 'завершён: все игроки вышли',
@@ -119,4 +145,15 @@ export const MATCHES_RU: MatchesMessages = {
     replaced: 'заменён',
     failed: 'не удалось выделить',
   },
+  started: 'Начало',
+  ended: 'Окончание',
+  result: 'Результат',
+  noResult: 'У этого матча нет результата.',
+  webhook: 'Вебхук',
+  webhookState: { pending: 'не доставлен', delivered: 'доставлен' },
+  failOver: 'Сменить сервер',
+  confirmFailOver:
+    'Перенести матч на новый игровой сервер? Прогресс после последнего сохранения будет потерян.',
+  end: 'Завершить матч',
+  confirmEnd: 'Завершить матч для всех игроков? У него не будет результата.',
 }

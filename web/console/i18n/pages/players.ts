@@ -7,6 +7,8 @@ export interface PlayersMessages {
   readonly inMatch: string
   readonly currentMatch: string
   readonly lastMatch: string
+  readonly matchHistory: string
+  readonly matchColumns: readonly string[]
   readonly noSessions: string
   readonly metadata: string
   readonly protectedMetadata: string
@@ -31,6 +33,8 @@ export const PLAYERS_EN: PlayersMessages = {
   inMatch: 'In a match',
   currentMatch: 'Current match',
   lastMatch: 'Last match',
+  matchHistory: 'Match history',
+  matchColumns: ['Match', 'Queue', 'Status', 'Started'],
   noSessions: 'This player has no sessions.',
   metadata: 'Public metadata',
   protectedMetadata: 'Protected metadata',
@@ -55,6 +59,8 @@ export const PLAYERS_RU: PlayersMessages = {
   inMatch: 'В матче',
   currentMatch: 'Текущий матч',
   lastMatch: 'Последний матч',
+  matchHistory: 'История матчей',
+  matchColumns: ['Матч', 'Очередь', 'Статус', 'Начало'],
   noSessions: 'У этого игрока нет сессий.',
   metadata: 'Публичные метаданные',
   protectedMetadata: 'Защищённые метаданные',

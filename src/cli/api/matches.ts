@@ -1,0 +1,125 @@
+import { z } from 'zod'
+import { matchResponse } from '../../backend/api/schemas/match.ts'
+import { queueList } from '../../backend/api/schemas/queue.ts'
+import { quote } from '../../platform/config/parsers.ts'
+import { type Command, UsageError } from '../flags.ts'
+import { alignColumns, formatTime } from '../table.ts'
+import { CommandError, EXIT_OK, EXIT_UNAUTHORIZED, printable, printNotice } from '../terminal.ts'
+import { callApi, type Target, TOKEN_HINT } from './http.ts'
+import { COMMON_FLAGS, EXIT_STATUS_HELP, printResult } from './output.ts'
+import { USER_FLAG } from './sessions.ts'
+import { runSubcommand, subcommand } from './subcommands.ts'
+import { findTarget } from './target.ts'
+
+const matchView = matchResponse.loose()
+type Match = z.infer<typeof matchView>
+
+const LIST = {
+  name: 'matches list',
+  description: "Lists the cluster's last 20 matches, or one player's, newest first.",
+  flags: {
+    user: { ...USER_FLAG, description: "list this player's matches of the past seven days" },
+    ...COMMON_FLAGS,
+  },
+  notes: EXIT_STATUS_HELP,
+} satisfies Command
+
+const list = subcommand(LIST, async ({ flags }) => {
+  const target = await findTarget(flags)
+  const listed = await (flags.user === undefined ? listRecent(target) : listHistory(target, flags.user))
+  const rows = listed.map((match) => [
+    match.match_id,
+    match.queue,
+    match.region,
+    formatTime(match.started_at ?? '-'),
+    describeStatus(match),
+  ])
+  const table = alignColumns([['MATCH', 'QUEUE', 'REGION', 'STARTED', 'STATUS'], ...rows])
+  printResult(flags.json, { matches: listed }, rows.length === 0 ? [] : table)
+  if (rows.length === 0 && !flags.json) printNotice('no matches found')
+  return EXIT_OK
+})
+
+async function listRecent(target: Target) {
+  const overview = await callApi(target, { path: '/api/queues' }, queueList.loose())
+  const missing = overview.unresponsive_servers.map(({ name }) => printable(name)).join(', ')
+  if (missing !== '') printNotice(`no response from ${missing}; the list may be incomplete`)
+  return overview.recent_matches
+}
+
+async function listHistory(target: Target, userId: string) {
+  const path = `/game/players/${encodeURIComponent(userId)}/matches`
+  return (await callApi(target, { path }, z.object({ matches: z.array(matchView) }))).matches
+}
+
+function describeStatus(match: Pick<Match, 'status' | 'waiting_for' | 'end_reason'>): string {
+  const detail = match.end_reason ?? (match.waiting_for && `waiting for ${match.waiting_for}`)
+  return detail === undefined ? match.status : `${match.status} (${detail})`
+}
+
+/** Defines a command that takes a match ID, and prints the match that `run` returns. */
+function matchCommand(
+  name: string,
+  description: string,
+  run: (target: Target, path: string) => Promise<Match>,
+) {
+  const command = { name, description, args: 'MATCH_ID', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
+  return subcommand(command, async ({ flags, args: [id = ''] }) => {
+    if (!z.guid().safeParse(id).success)
+      throw new UsageError(
+        `${quote(id)} is not a match ID; to find a player's matches, run "matches list --user USER_ID"`,
+      )
+    const match = await run(await findTarget(flags), `/game/matches/${id}`)
+    printResult(flags.json, match, describeMatch(match))
+    return EXIT_OK
+  })
+}
+
+function describeMatch(match: Match): string[] {
+  const optional = (label: string, value: string | undefined) => (value === undefined ? [] : [[label, value]])
+  return alignColumns([
+    ['Match:', match.match_id],
+    ['Queue:', match.queue],
+    ['Status:', describeStatus(match)],
+    ['Region:', match.region],
+    ...match.teams.flatMap((team, index) => team.map((userId) => [`Team ${index + 1}:`, userId])),
+    ...match.left.map((userId) => ['Left:', userId]),
+    ...optional('Started:', match.started_at && formatTime(match.started_at)),
+    ...(match.epochs ?? []).map(({ epoch, region, began_at, allocated }) => [
+      `Epoch ${epoch}:`,
+      `${formatTime(began_at)} in ${region}, ${allocated ? 'allocated' : 'not allocated'}`,
+    ]),
+    ...optional('Ended:', match.ended_at && formatTime(match.ended_at)),
+    ...optional('Result:', JSON.stringify(match.result)),
+    ...optional('Webhook:', match.ended_at && match.webhook),
+  ])
+}
+
+const show = matchCommand('matches show', "Shows a match's members, epochs and result.", (target, path) =>
+  callApi(target, { path }, matchView),
+)
+
+const end = matchCommand(
+  'matches end',
+  'Ends a match without a result. Ending it again has no effect.',
+  (target, path) => callApi(target, { method: 'POST', path: `${path}/end`, body: {} }, matchView),
+)
+
+const failover = matchCommand(
+  'matches failover',
+  'Moves a running match to a new game server, which resumes from the last save.',
+  async (target, path) => {
+    // Without a token, the server would treat the request as a player's report.
+    if (!target.token) throw new CommandError(`a failover requires a token; ${TOKEN_HINT}`, EXIT_UNAUTHORIZED)
+    const match = await callApi(target, { path }, matchView)
+    const { epoch, status } = match
+    if (epoch === undefined) throw new CommandError('this match has no game server')
+    if (status !== 'running')
+      throw new CommandError(`only a running match can fail over; its status is ${describeStatus(match)}`)
+    return callApi(target, { method: 'POST', path: `${path}/unreachable`, body: { epoch } }, matchView)
+  },
+)
+
+export function matches(argv: readonly string[]): Promise<number> {
+  return runSubcommand('matches', { list, show, end, failover }, argv)
+}

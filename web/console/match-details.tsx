@@ -1,0 +1,131 @@
+import type { z } from 'zod'
+import type { matchResponse } from '../../src/backend/api/schemas/match.ts'
+import { Action } from '../components/controls.tsx'
+import { callApi, isReadOnly, requireToken } from './connection.ts'
+import { formatDateTime, formatTime, strings } from './language.ts'
+import { usePolling } from './polling.ts'
+import { playerUrl } from './route.ts'
+import { LoadError, Table } from './table.tsx'
+
+export type Match = z.infer<typeof matchResponse>
+
+const labels = strings.matches
+const STATUS_CLASSES = { placing: 'warning', running: 'good', ended: 'quiet', void: 'quiet' }
+
+export function MatchStatus({
+  match,
+}: {
+  readonly match: Pick<Match, 'status' | 'waiting_for' | 'end_reason'>
+}) {
+  const { status, waiting_for: waitingFor, end_reason: endReason } = match
+  const text = waitingFor === 'capacity' ? labels.waitingForCapacity : labels.status[status]
+  return <span class={STATUS_CLASSES[status]}>{endReason ? labels.endReason[endReason] : text}</span>
+}
+
+export function MatchDetails({ id, title }: { readonly id: string; readonly title?: string }) {
+  const path = `game/matches/${encodeURIComponent(id)}`
+  const { data: match, error } = usePolling<Match>(path)
+  if (!match) return <LoadError error={error} />
+  const { status, teams, left, webhook } = match
+  const hasEnded = status === 'ended'
+  return (
+    <section class="panel stack">
+      <div>
+        <h2>
+          {title} <span class="number session-id">{match.match_id}</span>
+        </h2>
+        {match.queue} · {match.region} · <MatchStatus match={match} />
+      </div>
+      <LoadError error={error} />
+      <dl class="match-fields">
+        {teams.map((team, index) => (
+          <div key={index}>
+            <dt class="quiet">{labels.team(index + 1)}</dt>
+            {team.map((userId) => (
+              <dd key={userId}>
+                <a href={playerUrl(userId)}>
+                  <bdi>{userId}</bdi>
+                </a>{' '}
+                {left.includes(userId) && <span class="quiet">{labels.left}</span>}
+              </dd>
+            ))}
+          </div>
+        ))}
+      </dl>
+      <dl class="match-fields">
+        <Field name={labels.started} value={formatDateTime(match.started_at)} />
+        {hasEnded && <Field name={labels.ended} value={formatDateTime(match.ended_at)} />}
+        {hasEnded && webhook && <Field name={labels.webhook} value={labels.webhookState[webhook]} />}
+      </dl>
+      <Epochs match={match} />
+      {hasEnded && (
+        <div>
+          <h2>{labels.result}</h2>
+          {match.result === null ? (
+            <span class="quiet">{labels.noResult}</span>
+          ) : (
+            <pre tabIndex={0}>{JSON.stringify(match.result, null, 2)}</pre>
+          )}
+        </div>
+      )}
+      {(status === 'running' || status === 'placing') && !isReadOnly.value && (
+        <Actions path={path} match={match} />
+      )}
+    </section>
+  )
+}
+
+function Field({ name, value }: { readonly name: string; readonly value: string }) {
+  return (
+    <div>
+      <dt class="quiet">{name}</dt>
+      <dd>{value}</dd>
+    </div>
+  )
+}
+
+function Epochs({ match: { epochs, epoch: current, status } }: { readonly match: Match }) {
+  if (!epochs) return null
+  const outcome = (epoch: number, isAllocated: boolean) => {
+    if (isAllocated) return epoch === current ? 'allocated' : 'replaced'
+    return epoch === current && status === 'placing' ? 'pending' : 'failed'
+  }
+  return (
+    <div class="scrolls" tabIndex={0}>
+      <Table
+        columns={labels.epochColumns}
+        layout="compact"
+        rows={epochs.map(({ epoch, region, began_at: beganAt, allocated }) => ({
+          key: epoch,
+          cells: [
+            epoch,
+            region,
+            formatTime(Date.parse(beganAt)),
+            labels.epochOutcome[outcome(epoch, allocated)],
+          ],
+        }))}
+      />
+    </div>
+  )
+}
+
+function Actions({ path, match: { status, epoch } }: { readonly path: string; readonly match: Match }) {
+  const post = (action: string, body: object) => {
+    // Even if authentication is off, only an operator can override a game server.
+    if (epoch !== undefined) requireToken()
+    return callApi('POST', `${path}/${action}`, body)
+  }
+  return (
+    <div class="buttons">
+      {status === 'running' && epoch !== undefined && (
+        // A new epoch closes the prompt, so that a late confirmation cannot replace the next game server.
+        <Action key={epoch} confirmation={labels.confirmFailOver} act={() => post('unreachable', { epoch })}>
+          {labels.failOver}
+        </Action>
+      )}
+      <Action kind="danger" confirmation={labels.confirmEnd} act={() => post('end', {})}>
+        {labels.end}
+      </Action>
+    </div>
+  )
+}
