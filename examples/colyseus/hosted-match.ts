@@ -2,9 +2,11 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** List servers in several regions, so that saves continue if one region fails. */
-const GAMEMESH_URLS = (process.env['GAMEMESH_URLS'] ?? 'http://localhost:8080').split(',')
-const REQUEST_TIMEOUT_MS = 10_000
+const LOCAL_URLS = 'http://localhost:8080,http://localhost:8081,http://localhost:8082'
+/** List servers in several regions. A game server that can reach none of them counts as failed. */
+const GAMEMESH_URLS = (process.env['GAMEMESH_URLS'] ?? LOCAL_URLS).split(',')
+/** Keep this well below `server_timeout_seconds`, so that a frozen Gamemesh server does not make this server look silent. */
+const REQUEST_TIMEOUT_MS = 3_000
 const RETRY_DELAY_MS = 1_000
 
 /** The body of the request that Gamemesh sends to the allocator. */
@@ -14,7 +16,7 @@ export interface Allocation {
   queue: string
   pool: string
   region: string
-  teams: { user_id: string; skill: number; join_token: string }[][]
+  teams: { user_id: string; skill: number; data: unknown; join_token: string }[][]
   server_token: string
   state: unknown
   state_version: number
@@ -39,6 +41,16 @@ export class HostedMatch {
     })?.user_id
   }
 
+  /** If the allocator responded with 202, call this once the match has loaded. The players receive `server`. */
+  async ready(server: unknown): Promise<void> {
+    await this.#send('POST', 'ready', { server })
+  }
+
+  /** Call this or `save` at least three times per `server_timeout_seconds`. Otherwise, one player's report can replace this server. */
+  async heartbeat(): Promise<void> {
+    await this.#send('POST', 'heartbeat', {})
+  }
+
   /** Call this at most once per second, and only after the previous save has finished. */
   async save(state: unknown): Promise<void> {
     // The update ID makes a retry safe if the save was applied but its response was lost.
@@ -57,7 +69,7 @@ export class HostedMatch {
   async #send(method: string, action: string, body: object): Promise<void> {
     const { match_id, server_token } = this.#allocation
     const headers = { authorization: `Bearer ${server_token}`, 'content-type': 'application/json' }
-    for (;;) {
+    for (let attempt = 1; ; attempt++) {
       const url = `${GAMEMESH_URLS[this.#urlIndex]}/game/matches/${match_id}/${action}`
       const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
       const { status, text } = await fetch(url, { method, headers, body: JSON.stringify(body), signal })
@@ -67,7 +79,7 @@ export class HostedMatch {
       if (status !== 429 && status < 500) throw new Error(`${method} ${url} was rejected: ${text}`)
       console.warn(`${method} ${url} failed and will be retried: ${text}`)
       this.#urlIndex = (this.#urlIndex + 1) % GAMEMESH_URLS.length
-      await sleep(RETRY_DELAY_MS)
+      if (status === 429 || attempt % GAMEMESH_URLS.length === 0) await sleep(RETRY_DELAY_MS)
     }
   }
 }

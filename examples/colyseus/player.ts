@@ -32,6 +32,8 @@ match.on('server', async ({ server, joinToken, epoch }) => {
   }
 })
 
+match.on('placing', ({ waitingFor }) => console.log(`The game server failed. Waiting for ${waitingFor}...`))
+
 match.on('ended', async ({ reason, result }) => {
   console.log(`The match ended (${reason}): ${JSON.stringify(result)}`)
   await session.exit()
@@ -44,6 +46,7 @@ async function playOn(server: GameServer, joinToken: string, isCurrent: () => bo
     new Client(server.url).joinById<RaceState>(server.room_id, { joinToken }),
     sleep(JOIN_TIMEOUT_MS).then(() => Promise.reject(new Error('The game server did not respond.'))),
   ])
+  if (isCurrent()) match.reportConnected()
   // The next 'server' event reconnects, possibly to another game server.
   room.reconnection.enabled = false
   console.log(`Joined ${server.url}. Press Enter to click.`)

@@ -57,9 +57,7 @@ export class RaceRoom extends Room<{ state: RaceState }> {
     try {
       do {
         await sleep(SAVE_INTERVAL_MS)
-        if (!this.#hasUnsavedChanges) continue
-        this.#hasUnsavedChanges = false
-        await this.#match.save({ scores: Object.fromEntries(this.state.scores) })
+        await this.#saveOrSendHeartbeat()
       } while (this.#winner() === undefined)
       // End the match before disconnecting the players, or they would report this server as unreachable.
       await this.#match.end({ winner: this.#winner(), scores: Object.fromEntries(this.state.scores) })
@@ -67,6 +65,13 @@ export class RaceRoom extends Room<{ state: RaceState }> {
       console.error(`Process ${process.pid} is stopping. ${String(error)}`)
     }
     await this.disconnect()
+  }
+
+  /** Either request proves to Gamemesh that this server is alive. */
+  #saveOrSendHeartbeat(): Promise<void> {
+    if (!this.#hasUnsavedChanges) return this.#match.heartbeat()
+    this.#hasUnsavedChanges = false
+    return this.#match.save({ scores: Object.fromEntries(this.state.scores) })
   }
 
   #closeIfEmpty() {

@@ -23,9 +23,9 @@ const server = await createServer(loadConfig(process.env), {
     })
   },
 
-  beforeStart({ userId }) {
-    if (banned.has(userId)) throw httpError(403, 'this account is banned')
-  },
+  // A ticket does not need a session, so a ban must use both hooks.
+  beforeStart: rejectIfBanned,
+  beforeTicket: rejectIfBanned,
 
   onSessionEvent({ type, session }) {
     server.log.info(`session ${type}`, { user_id: session.userId })
@@ -34,6 +34,10 @@ const server = await createServer(loadConfig(process.env), {
 
 await server.listen()
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void server.close())
+
+function rejectIfBanned({ userId }: { userId: string }): void {
+  if (banned.has(userId)) throw httpError(403, 'this account is banned')
+}
 
 function httpError(status: number, message: string): Error {
   return Object.assign(new Error(message), { status, expose: true })

@@ -15,7 +15,7 @@ signal live_changed(is_live: bool)
 ## or "replaced" (the player opened too many newer connections).
 signal ended(status: String)
 ## The player's ticket or its match changed. The first event can describe a ticket from an earlier run of the game.
-## `ticket.status` is "waiting", "matched", "canceled" or "timed_out". A matched ticket has a `match` with
+## `ticket.status` is "waiting", "matched", "canceled", "timed_out" or "rejected". A matched ticket has a `match` with
 ## `status`, `teams` and `left`, plus `state` and `state_version`, or `epoch`, `server` and `join_token`.
 signal ticket_changed(ticket: Dictionary)
 
@@ -40,6 +40,8 @@ var _highest_stamp := 0
 var _clock_offset := 0
 var _is_sent := true
 var _is_saved := true
+## Identifies the loop that repeats the unreachable report. Changing it ends the loop.
+var _reporting := 0
 
 
 func _ready() -> void:
@@ -86,6 +88,7 @@ func exit() -> bool:
 
 ## Joins a queue. `options` can have "skill", "pool", "party" and "latencies_ms".
 ## This and the following functions return "" on success, and otherwise an error code such as "ticket_open".
+## The code "cooldown" means that the player must wait before joining again.
 func play(queue: String, options := {}) -> String:
 	var body := options.merged({"queue": queue, "number": int(_ticket.number) + 1})
 	return await _call(HTTPClient.METHOD_PUT, _ticket_path(), body)
@@ -113,10 +116,30 @@ func leave_match() -> String:
 	return await _call(HTTPClient.METHOD_POST, _match_path("leave"), {"user_id": _session.user_id})
 
 
-## Call this after each failed attempt to connect to the game server of this epoch.
+## Call this if you cannot connect to the game server of this epoch, and keep trying to connect.
+## It repeats the report until the match fails over or you call `report_connected`.
 func report_unreachable(epoch: int) -> String:
-	var body := {"epoch": epoch, "user_id": _session.user_id}
-	return await _call(HTTPClient.METHOD_POST, _match_path("unreachable"), body)
+	if not _is_running_on(epoch):
+		return ""
+	_reporting += 1
+	var loop := _reporting
+	var path := _match_path("unreachable")
+	while is_processing() and _reporting == loop and _match_path("unreachable") == path and _is_running_on(epoch):
+		var error := await _call(HTTPClient.METHOD_POST, path, {"epoch": epoch, "user_id": _session.user_id})
+		if error not in ["", "outcome_unknown"]:
+			return error
+		await get_tree().create_timer(2).timeout
+	return ""
+
+
+## Call this when the game has connected to its game server.
+func report_connected() -> void:
+	_reporting += 1
+
+
+func _is_running_on(epoch: int) -> bool:
+	var current: Dictionary = _ticket.get("match", {})
+	return current.get("status", "") == "running" and int(current.get("epoch", 0)) == epoch
 
 
 func _process(_delta: float) -> void:
@@ -286,6 +309,9 @@ func _call(method: HTTPClient.Method, path: String, body := {}) -> String:
 	while Time.get_ticks_msec() < deadline:
 		for url in _urls():
 			var reply := await _fetch(method, url + path, body)
+			# A cooldown can last minutes, and it applies on every server.
+			if reply.json.get("code", "") == "cooldown":
+				return "cooldown"
 			if reply.http_status in range(200, 500) and reply.http_status != 429:
 				# A 409 response includes the current ticket.
 				_set_ticket(reply.json.get("ticket", reply.json))

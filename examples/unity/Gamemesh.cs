@@ -47,6 +47,8 @@ public sealed class Gamemesh : MonoBehaviour
     readonly System.Diagnostics.Stopwatch clock = System.Diagnostics.Stopwatch.StartNew();
     long clockOffset, highestStamp;
     float nextSendTime, nextPingTime;
+    /// <summary>Identifies the loop that repeats the unreachable report. Replacing it ends the loop.</summary>
+    object reporting;
 
     /// <summary>Starts a session, or resumes the player's active session.</summary>
     public async Task StartSession(string userId)
@@ -94,7 +96,10 @@ public sealed class Gamemesh : MonoBehaviour
         throw new IOException("No server confirmed the exit.", failure);
     }
 
-    /// <summary>Joins a queue. This and the following methods throw <see cref="RequestException"/> if they fail.</summary>
+    /// <summary>
+    /// Joins a queue. This and the following methods throw <see cref="RequestException"/> if they fail.
+    /// The code "cooldown" means that the player must wait before joining again.
+    /// </summary>
     public async Task Play(string queue, int skill = 0, string pool = "", string[] party = null)
     {
         party ??= new[] { session.user_id };
@@ -115,9 +120,30 @@ public sealed class Gamemesh : MonoBehaviour
 
     public Task LeaveMatch() => Call("POST", $"{MatchPath}/leave", new LeaveRequest { user_id = session.user_id });
 
-    /// <summary>Call this after each failed attempt to connect to the game server of this epoch.</summary>
-    public Task ReportUnreachable(int epoch) =>
-        Call("POST", $"{MatchPath}/unreachable", new UnreachableRequest { epoch = epoch, user_id = session.user_id });
+    /// <summary>
+    /// Call this if you cannot connect to the game server of this epoch, and keep trying to connect.
+    /// It repeats the report until the match fails over or you call <see cref="ReportConnected"/>.
+    /// </summary>
+    public async Task ReportUnreachable(int epoch)
+    {
+        if (!IsRunningOn(epoch)) return;
+        var path = MatchPath;
+        var loop = reporting = new object();
+        while (this && isRunning && reporting == loop && MatchPath == path && IsRunningOn(epoch))
+        {
+            try
+            {
+                await Call("POST", $"{MatchPath}/unreachable", new UnreachableRequest { epoch = epoch, user_id = session.user_id });
+            }
+            catch (RequestException error) when (error.Code == "outcome_unknown") { }
+            await Task.Delay(2_000);
+        }
+    }
+
+    /// <summary>Call this when the game has connected to its game server.</summary>
+    public void ReportConnected() => reporting = null;
+
+    bool IsRunningOn(int epoch) => ticket.match.status == "running" && ticket.match.epoch == epoch;
 
     string TicketPath => $"/game/players/{Uri.EscapeDataString(session.user_id)}/ticket";
     string MatchPath => $"/game/matches/{ticket.match.match_id}";
@@ -273,8 +299,10 @@ public sealed class Gamemesh : MonoBehaviour
             {
                 var (status, json) = await Fetch(method, url + path, payload);
                 if (status is 200 or 201) return json;
-                if (status is 0 or 429 or >= 500) continue;
-                throw new RequestException(json.StartsWith("{") ? JsonUtility.FromJson<Problem>(json).code : "unexpected_response", json);
+                var code = json.StartsWith("{") ? JsonUtility.FromJson<Problem>(json).code : "unexpected_response";
+                // A cooldown can last minutes, and it applies on every server.
+                if (status is (0 or 429 or >= 500) && code != "cooldown") continue;
+                throw new RequestException(code, json);
             }
         throw new RequestException("outcome_unknown", "No server confirmed the request within 30 s.");
     }
@@ -331,7 +359,7 @@ public sealed class Gamemesh : MonoBehaviour
     [Serializable] class WithServer<T> { public T server; }
     [Serializable] class WithResult<T> { public T result; }
 
-    /// <summary>The status is "waiting", "matched", "canceled" or "timed_out". The match is empty unless the ticket is matched.</summary>
+    /// <summary>The status is "waiting", "matched", "canceled", "timed_out" or "rejected". The match is empty unless the ticket is matched.</summary>
     [Serializable] public class Ticket { public long number; public long version; public string status; public Match match = new Match(); }
 
     /// <summary>The status is "running", "ended", or "placing" during a failover.</summary>

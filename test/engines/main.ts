@@ -130,7 +130,7 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
     await prints('ticket 2 waiting')
   },
 
-  async 'follows a match to its next game server, and leaves it'({ prints, send }) {
+  async 'follows a match to its next game server, leaves it, and must then wait'({ prints, send }) {
     send('play solo')
     for (const epoch of [1, 2]) {
       const token = await eventually(`epoch ${epoch}`, () => joinTokens.get(epoch))
@@ -138,6 +138,8 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
       send(epoch === 1 ? 'unreachable 1' : 'leave')
     }
     await prints('left ann')
+    send('play duel')
+    await prints('play duel: cooldown')
   },
 }
 
@@ -156,6 +158,7 @@ const QUEUES = {
   solo: {
     teams: 1,
     team_size: 1,
+    server_timeout_seconds: 3,
     allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}`,
   },
 }

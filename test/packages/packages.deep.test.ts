@@ -96,7 +96,7 @@ it("[PACK-1] the mesh's types compile with the Node types", async () => {
   await run(process.execPath, [COMPILER, ...STRICT, '--types', 'node', 'example.ts'], { cwd })
 })
 
-it('[PACK-4] the custom server example is short, typed, and runs from the tarball', async () => {
+it('[PACK-4, MATCH-105] the custom server example is short, typed, runs from the tarball, and bans a player', async () => {
   const cwd = project('gamemesh')
   const source = readProjectFile('examples/custom-server/main.ts')
   expect(source.trimEnd().split('\n').length).toBeLessThanOrEqual(50)
@@ -109,6 +109,7 @@ it('[PACK-4] the custom server example is short, typed, and runs from the tarbal
     STORAGE: 'embedded',
     DATA_DIR: join(folder, 'custom-data'),
     PLAYER_KEY: 'k'.repeat(32),
+    MATCH_QUEUES: join(ROOT, 'examples/queues.json'),
   }
   const server = spawn(process.execPath, ['custom-server.ts'], {
     cwd,
@@ -131,10 +132,15 @@ it('[PACK-4] the custom server example is short, typed, and runs from the tarbal
       .get('/game/profile')
       .set(alice)
       .expect(200, { user_id: 'alice', recent_regions: ['main'] })
+    const ticketPath = '/game/players/alice/ticket'
+    await api.put(ticketPath).set(alice).send({ queue: 'duel' }).expect(201)
+    await api.delete(ticketPath).set(alice).expect(200)
     await api.put('/api/bans/alice').set(alice).expect(403)
     await api.put('/api/bans/alice').set(operator).expect(204)
     const { body } = await api.post('/game/start').set(alice).send({ user_id: 'alice' }).expect(403)
     expect(body).toMatchObject({ code: 'rejected', detail: 'this account is banned' })
+    const ticket = await api.put(ticketPath).set(alice).send({ queue: 'duel' }).expect(403)
+    expect(ticket.body).toMatchObject({ code: 'rejected', detail: 'this account is banned' })
   } finally {
     server.kill('SIGTERM')
   }

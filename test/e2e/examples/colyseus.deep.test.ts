@@ -1,75 +1,61 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { MatchCluster } from '../../support/match-cluster.ts'
 import { freePorts } from '../../support/ports.ts'
 import { sendWithRetries } from '../../support/waiting-player.ts'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile } from '../../tidy/project-files.ts'
 import { eventually, runGamemesh } from '../gamemesh-process.ts'
+import { ExamplePrograms, type Program } from './example-programs.ts'
 
 const run = promisify(execFile)
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
-/** The example is copied here, so that its dependencies are not installed in the checkout. */
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-colyseus-'))
-const example = join(folder, 'examples/colyseus')
-const store = { STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
+const example = new ExamplePrograms('colyseus')
+const store = { STORAGE: 'embedded', DATA_DIR: join(example.folder, 'data') }
 const cluster = new MatchCluster({ ...store, MATCH_WEBHOOK_SECRET })
-const children: ChildProcess[] = []
+/** The first of the game servers' Gamemesh addresses. It records each request, and drops the connection. */
+const brokenServer = createServer((req) => {
+  droppedPaths.push(req.url)
+  req.socket.destroy()
+})
+const droppedPaths: (string | undefined)[] = []
 let url: string
 let operator: ReturnType<typeof supertest.agent>
 let allocatorUrl: string
 let allocator: Program
 
-type Program = ReturnType<typeof start>
-
-function start(script: string, argument: string) {
-  const env = { PATH: process.env['PATH'], MATCH_WEBHOOK_SECRET, GAMEMESH_URLS: url }
-  // A process group lets the test kill the allocator together with its game servers.
-  const child = spawn(process.execPath, [script, argument], { cwd: example, env, detached: true })
-  children.push(child)
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data))
-  return {
-    click: (times: number) => child.stdin.write('\n'.repeat(times)),
-    /** Waits for the pattern, and discards the output up to the end of the match. */
-    prints: (pattern: RegExp) =>
-      eventually(`${script} ${argument} prints ${pattern}`, () => {
-        const match = pattern.exec(output)
-        if (!match) throw new Error(`the output is ${JSON.stringify(output)}`)
-        output = output.slice(match.index + match[0].length)
-        return match
-      }),
-  }
-}
+const startPlayer = (name: string) => example.start(['player.ts', name], { GAMEMESH_URLS: url })
+const click = (player: Program, times: number) => player.write('\n'.repeat(times))
 
 beforeAll(async () => {
-  const filter = (path: string) => basename(path) !== 'node_modules'
-  cpSync(join(ROOT, 'examples/colyseus'), example, { recursive: true, filter })
-  for (const name of ['src', 'package.json', 'tsconfig.json'])
-    symlinkSync(join(ROOT, name), join(folder, name))
   const port = await freePorts(1)
   allocatorUrl = `http://127.0.0.1:${port}`
-  const queues = JSON.parse(readProjectFile('examples/colyseus/queues.json').replace(':2567', `:${port}`))
-  const [server] = await Promise.all([
-    cluster.addServer({}, queues),
-    run('npm', ['ci', '--no-audit', '--no-fund', '--prefer-offline'], { cwd: example }),
+  const { race } = JSON.parse(readProjectFile('examples/colyseus/queues.json').replace(':2567', `:${port}`))
+  ;[{ url }] = await Promise.all([
+    cluster.addServer({}, { race: { ...race, server_timeout_seconds: 3 } }),
+    example.install(),
+    once(brokenServer.listen(0, '127.0.0.1'), 'listening'),
   ])
-  url = server.url
-  const { stdout: token } = await runGamemesh(['token', 'tester'], { folder, environment: store }).finished
+  const { stdout: token } = await runGamemesh(['token', 'tester'], {
+    folder: example.folder,
+    environment: store,
+  }).finished
   operator = supertest.agent(url).auth(token.trim(), { type: 'bearer' })
-  allocator = start('main.ts', String(port))
+  const GAMEMESH_URLS = `http://127.0.0.1:${(brokenServer.address() as AddressInfo).port},${url}`
+  allocator = example.start(['main.ts', String(port)], { MATCH_WEBHOOK_SECRET, GAMEMESH_URLS })
   await allocator.prints(/Allocator/)
 })
 
 afterAll(async () => {
-  for (const { pid, exitCode } of children) if (pid && exitCode === null) process.kill(-pid, 'SIGKILL')
+  brokenServer.close()
   await cluster[Symbol.asyncDispose]()
-  rmSync(folder, { recursive: true })
+  await example[Symbol.asyncDispose]()
 })
 
 /** Waits until both players are on the same new game server and see this score. */
@@ -97,7 +83,7 @@ async function intrude(server: { url: string; room_id: string }): Promise<unknow
     console.log(JSON.stringify(results.map(({ reason }) => reason?.message)))
     process.exit()`
   const { stdout } = await run(process.execPath, ['-e', script, '--', server.url, server.room_id], {
-    cwd: example,
+    cwd: example.cwd,
   })
   return JSON.parse(stdout)
 }
@@ -113,9 +99,7 @@ function exits(pid: number): Promise<boolean> {
 }
 
 it('[MATCH-66] the Colyseus example has no type errors', async () => {
-  const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
-  const { stdout } = await run(process.execPath, [compiler], { cwd: example }).catch((error) => error)
-  expect(stdout).toBe('')
+  expect(await example.typeErrors()).toBe('')
 })
 
 it('[MATCH-66] the allocator rejects a request without a valid signature', async () => {
@@ -129,12 +113,16 @@ it('[MATCH-66] the allocator rejects a request without a valid signature', async
 })
 
 it('[MATCH-66] a match continues with the same score after its Colyseus process is killed or frozen', async () => {
-  const [alice, bob] = [start('player.ts', 'alice'), start('player.ts', 'bob')]
+  const [alice, bob] = [startPlayer('alice'), startPlayer('bob')]
   const first = await joinedWith([alice, bob], 0, 0)
   const path = `/game/matches/${first.match_id}`
   expect(await intrude(first.server)).toEqual(['onAuth failed', 'onAuth failed', 'invalid method "create"'])
-  alice.click(4)
-  bob.click(7)
+  await eventually(
+    'the idle room sends a heartbeat',
+    () => droppedPaths.includes(`${path}/heartbeat`) || undefined,
+  )
+  click(alice, 4)
+  click(bob, 7)
   await eventually('the score is saved', async () => {
     expect((await operator.get(path)).body.state).toEqual({ scores: { alice: 4, bob: 7 } })
     return true
@@ -146,14 +134,14 @@ it('[MATCH-66] a match continues with the same score after its Colyseus process 
 
   // Bob's winning clicks reach a frozen process, which resumes only after it has been replaced.
   process.kill(second.pid, 'SIGSTOP')
-  bob.click(3)
+  click(bob, 3)
   await operator.post(`${path}/unreachable`).send({ epoch: second.epoch }).expect(200)
   const third = await joinedWith([alice, bob], 4, 7)
   process.kill(second.pid, 'SIGCONT')
   await allocator.prints(new RegExp(`Process ${second.pid} is stopping.*superseded`))
   await exits(second.pid)
 
-  alice.click(6)
+  click(alice, 6)
   for (const player of [alice, bob]) {
     const [, result = ''] = await player.prints(/The match ended \(finished\): (.*)\n/)
     expect(JSON.parse(result)).toEqual({ winner: 'alice', scores: { alice: 10, bob: 7 } })

@@ -1,0 +1,80 @@
+// A ranked backend: a Gamemesh server that matches players by their ratings, and updates the ratings after each match.
+import { DatabaseSync } from 'node:sqlite'
+import express from 'express'
+import { rate, rating } from 'openskill'
+import { Webhook } from 'standardwebhooks'
+// In your project, import this from 'gamemesh'.
+import { createServer, loadConfig } from '../../src/backend/index.ts'
+
+/** A new player's `mu` is 25, which becomes the skill 1500. */
+const SKILL_PER_MU = 60
+
+type Player = { mu: number; sigma: number; matches: number }
+type EndedMatch = { teams: { user_id: string }[][]; result: { winner?: unknown } | null }
+
+const config = loadConfig(process.env)
+const webhook = new Webhook(process.env['MATCH_WEBHOOK_SECRET']?.split(',')[0] ?? '')
+const db = new DatabaseSync(process.env['RATINGS_FILE'] ?? 'ratings.db', { timeout: 5_000 })
+db.exec(`
+  CREATE TABLE IF NOT EXISTS players (user_id TEXT PRIMARY KEY, mu REAL, sigma REAL, matches INTEGER);
+  CREATE TABLE IF NOT EXISTS applied_results (webhook_id TEXT PRIMARY KEY);
+`)
+const selectPlayer = db.prepare('SELECT mu, sigma, matches FROM players WHERE user_id = ?')
+const savePlayer = db.prepare('REPLACE INTO players VALUES (?, ?, ?, ?)')
+const markApplied = db.prepare('INSERT OR IGNORE INTO applied_results VALUES (?)')
+
+const findPlayer = (userId: string) => (selectPlayer.get(userId) ?? { ...rating(), matches: 0 }) as Player
+const skillOf = ({ mu }: Player) => Math.max(0, Math.round(mu * SKILL_PER_MU))
+
+/** `winner` is the index of a team, or null for a draw. Any other result leaves the ratings unchanged. */
+function updateRatings({ teams, result }: EndedMatch): void {
+  const rank = teams.map((_, index) => (index === result?.winner ? 1 : 2))
+  if (!rank.includes(1) && result?.winner !== null) return
+  const before = teams.map((team) => team.map(({ user_id }) => findPlayer(user_id)))
+  const after = rate(before, { rank }).flat()
+  for (const [index, { user_id }] of teams.flat().entries()) {
+    const { mu, sigma } = after[index] as Player
+    savePlayer.run(user_id, mu, sigma, findPlayer(user_id).matches + 1)
+  }
+}
+
+/** Gamemesh can deliver a result more than once. The ID and the ratings are saved together, so a repeat changes nothing. */
+function applyOnce(webhookId: string, match: EndedMatch): void {
+  db.exec('BEGIN IMMEDIATE')
+  try {
+    if (markApplied.run(webhookId).changes > 0) updateRatings(match)
+    db.exec('COMMIT')
+  } finally {
+    if (db.isTransaction) db.exec('ROLLBACK')
+  }
+}
+
+const server = await createServer(config, {
+  // This replaces the skill that the player sent.
+  beforeTicket: ({ userId }) => ({ skill: skillOf(findPlayer(userId)) }),
+
+  routes(app, { allow }) {
+    app.get('/game/ratings/:userId', allow('player', 'game-server', 'operator'), (req, res) => {
+      const player = findPlayer(req.params.userId)
+      res.json({ skill: skillOf(player), matches: player.matches })
+    })
+
+    // The signature covers the exact bytes of the body, so do not parse it with express.json().
+    app.post('/webhooks/results', express.raw({ type: 'application/json', limit: '1mb' }), (req, res) => {
+      const headers = req.headers as Record<string, string>
+      let event
+      try {
+        event = webhook.verify(req.body, headers) as { type: string; data: EndedMatch }
+      } catch {
+        res.sendStatus(401)
+        return
+      }
+      // Respond only after the commit. If the commit fails, the response is a 500, and Gamemesh retries.
+      if (event.type === 'match.ended') applyOnce(String(headers['webhook-id']), event.data)
+      res.sendStatus(204)
+    })
+  },
+})
+
+await server.listen()
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void server.close())
