@@ -28,12 +28,12 @@ async function startServer() {
   const { advance, app, lines } = server
   await advance(0)
 
-  function request(line: string, body = '') {
+  function request(line: string, body = '', token = OPERATOR) {
     const [method = '', target = ''] = line.split(' ')
     return serveInMemory(app).handle({
       method,
       target,
-      headers: { ...JSON_HEADERS, ...bearer(OPERATOR) },
+      headers: { ...JSON_HEADERS, ...bearer(token) },
       body,
     })
   }
@@ -90,6 +90,19 @@ function matchWrite(
   }
 }
 
+/** Sends a body as the game server of a running match. No body may change the match. */
+function hostRequest(action: string, createSample: (match: Exact) => object): Target<Server> {
+  return async (server, mutate, id) => {
+    const { path, view } = (server.unusedMatch ??= await server.newMatch(id, 'hosted'))
+    const token = server.allocations.findLast(({ match_id }) => path.endsWith(match_id))?.server_token
+    // The token's rate limit needs time to refill.
+    await server.advance(20)
+    const response = await server.request(`POST ${path}/${action}`, toJson(mutate(createSample(view))), token)
+    assert.deepEqual(bodyOf(await server.request(`GET ${path}`)), view)
+    return isAccepted(response)
+  }
+}
+
 const targets: Record<string, Target<Server>> = {
   async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
     const sample: Required<z.input<typeof ticketRequest>> = {
@@ -141,6 +154,7 @@ const targets: Record<string, Target<Server>> = {
     (id) => ({ epoch: 1, user_id: id }),
     (stored, sent) => assert.equal(stored.epoch, sent.epoch === 1 && !('user_id' in sent) ? 2 : 1),
   ),
+  'POST /game/matches/:match_id/ready': hostRequest('ready', ({ server }) => ({ server })),
   async 'a batch of offers'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The real ticket waits in another queue, so only the mutated offer can match the opponent.
     const { version } = await enter(id, 'duel', id)

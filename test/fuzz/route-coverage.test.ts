@@ -30,8 +30,11 @@ it('[FUZZ-1] every route that can take a body has a fuzz target', () => {
     .flatMap(({ router }) => listRoutes(router))
     .filter((route) => !/^(GET|HEAD|DELETE) /.test(route))
   const fuzzed = [backend, peers, matches, mesh].flatMap(({ targets }) => Object.keys(targets))
-  // This route has no input, and it stops the node.
-  expect(routes.filter((route) => !fuzzed.includes(route))).toEqual(['POST /leave'])
+  // These routes read no body.
+  expect(routes.filter((route) => !fuzzed.includes(route))).toEqual([
+    'POST /game/matches/:match_id/heartbeat',
+    'POST /leave',
+  ])
   // Guards against a change in Express that would hide the routes of an app.
   expect(routes).toEqual(expect.arrayContaining(['POST /game/starts', 'POST /api/demo', 'POST /gossip']))
 })

@@ -25,13 +25,14 @@ it('[DEL-4, MATCH-35] an erasure leaves no trace of the user in the embedded sto
   })
   const tables = [
     'last-seen',
+    'match-expiry',
+    'match-rows',
     'moves',
     'players',
     'protected-metadata',
     'ranking',
     'regions',
     'sessions',
-    'tickets',
     'users',
   ]
   expect(tablesContaining(await readEmbeddedRows(dataDir), user.ids)).toEqual(tables)
@@ -43,7 +44,8 @@ it('[DEL-4, MATCH-35] an erasure leaves no trace of the user in the embedded sto
   })
   const rows = await readEmbeddedRows(dataDir)
   expect(tablesContaining(rows, user.ids)).toEqual([])
-  expect(tablesContaining(rows, [matchedId])).toEqual(['matches'])
+  // Every ticket has an entry in `match-expiry` under its user's ID, so only the match is left.
+  expect(tablesContaining(rows, [matchedId])).toEqual(['match-rows'])
   expect(tablesContaining(rows, bystander.ids)).toEqual(tables)
 })
 

@@ -39,6 +39,7 @@ beforeAll(async () => {
     team_size: 1,
     allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}/{region}`,
     allocator_timeout_seconds: 10,
+    server_timeout_seconds: 3,
   }
   const queues = { flaky: queue, race: queue }
   url = (await cluster.addServer({}, queues)).url
@@ -90,9 +91,10 @@ it('[MATCH-16] a replaced game server gets 409 and cannot change the match state
   }
   await send(1, 'put', '/state', { state_version: 0, state: { laps: 1 } }).expect(200)
 
-  for (const { userId } of [alice, bob])
-    await sendWithRetries('POST', `${url}${path}/unreachable`, { epoch: 1, user_id: userId })
-  const allocation = await eventually('the second allocation', () => callsFor('race')[1])
+  const allocation = await eventually('the second allocation', async () => {
+    await sendWithRetries('POST', `${url}${path}/unreachable`, { epoch: 1, user_id: alice.userId })
+    return callsFor('race')[1]
+  })
   expect(allocation).toMatchObject({ epoch: 2, state: { laps: 1 }, state_version: 1 })
   const replaced = await eventually('the second epoch is running', async () => {
     const { body } = await send(2, 'get', '')

@@ -11,25 +11,23 @@ const listOf = (item: string) => `[${String.raw`{"\n":0}`}${`,${item}`.repeat(15
 
 const ROUTES = [
   {
-    field: 'a match state with a forged server token',
+    field: 'the state of an unknown match',
     path: '/game/matches/0b0e2f0c-5d0e-4c55-9d0b-3f1f6f1f8a11/state',
-    headers: { authorization: `Bearer gms_1_${'a'.repeat(43)}` },
     body: (list: string) => `{"state_version":0,"state":${list}}`,
-    status: 401,
+    status: 404,
   },
   {
     field: 'player metadata',
     path: '/game/players/mallory',
-    headers: {},
     body: (list: string) => `{"score":1,"metadata":{"list":${list}}}`,
     status: 400,
   },
 ]
 
-// The test reads /proc, and sends from many loopback addresses to get past the rate limit per address.
+// The test reads /proc, and sends from many loopback addresses.
 const onLinux = process.platform === 'linux' ? describe : describe.skip
 
-onLinux.each(ROUTES)('$field', ({ path, headers, body, status }) => {
+onLinux.each(ROUTES)('$field', ({ path, body, status }) => {
   it('[HTTP-46] costs about as much with numeric keys as with ordinary keys', async () => {
     const server = await startSingleServer()
 
@@ -37,7 +35,7 @@ onLinux.each(ROUTES)('$field', ({ path, headers, body, status }) => {
       const before = readUsage(server.pid)
       const send = async (sender: number) => {
         const dispatcher = new Agent({ localAddress: `127.0.${subnet}.${sender + 1}` })
-        const options = { headers: { ...headers, 'content-type': 'application/json' }, dispatcher }
+        const options = { headers: { 'content-type': 'application/json' }, dispatcher }
         const responses = Array.from({ length: REQUESTS_PER_SENDER }, () =>
           request(server.url + path, { ...options, method: 'PUT', body: body(listOf(item)) }),
         )

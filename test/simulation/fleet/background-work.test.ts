@@ -66,8 +66,12 @@ async function startFleet(serverCount: number) {
     return JSON.parse(response.body)
   }
   const complete = async <T>(work: Promise<T>) => {
-    await advance(2_000)
-    return work
+    let isSettled = false
+    const settled = work.finally(() => (isSettled = true))
+    for (let seconds = 0; seconds < 10; seconds++) if (!isSettled) await advance(1_000)
+    // Virtual time stands still from here on, so waiting for unfinished work would hang.
+    expect(isSettled).toBe(true)
+    return settled
   }
   const connect = (origin: string, sessionId: string) => {
     const url = new URL(`/game/sessions/${sessionId}/live`, origin)
@@ -119,7 +123,7 @@ describe('background work', () => {
     }
     const [few, many] = [await measure(3), await measure(20)]
     expect(many).toBeLessThan(1.5 * few)
-  }, 60_000)
+  })
 
   it('[SES-28] expires abandoned sessions in a region that has lost all of its servers', async () => {
     const { servers, advance, play } = await startFleet(3)
