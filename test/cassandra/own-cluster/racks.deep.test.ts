@@ -4,6 +4,7 @@ import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
+import { eventually } from '../../e2e/gamemesh-process.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { Workload } from '../faults/workload.ts'
@@ -36,7 +37,8 @@ it('[CRS-1] killing one of three racks and freezing another does not interrupt g
     await (await operator(cluster.hosts)).shutdown()
     const [, second, third] = cluster.nodes
     if (!second || !third) throw new Error('the nodes of an own cluster can be killed')
-    workload = new Workload([await open(), await open()], 'crowd')
+    // On a busy machine, three nodes can need more than one startup's time limit to agree on the schema.
+    workload = new Workload([await eventually('the keyspace is created', open), await open()], 'crowd')
     expect(await checkCluster(options, runtime)).toMatchObject([
       {
         severity: 'ok',
