@@ -141,7 +141,8 @@ function liveMessage(
     const url = `ws://127.0.0.1:${port + 1}/game/sessions/${await newSession(eu, id)}/live`
     const headers = sample.type === 'token' ? {} : bearer(token)
     const sent = JSON.parse(message)
-    const scoreReply = sent?.write > Date.now() + 86_400_000 ? 'error' : 'saved'
+    const isTooFarAhead = typeof sent?.write === 'number' && sent.write > Date.now() + 86_400_000
+    const scoreReply = isTooFarAhead ? 'error' : 'saved'
     const reply = sent?.type === 'score' && 'write' in sent ? scoreReply : 'pong'
     if (!(await exchange(url, headers, [message, '{"type":"ping"}'], reply))) return false
     if (reply === 'saved' && sent.write > 0)

@@ -115,9 +115,9 @@ async function startMain() {
     return response
   }
   /** Opens a socket and sends `message`. Returns a function that yields the messages received since its last call. */
-  async function connect(path: string, message: string): Promise<() => Exact[]> {
+  async function connect(path: string, message: string, headers = {}): Promise<() => Exact[]> {
     const received: string[] = []
-    const [{ accept }] = await Promise.all([upgrade(server.app, path), advance(0)])
+    const [{ accept }] = await Promise.all([upgrade(server.app, path, headers), advance(0)])
     assert(accept, `the handshake for ${path} was rejected`)
     const close = (code = 1006) => log.error('a socket was closed', { code })
     const socket = {
@@ -131,7 +131,13 @@ async function startMain() {
     return () => received.splice(0).map((text) => JSON.parse(text))
   }
   const { session_id } = bodyOf(await request('POST /game/start', '{"user_id":"watcher"}'))
-  const feed = await connect(`/game/sessions/${session_id}/live`, '{"type":"watch","players":"top"}')
+  // Only an operator can watch every player, and so receive each change at once.
+  const operator = { authorization: `Bearer ${clusterCredentials().issue('operator', 'olga')}` }
+  const feed = await connect(
+    `/game/sessions/${session_id}/live`,
+    '{"type":"watch","players":"all"}',
+    operator,
+  )
   const page = await connect('/api/console', '{"views":true}')
   return {
     runtime,
@@ -229,7 +235,6 @@ const storedPlayer = (id: string) => ({
   score: 7,
   timestamp: Number(id.slice(2)),
   metadata: PLAYER.metadata,
-  writes: [[id, 1]],
 })
 
 const views = z.array(
