@@ -55,7 +55,11 @@ export async function runOutage(
   const api = (site: Site) => createApi(rig.url(site))
   const survivors = SITES.filter((site) => site !== lost)
   const groups = await Promise.all(SITES.map(async (site) => stack.use(await Players.start(rig, site))))
-  await Promise.all(groups.map((players) => players.call('join', RESIDENTS_PER_SITE, players.site)))
+  await Promise.all(
+    groups.map((players) =>
+      players.call('join', RESIDENTS_PER_SITE, players.site, ...(players.site === lost ? [nearest] : [])),
+    ),
+  )
   await Promise.all(groups.map((players) => players.call('startLoad')))
   const [toExit, toExitElsewhere, queued] = await Promise.all([
     startSessions(api(lost)),

@@ -7,6 +7,9 @@ import { connect, type GameSession } from '../../../src/client/index.ts'
 
 const SCORE_INTERVAL_MS = 250
 const VISIT_INTERVAL_MS = 1_000
+/** Long enough to measure the latency to the most distant site. */
+const MEASUREMENT_MS = 1_500
+const MAX_MEASUREMENTS = 10
 const JOIN_CONCURRENCY = 20
 const LIVE_TIMEOUT_MS = 60_000
 
@@ -36,9 +39,9 @@ const visits: Promise<Visit>[] = []
 let visitTimer: NodeJS.Timeout | undefined
 
 const commands = {
-  /** Connects residents to a region, and resolves when all of them are live. */
-  async join(count: number, region: string): Promise<void> {
-    let gamemesh = await connect(urls)
+  /** Connects residents to a region, and resolves when all of them are live. `fallback` is their second-nearest region. */
+  async join(count: number, region: string, fallback?: string): Promise<void> {
+    let gamemesh = await connectWithFallback(region, fallback)
     let remaining = count
     const joinInTurn = async () => {
       while (remaining-- > 0) {
@@ -46,7 +49,7 @@ const commands = {
         // On a busy machine, the SDK can mistake the region for an unresponsive one and avoid it for a while.
         while (session.region !== region) {
           session.disconnect()
-          gamemesh = await connect(urls)
+          gamemesh = await connectWithFallback(region, fallback)
           session = await gamemesh.start(randomUUID(), { region })
         }
         const resident: Resident = { sessionId: session.id, region: session.region, scores: [] }
@@ -77,6 +80,17 @@ const commands = {
 }
 
 export type Commands = typeof commands
+
+/** The residents share one latency measurement, which a server that has just been unfrozen can distort. */
+async function connectWithFallback(home: string, fallback: string | undefined) {
+  for (let attempt = 1; ; attempt++) {
+    const gamemesh = await connect(urls)
+    if (fallback === undefined || attempt === MAX_MEASUREMENTS) return gamemesh
+    await sleep(MEASUREMENT_MS)
+    const nearest = gamemesh.regions.find(({ region }) => region !== home)
+    if (nearest?.region === fallback && nearest.latencyMs) return gamemesh
+  }
+}
 
 async function sendScores(session: GameSession, { scores }: Resident): Promise<void> {
   for (;;) {
