@@ -74,6 +74,9 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
   }
 }
 
+/** Random plans rarely reach this situation, so `fleet.test.ts` covers it with a plan of its own. */
+const TESTED_SEPARATELY = 'failover after a wait for capacity'
+
 export type FleetSummary = ReturnType<typeof summarizeFleet>
 
 /**
@@ -84,7 +87,7 @@ export function missedFleetFaults({ seeds, faults, crashPoints, matchmaking }: F
   if (seeds < SEEDS_THAT_COVER) return []
   return [
     ...FAULT_KINDS.filter((kind) => !faults[kind]),
-    ...SITUATIONS.filter((situation) => !matchmaking[situation]),
+    ...SITUATIONS.filter((situation) => !matchmaking[situation] && situation !== TESTED_SEPARATELY),
     ...ALL_CRASH_POINTS.filter((point) => !crashPoints[point]).map((point) => `crash ${point}`),
   ]
 }

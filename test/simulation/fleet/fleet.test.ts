@@ -63,6 +63,20 @@ describe('the fleet simulation', () => {
     expect(Object.keys(summary.faults).length).toBeGreaterThan(15)
   })
 
+  it('[MATCH-122] resumes a match that had to wait for capacity', async () => {
+    const shares = { allocatorFailureShare: 0, slowStartShare: 0, receiverFailureShare: 0 }
+    const shortage = { atMs: 6_000, forMs: 60_000, share: 0.6 }
+    const plan = { worldFaults: [], crashes: [], matches: { ...shares, maxDurationMs: 7_200_000, shortage } }
+    // About one seed in four has such a match.
+    let resumed = 0
+    for (let seed = 11; resumed === 0 && seed < 200; seed += 4) {
+      const { violations, report } = await checkFleetSeed(seed, { seconds: SECONDS, twice: false, plan })
+      expect(violations).toEqual([])
+      resumed = report?.matchmaking?.['failover after a wait for capacity'] ?? 0
+    }
+    expect(resumed).toBeGreaterThan(0)
+  })
+
   it('[SIM-12] starts, fails over and finishes matches deterministically under faults', async () => {
     const shares = { allocatorFailureShare: 0.15, slowStartShare: 0.3, receiverFailureShare: 0.3 }
     const plan = { worldFaults: [], matches: { ...shares, maxDurationMs: 7_200_000 } }
