@@ -52,7 +52,8 @@ export type AppDeps = MiddlewareDeps &
 
 export function createApp(deps: AppDeps): Express {
   const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
-  const { starts, sessions, players, scoreWriters, queues, tickets, matches, feeds } = deps
+  const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewState, feeds } =
+    deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo } = deps
   const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
@@ -66,8 +67,8 @@ export function createApp(deps: AppDeps): Express {
   app.use(sessionsRouter({ sessions, regionNames }, middleware))
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
-  app.use(ticketsRouter({ queues, tickets }, middleware))
-  app.use(matchesRouter({ matches, tokenKey: deps.tokenKey, runtime }, middleware))
+  app.use(ticketsRouter({ queues, tickets, lobbies, viewState }, middleware))
+  app.use(matchesRouter({ matches, lobbies, viewState, tokenKey: deps.tokenKey, runtime }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
@@ -78,7 +79,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(docsRouter(deps.version, regions ? 'main' : 'regional'))
   app.use(consoleRouter({ consoleFeeds, demo, acceptWebSocket, runtime }, middleware))
 
-  const onError = errorHandler(runtime, problemDetails, sendJson)
+  const onError = errorHandler(runtime, problemDetails(viewState), sendJson)
   app.use(onError)
   // Use a final handler for 404 responses. Ordinary middleware would run before the custom routes from
   // `ServerOptions.routes`, which are added later.

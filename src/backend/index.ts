@@ -10,5 +10,6 @@ export type {
   TicketAttempt,
   TicketChanges,
 } from './hooks.ts'
+export type { MatchEvent, Rules, RulesContext, RulesOutcome, RulesPlayer } from './matches/rules/rules.ts'
 export { createServer, type RouteContext, type Server, type ServerOptions } from './server.ts'
 export type { Session } from './sessions/session.ts'

@@ -160,10 +160,10 @@ function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
       return `${digest === undefined ? 'no file' : `digest ${digest}`} on ${names}`
     })
     yield failure(
-      `the servers' queue files differ, so some players cannot be matched: ${groups.join('; ')}`,
-      'set MATCH_QUEUES to the same file on every server, and restart the servers that you changed',
+      `the servers' queue files or rules modules differ, so some players cannot be matched: ${groups.join('; ')}`,
+      'deploy the same MATCH_QUEUES file and rules modules to every server, and restart the servers that you changed',
     )
-  } else if (servers[0]?.descriptor.queuesDigest) yield ok('all servers have the same queue file')
+  } else if (servers[0]?.descriptor.queuesDigest) yield ok('all servers have the same queue file and rules')
 }
 
 async function checkMain(url: string): Promise<Finding> {

@@ -7,6 +7,9 @@ export const RETRY_TIMEOUT_MS = 30_000
 const BASE_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 5_000
 
+/** A cooldown can last minutes, so the game should show it instead of waiting. Failed rules would fail again. */
+const PERMANENT_CODES = [INVALID_ARGUMENT, 'cooldown', 'rules_failed']
+
 export const UNEXPECTED_RESPONSE = 'unexpected_response'
 
 /** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
@@ -43,10 +46,7 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
 }
 
 export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
-  // A cooldown can last minutes, so the game should show it instead of waiting.
-  return (
-    code !== INVALID_ARGUMENT && code !== 'cooldown' && (status >= 500 || status === 408 || status === 429)
-  )
+  return !PERMANENT_CODES.includes(code) && (status >= 500 || status === 408 || status === 429)
 }
 
 /**

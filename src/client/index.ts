@@ -9,7 +9,7 @@ import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
 export { Match, type MatchEvents } from './match.ts'
-export type { PlayOptions } from './tickets.ts'
+export type { LobbyOptions, PlayOptions } from './tickets.ts'
 export { GameSession, type Player, type SessionEvents } from './session.ts'
 export type { Region, TokenSource } from './servers.ts'
 

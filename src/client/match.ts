@@ -13,24 +13,42 @@ import type { Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
 export interface MatchEvents<State = unknown, Server = unknown> {
-  /** The shared state changed, or a member left. The state is null until the first update. */
+  /**
+   * The state changed, or a member left. With rules, `state` is this player's view. The state is null in a lobby, and
+   * until the first update of a shared state.
+   */
   change: { readonly state: State | null; readonly left: readonly string[] }
+  /** A player joined or left, or the lobby's start failed. */
+  roster: {
+    /** The user IDs of the current members, by team. */
+    readonly teams: readonly (readonly string[])[]
+    /** The host of a private match. */
+    readonly host: string | undefined
+    /** Why the match is a lobby again. The host can call `start()` once more. */
+    readonly startError: 'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left' | undefined
+  }
+  /** The match has started. A lobby fires this event after the host's `start()`, and any other match fires it at once. */
+  started: { readonly region: string }
   /**
    * The game should connect to this game server. The event fires again after a failover. If a call to
    * `reportUnreachable()` does not trigger a failover, the event fires again 2 s after that call.
    */
   server: { readonly server: Server; readonly joinToken: string; readonly epoch: number }
-  /** The match has lost its game server and is waiting for another. `capacity` means that none is free yet. */
+  /** The match is waiting for a game server, after a lobby's start or a failure. `capacity` means that none is free yet. */
   placing: { readonly waitingFor: 'server' | 'capacity' }
   /**
    * The match is over for this player. `reason` is one of:
    *
-   * - `finished`: a member or the game server ended the match. Only this reason can have a `result`.
+   * - `finished`: a member, the rules or the game server ended the match. Only this reason can have a `result`.
    * - `left`: this player left the match, which may continue for the other members.
-   * - `expired`: the match reached the queue's `max_minutes`.
+   * - `removed`: the host, the rules or the game server removed this player.
+   * - `expired`: the match reached the queue's `max_minutes`, or the lobby did not start within 30 minutes.
    * - `server_lost`: no game server could take over the match.
    */
-  ended: { readonly reason: 'finished' | 'left' | 'expired' | 'server_lost'; readonly result: unknown }
+  ended: {
+    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost'
+    readonly result: unknown
+  }
 }
 
 interface StateSnapshot {
@@ -41,11 +59,16 @@ interface StateSnapshot {
 export interface MatchSnapshot extends StateSnapshot {
   readonly match_id: string
   readonly version: number
-  readonly status: 'placing' | 'running' | 'ended'
+  readonly status: 'lobby' | 'placing' | 'running' | 'ended'
   readonly queue: string
   readonly region: string
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
+  readonly removed?: boolean
+  readonly code?: string
+  readonly host?: string
+  readonly start_error?: MatchEvents['roster']['startError']
+  readonly started_at?: string
   readonly epoch?: number
   readonly waiting_for?: MatchEvents['placing']['waitingFor']
   readonly server?: unknown
@@ -77,14 +100,29 @@ const MAX_REPORT_INTERVAL_MS = 30_000
 /** When an update is retried, only these errors guarantee that none of its earlier attempts was applied. */
 const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden']
 
-/** A match that the player is a member of. Get one from `GameSession.play()` or `GameSession.match`. */
-export class Match<State = unknown, Server = unknown> {
+/** A player who leaves a lobby is not listed at all. */
+export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
+  return left.includes(userId) || !teams.flat().includes(userId)
+}
+
+/**
+ * A match that the player is a member of. Get one from `play()`, `createLobby()`, `joinLobby()` or `match` on a
+ * `GameSession`. With rules, `State` is the type of a player's view.
+ */
+export class Match<State = unknown, Server = unknown, Move = unknown> {
   readonly id: string
   readonly queue: string
-  /** The user IDs on each team. The list is the same for every member and never changes. */
-  readonly teams: readonly (readonly string[])[]
+  /** The code with which friends join a private match, such as `K7Q2-9XMA`. */
+  readonly code: string | undefined
   readonly #deps: MatchDeps
-  readonly #events = new Emitter<MatchEvents<State, Server>>(['change', 'server', 'placing', 'ended'])
+  readonly #events = new Emitter<MatchEvents<State, Server>>([
+    'change',
+    'roster',
+    'started',
+    'server',
+    'placing',
+    'ended',
+  ])
   /** The current value of each event. */
   readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<State, Server>[K] | undefined } = {}
   #snapshot: MatchSnapshot
@@ -93,6 +131,8 @@ export class Match<State = unknown, Server = unknown> {
    * state.
    */
   #state: StateSnapshot = {}
+  /** Identifies the last `roster` event. */
+  #rosterKey = ''
   #lastWrite: Promise<unknown> = Promise.resolve()
   #queuedWrites = 0
   /** The calls to `server` listeners that are still pending. */
@@ -105,15 +145,15 @@ export class Match<State = unknown, Server = unknown> {
   constructor(snapshot: MatchSnapshot, deps: MatchDeps) {
     this.id = snapshot.match_id
     this.queue = snapshot.queue
-    this.teams = snapshot.teams
+    this.code = snapshot.code
     this.#deps = deps
     this.#snapshot = snapshot
     this.#apply(snapshot)
     deps.subscribe((next) => this.#apply(next))
   }
 
-  /** `placing` means that the match is moving to another game server. */
-  get status(): 'placing' | 'running' | 'ended' {
+  /** `placing` means that the match is waiting for a game server. */
+  get status(): MatchSnapshot['status'] {
     return this.#snapshot.status
   }
 
@@ -121,12 +161,22 @@ export class Match<State = unknown, Server = unknown> {
     return this.#snapshot.region
   }
 
-  /** The user IDs of the members who have left. */
+  /** The user IDs on each team, including those who left after the start. The list is the same for every member. */
+  get teams(): readonly (readonly string[])[] {
+    return this.#snapshot.teams
+  }
+
+  /** The user ID of the longest-standing member of a private match. */
+  get host(): string | undefined {
+    return this.#snapshot.host
+  }
+
+  /** The user IDs of the members who left after the start. */
   get left(): readonly string[] {
     return this.#snapshot.left
   }
 
-  /** The shared state. It is null until the first update, and always null in game-server mode. */
+  /** The shared state, or this player's view of the rules' state. It is null at first, and always null in game-server mode. */
   get state(): State | null {
     return (this.#state.state ?? null) as State | null
   }
@@ -167,11 +217,54 @@ export class Match<State = unknown, Server = unknown> {
         const next = updater(structuredClone(this.state))
         if (next === undefined) return
         const state = checkJson(next, 'state', MAX_STATE_LENGTH, MAX_STATE_DEPTH)
-        const conflict = await this.#writeState({ state_version, state, update_id: newIdempotencyKey() })
+        const conflict = await this.#writeOnce('PUT', 'state', { state_version, state })
         if (!conflict) return
         if (Date.now() > deadlineMs) throw conflict
       }
     })
+  }
+
+  /**
+   * Sends a move to the queue's rules, and resolves once `state` includes it. If the rules reject the move, the promise
+   * rejects with the code `illegal_move` and the rules' message.
+   *
+   * A move is applied at most once. If no server confirms the move within 30 s, the promise rejects with the code
+   * `outcome_unknown`.
+   */
+  async move(move: Move): Promise<void> {
+    const body = {
+      move: checkJson(move, 'move', MAX_STATE_LENGTH, MAX_STATE_DEPTH),
+      user_id: this.#deps.userId,
+    }
+    const send = () =>
+      this.#writeOnce('POST', 'moves', { ...body, state_version: this.#state.state_version ?? 0 })
+    await this.#enqueue(async () => {
+      // A conflict means only that this client's state was very old. The response has updated it.
+      const conflict = (await send()) && (await send())
+      if (conflict) throw conflict
+    })
+  }
+
+  /**
+   * Starts a lobby's match. Only the host can call this method. Rejects with the code `not_enough_players` if the lobby
+   * has fewer than the queue's `min_players`. If no game server can be allocated, a `roster` event has the `startError`.
+   */
+  async start(): Promise<void> {
+    await this.#enqueue(() => this.#send('POST', 'start', { body: { user_id: this.#deps.userId } }))
+  }
+
+  /** Removes a member from the lobby, permanently. Only the host can call this method, and only before the start. */
+  async remove(userId: string): Promise<void> {
+    check(typeof userId === 'string', 'userId', 'be a string')
+    await this.#enqueue(() =>
+      this.#send('POST', 'leave', { body: { user_id: userId, removed_by: this.#deps.userId } }),
+    )
+  }
+
+  /** Lets new players take the free seats of a running shared-state match, or stops them from doing so. */
+  async backfill(open = true): Promise<void> {
+    check(typeof open === 'boolean', 'open', 'be a boolean')
+    await this.#enqueue(() => this.#send('PUT', 'backfill', { body: { open } }))
   }
 
   /** Ends the match for all members. The first call sets the result, and every call resolves to that result. */
@@ -181,7 +274,7 @@ export class Match<State = unknown, Server = unknown> {
     return this.#snapshot.result
   }
 
-  /** Leaves the match permanently. The match ends when its last member leaves. */
+  /** Leaves the match or the lobby. The match ends when its last member leaves. */
   async leave(): Promise<void> {
     await this.#enqueue(() => this.#send('POST', 'leave', { body: { user_id: this.#deps.userId } }))
   }
@@ -256,10 +349,11 @@ export class Match<State = unknown, Server = unknown> {
   }
 
   /** Retries the request until its outcome is known. Returns the conflict error if another update was applied first. */
-  async #writeState(body: object): Promise<GamemeshError | undefined> {
+  async #writeOnce(method: string, action: string, fields: object): Promise<GamemeshError | undefined> {
+    const body = { ...fields, update_id: newIdempotencyKey() }
     let copies = 0
     try {
-      await this.#send('PUT', 'state', { body, onSend: () => (copies += 1) })
+      await this.#send(method, action, { body, onSend: () => (copies += 1) })
       return undefined
     } catch (thrown) {
       const error = thrown as GamemeshError
@@ -289,6 +383,9 @@ export class Match<State = unknown, Server = unknown> {
     const {
       status,
       left,
+      removed,
+      region,
+      started_at,
       epoch = 0,
       server,
       join_token: joinToken,
@@ -296,14 +393,26 @@ export class Match<State = unknown, Server = unknown> {
       end_reason,
       result = null,
     } = this.#snapshot
-    if (isNewState || left.length !== current.change?.left.length)
+    this.#emitRoster()
+    if (started_at && !current.started) this.#events.emit('started', (current.started = { region }))
+    if (isNewState || String(left) !== String(current.change?.left))
       this.#events.emit('change', (current.change = { state: this.state, left }))
-    const reason = left.includes(this.#deps.userId) ? 'left' : end_reason
+    const reason = removed ? 'removed' : hasLeft(this.#snapshot, this.#deps.userId) ? 'left' : end_reason
     if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
     if (reason || waitingFor !== current.placing?.waitingFor) current.placing = undefined
     if (reason) this.#events.emit('ended', (current.ended = { reason, result }))
     else if (waitingFor && !current.placing) this.#events.emit('placing', (current.placing = { waitingFor }))
     else if (joinToken && !current.server)
       this.#events.emit('server', (current.server = { server: server as Server, joinToken, epoch }))
+  }
+
+  #emitRoster(): void {
+    const { left, host, start_error: startError, epoch } = this.#snapshot
+    const teams = this.teams.map((team) => team.filter((userId) => !left.includes(userId)))
+    // The epoch distinguishes two starts that failed for the same reason.
+    const key = JSON.stringify([teams, startError, startError && epoch])
+    if (key !== this.#rosterKey)
+      this.#events.emit('roster', (this.#current.roster = { teams, host, startError }))
+    this.#rosterKey = key
   }
 }

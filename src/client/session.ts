@@ -8,7 +8,7 @@ import { Outbox, type WatchMessage } from './outbox.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
-import { type PlayOptions, type Ticket, Tickets } from './tickets.ts'
+import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface Player {
@@ -27,7 +27,7 @@ export interface SessionEvents {
   /** A watched player's score was deleted, or the player left the top 100 that you watch. */
   removed: { readonly id: string }
   /**
-   * The player is in a match. The match may have been started by `play()`, by this page before a reload, by another
+   * The player is in a match. The match may have been started by `play()` or a lobby, by this page before a reload, by another
    * device or by an operator. If `GameSession.match` is set, a new listener receives that match first.
    */
   match: Match
@@ -183,11 +183,33 @@ export class GameSession {
    * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
    */
-  play<State = unknown, Server = unknown>(
+  play<State = unknown, Server = unknown, Move = unknown>(
     queue: string,
     options: PlayOptions = {},
-  ): Promise<Match<State, Server>> {
-    return this.#tickets.play(queue, options) as Promise<Match<State, Server>>
+  ): Promise<Match<State, Server, Move>> {
+    return this.#tickets.play({ queue }, options) as Promise<Match<State, Server, Move>>
+  }
+
+  /**
+   * Creates a private match that friends can join with its `code`. This player is its host. If the player is already
+   * in a private match in this queue, for example after a reload, the method returns that match.
+   */
+  createLobby<State = unknown, Server = unknown, Move = unknown>(
+    queue: string,
+    options: LobbyOptions = {},
+  ): Promise<Match<State, Server, Move>> {
+    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<Match<State, Server, Move>>
+  }
+
+  /**
+   * Joins the private match that has this code, or returns it if the player is already in it. Case and hyphens are
+   * ignored. Rejects with the code `lobby_not_found`, `lobby_full`, `lobby_closed` or `cooldown`.
+   */
+  joinLobby<State = unknown, Server = unknown, Move = unknown>(
+    code: string,
+    options: LobbyOptions = {},
+  ): Promise<Match<State, Server, Move>> {
+    return this.#tickets.play({ code }, options) as Promise<Match<State, Server, Move>>
   }
 
   /**

@@ -1,7 +1,7 @@
 import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
-import { Match, type MatchDeps, type MatchSnapshot } from './match.ts'
+import { hasLeft, Match, type MatchDeps, type MatchSnapshot } from './match.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import { loadItem, saveItem } from './storage.ts'
 
@@ -9,8 +9,8 @@ export interface PlayOptions {
   /** The player's rating, an integer from 0 to 1,000,000. */
   readonly skill?: number
   /**
-   * Players are matched only with players in the same pool. A pool can be a game build, a map, or a random ID for a
-   * private match.
+   * Players are matched only with players in the same pool, such as a game build or a map. A player who joins a lobby
+   * can omit the pool.
    */
   readonly pool?: string
   /**
@@ -18,11 +18,19 @@ export interface PlayOptions {
    * same list.
    */
   readonly party?: readonly string[]
-  /** Up to 256 bytes of JSON for your allocator and webhook, such as the player's character. Other players cannot see it. */
+  /** Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character. Other players cannot see it. */
   readonly data?: unknown
   /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
   readonly signal?: AbortSignal
 }
+
+export interface LobbyOptions extends Omit<PlayOptions, 'party'> {
+  /** The index of the team to join. The default is the smallest team. */
+  readonly team?: number
+}
+
+/** A queue to wait in, a queue to create a lobby in, or the code of a lobby to join. */
+type Target = { readonly queue: string; readonly lobby?: 'new' } | { readonly code: string }
 
 export interface Ticket {
   readonly number: number
@@ -87,22 +95,27 @@ export class Tickets {
     })
   }
 
-  async play(queue: string, options: PlayOptions): Promise<Match> {
-    check(typeof queue === 'string', 'queue', 'be a string')
+  async play(target: Target, options: PlayOptions & LobbyOptions): Promise<Match> {
+    if ('code' in target)
+      check(typeof target.code === 'string' && target.code !== 'new', 'code', 'be a lobby code')
+    else check(typeof target.queue === 'string', 'queue', 'be a string')
     checkOptions(options)
     const { signal, data } = options
     if (data !== undefined) checkJson(data, 'data', MAX_DATA_LENGTH, MAX_DATA_DEPTH)
     signal?.throwIfAborted()
     const previous = this.#pending
     if (previous && !previous.cancel.signal.aborted)
-      throw new GamemeshError('ticket_open', 'Another call to play() is pending. Await or abort it first.')
+      throw new GamemeshError(
+        'ticket_open',
+        'Another request for a match is pending. Await or abort it first.',
+      )
     const cancel = new AbortController()
     const abort = () => cancel.abort(signal?.reason)
     signal?.addEventListener('abort', abort)
     cancel.signal.addEventListener('abort', () => this.#wake?.())
     const run = async () => {
       await previous?.result.catch(() => {})
-      return this.#findMatch(queue, options, cancel.signal)
+      return this.#findMatch(target, options, cancel.signal)
     }
     const pending = (this.#pending = { cancel, result: run() })
     try {
@@ -130,7 +143,9 @@ export class Tickets {
     const age = known ? known.version - ticket.version || matchVersion(known) - matchVersion(ticket) : 0
     if (age > 0) return
     this.#ticket = ticket
-    if (this.#match && this.#match.id === ticket.match?.match_id) this.#applyToMatch?.(ticket.match)
+    // A player who rejoins a match gets a new `Match`, because the previous one has emitted `ended`.
+    if (this.#match && known?.number === ticket.number && this.#match.id === ticket.match?.match_id)
+      this.#applyToMatch?.(ticket.match)
     else this.#replaceMatch(ticket)
     if (this.#isOpen) this.#remember(ticket.number)
     else this.#forget(ticket.number)
@@ -143,12 +158,12 @@ export class Tickets {
   }
 
   get #isPlaying(): boolean {
-    return !!this.#match && this.#match.status !== 'ended' && !this.#match.left.includes(this.#deps.userId)
+    return !!this.#match && this.#match.status !== 'ended' && !hasLeft(this.#match, this.#deps.userId)
   }
 
-  async #findMatch(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<Match> {
+  async #findMatch(target: Target, options: PlayOptions, canceled: AbortSignal): Promise<Match> {
     const { stopped } = this.#deps
-    const number = await this.#openTicket(queue, options, canceled)
+    const number = await this.#openTicket(target, options, canceled)
     const isWaiting = () => this.#ticket?.number === number && this.#ticket.status === 'waiting'
     while (isWaiting() && !canceled.aborted) {
       stopped.throwIfAborted()
@@ -163,7 +178,7 @@ export class Tickets {
     if (ticket?.status === 'rejected')
       throw new GamemeshError(
         'ticket_rejected',
-        'The allocator rejected the match. Check the pool and the data.',
+        'The allocator or the rules rejected the match. Check the pool and the data.',
       )
     throw new GamemeshError(
       'ticket_canceled',
@@ -175,8 +190,13 @@ export class Tickets {
    * Creates or resumes a ticket, and returns its number. If the `canceled` signal aborts, the returned ticket may never
    * have been created.
    */
-  async #openTicket(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<number> {
-    const { skill, pool, party, data } = options
+  async #openTicket(
+    target: Target,
+    options: PlayOptions & LobbyOptions,
+    canceled: AbortSignal,
+  ): Promise<number> {
+    const { skill, pool, party, data, team } = options
+    const { queue, lobby } = 'code' in target ? { queue: undefined, lobby: target.code } : target
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
     const measuring = this.#deps.confirmLatencies()
     // Ignore permanent errors. A 404 means that the player has no ticket yet, and the PUT below reports any other
@@ -185,9 +205,9 @@ export class Tickets {
       if (isTemporary(error)) throw error
     })
     for (let conflicts = 0; ; conflicts++) {
-      const open = this.#isOpen && last?.queue === queue ? last : undefined
+      const open = this.#isOpen && isFor(last, target) ? last : undefined
       const isSameRequest =
-        (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size && data === undefined
+        !lobby && (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size && data === undefined
       // Replacing a ticket from the game's backend would lose its skill, and strand the rest of its party.
       if (open && (this.#isPlaying || open.from_backend || isSameRequest)) return open.number
       await measuring
@@ -198,20 +218,31 @@ export class Tickets {
       const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
       const latenciesKey = `${this.#path} latencies`
       const latencies = (isRepeat && loadItem(latenciesKey)) || JSON.stringify(this.#deps.latencies())
-      const body = { queue, skill, pool, party, data, latencies_ms: JSON.parse(latencies), number }
+      const body = {
+        queue,
+        lobby,
+        team,
+        skill,
+        pool,
+        party,
+        data,
+        latencies_ms: JSON.parse(latencies),
+        number,
+      }
       saveItem(latenciesKey, latencies)
       this.#remember(number)
       try {
-        await this.#request('PUT', '', body, signal)
-        return number
+        last = await this.#request('PUT', '', body, signal)
+        // If a server crashed while it was seating the player, the ticket has been canceled. Try again with a new one.
+        if (!lobby || last.status !== 'canceled' || conflicts >= MAX_CONFLICTS) return number
       } catch (thrown) {
         if (signal.aborted) return number
         const error = thrown as GamemeshError
         // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
-        if (open && error.code === 'forbidden') return open.number
+        if (open && !lobby && error.code === 'forbidden') return open.number
         if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
         const mustKeep = this.#isOpen && (this.#isPlaying || this.#ticket?.from_backend)
-        if (mustKeep && this.#ticket?.queue !== queue) throw error
+        if (mustKeep && !isFor(this.#ticket, target)) throw error
         // Deleting the old ticket is safe at this point, because the server has validated the new request.
         if (error.code === 'ticket_open' && !mustKeep) await this.#delete(number - 1)
         last = this.#ticket
@@ -286,6 +317,22 @@ export class Tickets {
   #forget(number: number): void {
     if (rememberedTicket(this.#deps.userId) <= number) saveItem(this.#path, undefined)
   }
+}
+
+/** Returns true if the ticket may lead to the target. Only the server knows which lobby a waiting ticket is for. */
+function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
+  const { queue, match } = ticket ?? {}
+  if ('code' in target)
+    return match
+      ? normalizeCode(match.code ?? '') === normalizeCode(target.code)
+      : !!ticket && !ticket.from_backend
+  return (
+    queue === target.queue && (!target.lobby || (match ? match.code !== undefined : !ticket?.from_backend))
+  )
+}
+
+function normalizeCode(code: string): string {
+  return code.toUpperCase().replace(/[-\s]/g, '').replace(/[IL]/g, '1').replaceAll('O', '0')
 }
 
 function matchVersion({ match }: Ticket): number {

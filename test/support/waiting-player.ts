@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type cassandra from 'cassandra-driver'
 import { WebSocket } from 'ws'
-import { hasStarted, isMember } from '../../src/backend/matches/match.ts'
+import { hasStarted } from '../../src/backend/matches/match.ts'
+import { findMember } from '../../src/backend/matches/roster.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 
 const REQUEST_TIMEOUT_MS = 20_000
@@ -106,7 +107,7 @@ export function matchErrors(
 ): string[] {
   const started = rows.map((row) => JSON.parse(row['data'])).filter(hasStarted)
   return players.flatMap(({ userId, matches }) => {
-    const stored = started.filter((match) => isMember(match, userId)).map(({ matchId }) => matchId)
+    const stored = started.filter((match) => findMember(match, userId)).map(({ matchId }) => matchId)
     const seen = [...matches.keys()]
     const isCorrect = stored.length === 1 && String(seen) === String(stored)
     return isCorrect ? [] : `${userId} is in the matches [${String(stored)}] and saw [${String(seen)}]`

@@ -10,30 +10,43 @@ import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { MAX_HISTORY_LENGTH, type MatchService } from '../matches/match-service.ts'
+import type { LobbyService } from '../matches/lobbies/lobby-service.ts'
+import { MAX_STATE_BYTES } from '../matches/queue.ts'
+import type { ViewState } from '../matches/rules/rules-engine.ts'
 import type { Middleware } from './middleware.ts'
 import {
+  backfillRequest,
   endRequest,
   leaveRequest,
   matchParams,
-  MAX_STATE_BYTES,
+  moveRequest,
   readyRequest,
+  startMatchRequest,
   stateRequest,
   unreachableRequest,
 } from './schemas/match-requests.ts'
-import { fullMatchView, matchSummary, memberMatchView, publicMatchView } from './schemas/match-views.ts'
+import {
+  fullMatchView,
+  matchSummary,
+  memberMatchView,
+  publicMatchView,
+  serverMatchView,
+} from './schemas/match-views.ts'
 import { playerParams } from './schemas/player.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
+  readonly lobbies: Pick<LobbyService, 'start'>
+  readonly viewState: ViewState
   readonly tokenKey: string
   readonly runtime: Runtime
 }
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter(
-  { matches, tokenKey, runtime }: MatchesRouterDeps,
+  { matches, lobbies, viewState, tokenKey, runtime }: MatchesRouterDeps,
   middleware: Middleware,
 ): Router {
   const { allowStrictly, matchBytes } = middleware
@@ -41,7 +54,9 @@ export function matchesRouter(
   const withServerToken = allowServerToken(tokenKey, runtime)
   const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))
   const allowWriter = withServerToken(allowStrictly('player', 'operator'))
-  const allowHost = withServerToken(allowStrictly())
+  const allowServer = withServerToken(allowStrictly())
+  const allowMember = allowStrictly('player', 'operator')
+  const matchView = (match: Match, actor: Actor) => toView(match, actor, viewState)
   const router = createRouter()
 
   router
@@ -93,12 +108,49 @@ export function matchesRouter(
     .all(methodNotAllowed)
 
   router
+    .route('/game/matches/:match_id/moves')
+    .post(logQuietly, allowMember, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+      const body = parseBody(moveRequest, req.body)
+      checkSize('move', body.move)
+      const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
+      const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
+      const match = await matches.move(matchId(req, res), move, res.locals.context)
+      sendJson(res, memberMatchView(match, userId, viewState))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/start')
+    .post(allowMember, noQuery, matchBytes, middleware.shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const { user_id: userId } = parseBody(startMatchRequest, req.body)
+      const actor: Actor =
+        caller.kind === 'operator' && userId === undefined
+          ? { kind: 'operator' }
+          : { kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) }
+      sendJson(res, matchView(await lobbies.start(matchId(req, res), actor, context), actor))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/backfill')
+    .put(allowWriter, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+      const { open } = parseBody(backfillRequest, req.body)
+      const actor = toActor(req, res.locals.caller)
+      sendJson(
+        res,
+        matchView(await matches.setBackfill(matchId(req, res), actor, open, res.locals.context), actor),
+      )
+    })
+    .all(methodNotAllowed)
+
+  router
     .route('/game/matches/:match_id/ready')
-    .post(allowHost, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+    .post(allowServer, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const { server } = parseBody(readyRequest, req.body)
       sendJson(
         res,
-        fullMatchView(await matches.ready(matchId(req, res), toHost(req), server, res.locals.context)),
+        serverMatchView(await matches.ready(matchId(req, res), toServer(req), server, res.locals.context)),
       )
     })
     .all(methodNotAllowed)
@@ -106,10 +158,10 @@ export function matchesRouter(
   // An overloaded server does not shed heartbeats, because players' reports could then replace healthy game servers.
   router
     .route('/game/matches/:match_id/heartbeat')
-    .post(logQuietly, allowHost, noQuery, highPriority, async (req, res) => {
+    .post(logQuietly, allowServer, noQuery, highPriority, async (req, res) => {
       sendJson(
         res,
-        fullMatchView(await matches.heartbeat(matchId(req, res), toHost(req), res.locals.context)),
+        serverMatchView(await matches.heartbeat(matchId(req, res), toServer(req), res.locals.context)),
       )
     })
     .all(methodNotAllowed)
@@ -118,10 +170,20 @@ export function matchesRouter(
     .route('/game/matches/:match_id/leave')
     .post(allowReader, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const { caller, context } = res.locals
-      const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
-      const host = getServerToken(req) === undefined ? undefined : toHost(req)
-      const match = await matches.leave(matchId(req, res), userId, context, host)
-      sendJson(res, host || actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
+      const body = parseBody(leaveRequest, req.body)
+      const senderId = memberId(
+        caller,
+        body.removed_by ?? (caller.kind === 'player' ? undefined : body.user_id),
+      )
+      const userId = (res.locals.userId = body.user_id ?? senderId)
+      const hasServerToken = getServerToken(req) !== undefined
+      const actor: Actor = hasServerToken ? toServer(req) : { kind: 'player', userId: senderId }
+      const remover = hasServerToken || senderId !== userId ? actor : undefined
+      const match = await matches.leave(matchId(req, res), userId, context, remover)
+      sendJson(
+        res,
+        !hasServerToken && actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, actor),
+      )
     })
     .all(methodNotAllowed)
 
@@ -152,8 +214,8 @@ function matchId(req: Request, res: Response): string {
   return (res.locals.matchId = validate(matchParams, req.params).match_id)
 }
 
-function toHost(req: Request) {
-  return { kind: 'host', token: getServerToken(req) ?? '' } as const
+function toServer(req: Request) {
+  return { kind: 'server', token: getServerToken(req) ?? '' } as const
 }
 
 /** Rejects JSON numbers that would lose precision. */
@@ -172,7 +234,7 @@ function checkSize(field: string, json: string): void {
 
 function toActor(req: Request, caller: Caller): Actor {
   const token = getServerToken(req)
-  if (token !== undefined) return { kind: 'host', token }
+  if (token !== undefined) return { kind: 'server', token }
   if (caller.kind === 'player') return { kind: 'player', userId: caller.userId }
   return { kind: caller.kind === 'operator' || caller.kind === 'game-server' ? caller.kind : 'anonymous' }
 }
@@ -185,11 +247,12 @@ function memberId(caller: Caller, requested: string | undefined): string {
   return userId
 }
 
-function matchView(match: Match, actor: Actor) {
-  if (actor.kind === 'player') return memberMatchView(match, actor.userId)
+function toView(match: Match, actor: Actor, viewState: ViewState) {
+  if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewState)
   // A replaced game server gets here only by retrying a save. It must not learn its successor's address, state or result.
   if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
-  return actor.kind === 'anonymous' ? publicMatchView(match) : fullMatchView(match)
+  if (actor.kind === 'server') return serverMatchView(match)
+  return actor.kind === 'anonymous' ? publicMatchView(match, viewState) : fullMatchView(match)
 }
 
 /** Matches that are being played go before new sessions and scores. */

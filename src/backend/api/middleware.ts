@@ -5,14 +5,15 @@ import { type Auth, type Authenticator, authorize, createAuth } from '../../plat
 import { jsonBody, jsonBytes } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
-import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../platform/http/problems.ts'
 import { isUpgrade } from '../../platform/http/sockets.ts'
 import { parsingCost, type PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
+import { MAX_STATE_BYTES } from '../matches/queue.ts'
+import type { ViewState } from '../matches/rules/rules-engine.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
 import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
-import { MAX_STATE_BYTES } from './schemas/match-requests.ts'
 import { stateView, ticketView } from './schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
 
@@ -113,19 +114,24 @@ export const requireWebSocket: RequestHandler = (req, _res, next) => {
   next()
 }
 
-/** Adds the fields that help a client recover from the error. */
-export const problemDetails: ExtendProblem = (error) => {
+/** Adds the fields that help a client recover from a failed start. */
+export const startProblemDetails: ExtendProblem = (error) => {
   if (error instanceof ActiveSessionExistsError)
     return { session_id: error.session.sessionId, region: error.session.region }
   if (error instanceof RegionNotFoundError)
     return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
-  if (error instanceof MatchRejectedError) {
-    const { ticket, match } = error.current
+  return undefined
+}
+
+/** Adds the fields that help a client recover from any error. */
+export function problemDetails(viewState: ViewState): ExtendProblem {
+  return (error) => {
+    if (!(error instanceof MatchRejectedError)) return startProblemDetails(error)
+    const { ticket, match, userId } = error.current
     return {
-      detail: error.message,
-      ...(ticket && { ticket: ticketView(ticket) }),
-      ...(match && stateView(match)),
+      detail: error.message.slice(0, MAX_DETAIL_LENGTH),
+      ...(ticket && { ticket: ticketView(ticket, viewState) }),
+      ...(match && stateView(match, userId === undefined ? match.stateJson : viewState(match, userId))),
     }
   }
-  return undefined
 }

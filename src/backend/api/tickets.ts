@@ -6,7 +6,10 @@ import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/ex
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
+import type { LobbyService } from '../matches/lobbies/lobby-service.ts'
+import { lobbyNotFound } from '../matches/lobbies/lobby.ts'
 import type { Queue, Queues } from '../matches/queue.ts'
+import type { ViewState } from '../matches/rules/rules-engine.ts'
 import { ticketNotFound } from '../matches/ticket-commands.ts'
 import { type TicketRequest, toParty } from '../matches/ticket.ts'
 import type { TicketService } from '../matches/ticket-service.ts'
@@ -16,14 +19,25 @@ import { ticketView } from './schemas/match-views.ts'
 import { playerParams } from './schemas/player.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
+/**
+ * An attempt to join a lobby counts as this many requests, so that codes are slow to guess. Charging only for a wrong
+ * code would not work, because the right code would still succeed while the player is over the limit.
+ */
+const JOIN_COST = 10
+
+type TicketBody = z.output<typeof ticketRequest>
+
 export interface TicketsRouterDeps {
   /** Empty if matchmaking is off. */
   readonly queues: Queues
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel'>
+  readonly lobbies: Pick<LobbyService, 'find'>
+  readonly viewState: ViewState
 }
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
-export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware: Middleware): Router {
+export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): Router {
+  const { queues, tickets, lobbies, viewState } = deps
   const { allowStrictly, jsonBytes, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
@@ -33,7 +47,13 @@ export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware
     .put(allow, noQuery, jsonBytes, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
-      const body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
+      let body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
+      if (body.lobby !== undefined && body.lobby !== 'new' && queues.size > 0) {
+        middleware.charge(caller, JOIN_COST - 1)
+        const { queue, pool } = await lobbies.find(body.lobby, context)
+        if ((body.queue ?? queue) !== queue || (body.pool || pool) !== pool) throw lobbyNotFound()
+        body = { ...body, queue, pool }
+      }
       const queue = findQueue(queues, body.queue)
       const isFromBackend = actsForAnyUser(caller) || undefined
       if (queue.ticketsBy === 'operator' && !isFromBackend)
@@ -42,7 +62,7 @@ export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware
         )
       const request = toTicketRequest(body, userId, queue)
       const state = await tickets.create({ userId, number: body.number, request, isFromBackend }, context)
-      sendJson(res.status(201), ticketView(state))
+      sendJson(res.status(201), ticketView(state, viewState))
     })
     .get(logQuietly, allow, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
@@ -54,12 +74,12 @@ export function ticketsRouter({ queues, tickets }: TicketsRouterDeps, middleware
         ? tickets.read(userId, 'serial', context.deadline)
         : tickets.get(userId, context))
       if (!state) throw ticketNotFound(userId)
-      sendJson(res, ticketView(state, !isReadOnly))
+      sendJson(res, ticketView(state, viewState, !isReadOnly))
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)
       const { number } = validate(cancelQuery, req.query)
-      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context)))
+      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context), viewState))
     })
     .all(methodNotAllowed)
 
@@ -72,20 +92,22 @@ function ticketOwner(req: Request, { locals }: Response): string {
   return userId
 }
 
-function findQueue(queues: Queues, name: string): Queue {
+function findQueue(queues: Queues, name: string | undefined): Queue {
   if (queues.size === 0)
     throw new RequestRejectedError(
       'invalid_request',
       'Matchmaking is off on this server. To enable it, set MATCH_QUEUES to a JSON file that defines your queues.',
     )
+  if (name === undefined) throw invalidField('queue', 'is required')
   const queue = queues.get(name)
   if (!queue) throw invalidField('queue', `"${name}" is not defined in the MATCH_QUEUES file`)
   return queue
 }
 
 /** Equivalent bodies must produce the same JSON, because a retry is recognized by comparing serialized requests. */
-function toTicketRequest(body: z.output<typeof ticketRequest>, userId: string, queue: Queue): TicketRequest {
-  const { skill, pool, party = [userId], latencies_ms: latencies = {} } = body
+function toTicketRequest(body: TicketBody, userId: string, queue: Queue): TicketRequest {
+  const { skill, pool, lobby, team, party = [userId], latencies_ms: latencies = {} } = body
+  checkLobbyFields(body, queue)
   if (!party.includes(userId)) throw invalidField('party', 'must include the player')
   if (new Set(party).size < party.length) throw invalidField('party', 'must not list a player twice')
   if (party.length > queue.teamSize)
@@ -95,7 +117,20 @@ function toTicketRequest(body: z.output<typeof ticketRequest>, userId: string, q
     skill,
     pool,
     dataJson: body.data,
+    lobby,
+    team,
     ...(party.length > 1 && { party: toParty(party) }),
     latenciesMs: Object.fromEntries(Object.entries(latencies).sort(([a], [b]) => (a < b ? -1 : 1))),
   }
+}
+
+function checkLobbyFields({ lobby, team, party = [] }: TicketBody, queue: Queue): void {
+  if (lobby === undefined) {
+    if (team !== undefined) throw invalidField('team', 'can be set only together with lobby')
+    return
+  }
+  if (!queue.allowsLobbies) throw forbidden(`The queue "${queue.name}" does not allow lobbies.`)
+  if (party.length > 1) throw invalidField('party', 'cannot be set together with lobby; use team instead')
+  if (team !== undefined && team >= queue.teams)
+    throw invalidField('team', `must be from 0 to ${queue.teams - 1}`)
 }

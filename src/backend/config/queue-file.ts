@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { isObject } from '../../base/exact-json.ts'
 import { quote } from '../../platform/config/parsers.ts'
@@ -9,7 +10,9 @@ import {
   type Queues,
   type WideningLimit,
 } from '../matches/queue.ts'
+import { loadRules } from './rules-module.ts'
 
+const FILE_IN_FOLDER = 'queues.json'
 const MAX_FILE_BYTES = 1024 * 1024
 const MAX_QUEUES = 100
 const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
@@ -29,15 +32,18 @@ export interface QueueFile {
 }
 
 /**
- * Reads and validates the MATCH_QUEUES file. Error messages omit URLs, because a URL can contain an API key.
+ * Reads and validates the MATCH_QUEUES file, and loads its rules modules. Error messages omit URLs, because a URL can contain an API key.
  */
 export function readQueueFile(path: string): QueueFile {
   const invalid = (error: string): QueueFile => ({ queues: new Map(), errors: [error] })
   let content: unknown
   try {
     const stats = statSync(path)
+    // A container mounts the folder, so that it also gets the rules modules.
+    if (stats.isDirectory() && existsSync(join(path, FILE_IN_FOLDER)))
+      return readQueueFile(join(path, FILE_IN_FOLDER))
     if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
-      return invalid(`${path} must be a file of at most 1 MiB`)
+      return invalid(`${path} must be a file of at most 1 MiB, or a folder that contains ${FILE_IN_FOLDER}`)
     content = JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''))
   } catch (error) {
     if (!(error instanceof SyntaxError)) return invalid(`the file cannot be read: ${errorMessage(error)}`)
@@ -58,7 +64,7 @@ export function readQueueFile(path: string): QueueFile {
       report(
         'the name must have 1 to 32 characters from a-z, 0-9, "_" and "-", and start with a letter or digit',
       )
-    if (isObject(settings)) queues.set(name, parseQueue(name, settings, report))
+    if (isObject(settings)) queues.set(name, parseQueue(name, settings, dirname(path), report))
     else report('the settings must be an object such as {"teams": 2, "team_size": 1}')
   }
   return { queues, errors }
@@ -68,6 +74,7 @@ export function readQueueFile(path: string): QueueFile {
 function parseQueue(
   name: string,
   settings: Record<string, unknown>,
+  folder: string,
   report: (message: string) => void,
 ): Queue {
   const knownKeys: string[] = []
@@ -87,6 +94,8 @@ function parseQueue(
   const players = teams * teamSize
   if (players > MAX_MATCH_PLAYERS)
     report(`teams and team_size allow ${players} players in a match; the maximum is ${MAX_MATCH_PLAYERS}`)
+  const ticketsBy = read('tickets_by', TICKETS_BY, 'player' as const)
+  const rulesPath = read('rules', PATH, undefined)
   const queue: Queue = {
     name,
     teams,
@@ -97,7 +106,10 @@ function parseQueue(
     latencyMs: read('latency_ms', wideningLimit(MAX_LATENCY_MS), [60, 160] as const),
     widenMs: readMs('widen_seconds', number(0, MAX_WAIT_SECONDS), 30),
     timeoutMs: readMs('timeout_seconds', number(1, MAX_WAIT_SECONDS), 120),
-    ticketsBy: read('tickets_by', TICKETS_BY, 'player' as const),
+    ticketsBy,
+    allowsLobbies: read('lobbies', BOOLEAN, ticketsBy === 'player'),
+    backfill: read('backfill', BOOLEAN, false),
+    rules: rulesPath === undefined ? undefined : loadRules(resolve(folder, rulesPath), report),
     allocator: read('allocator', ALLOCATOR_URL, undefined),
     allocatorTimeoutMs: readMs('allocator_timeout_seconds', number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS), 5),
     allocationWaitMs: readMs('allocation_wait_seconds', number(1, MAX_ALLOCATION_WAIT_SECONDS), 120),
@@ -109,6 +121,8 @@ function parseQueue(
     webhook: read('webhook', WEBHOOK_URL, undefined),
     maxDurationMs: readMs('max_minutes', number(0.01, MAX_MATCH_MINUTES), 120, 60_000),
   }
+  if (rulesPath !== undefined && queue.allocator !== undefined)
+    report('rules and allocator cannot both be set')
   for (const key of Object.keys(settings))
     if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
   return queue
@@ -142,6 +156,13 @@ function wideningLimit(max: number): Rule<WideningLimit> {
       number(value[0], max).isValid(value[1]),
     expected: `a pair [initial, final] of numbers from 0 to ${max}, with the smaller number first`,
   }
+}
+
+const BOOLEAN: Rule<boolean> = { isValid: (value) => typeof value === 'boolean', expected: 'true or false' }
+
+const PATH: Rule<string> = {
+  isValid: (value): value is string => typeof value === 'string' && value !== '',
+  expected: 'the path of a JavaScript module, relative to this file',
 }
 
 const TICKETS_BY: Rule<Queue['ticketsBy']> = {

@@ -56,7 +56,7 @@ export class ConfigError extends Error {
 }
 
 /**
- * Builds the server configuration from an object such as `process.env`. The only file it reads is MATCH_QUEUES.
+ * Builds the server configuration from an object such as `process.env`. It reads only MATCH_QUEUES and its rules modules.
  *
  * @throws {ConfigError} if any variable is invalid.
  */

@@ -14,15 +14,25 @@ import { isReadOnly } from '../../platform/http/callers.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { ticketView } from '../api/schemas/match-views.ts'
 import type { Match } from '../matches/match.ts'
-import type { OfferSender } from '../matches/offers.ts'
+import { isVacancy, offerKey, type OfferSender } from '../matches/offers.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
+import { currentMembers } from '../matches/roster.ts'
+import type { ViewState } from '../matches/rules/rules-engine.ts'
 import type { TicketLeases, TicketService } from '../matches/ticket-service.ts'
-import { isClaimable, isOpen, isPlaying, type Offer, type TicketState } from '../matches/ticket.ts'
+import {
+  claimStatus,
+  isClaimable,
+  isOpen,
+  isPlaying,
+  type Offer,
+  type TicketState,
+} from '../matches/ticket.ts'
+import { toVacancy, type Vacancy } from '../matches/vacancy.ts'
 import type { Feed } from './feed.ts'
 import { SECOND_POLL_MS } from './followed-sessions.ts'
 
 const TICK_MS = 500
-/** The poll interval for a player who is in a queue, is in a shared-state match, or is waiting for a game server. */
+/** The poll interval for a player who is in a queue or a match, unless a game server runs that match and it offers no seats. */
 const ACTIVE_POLL_MS = 2_000
 const IDLE_POLL_MS = 30_000
 /**
@@ -44,19 +54,20 @@ export type TicketPosition = readonly [ticketVersion: number, matchVersion: numb
 export interface FollowedTicketsDeps {
   readonly tickets: Pick<TicketService, 'read' | 'readMatch' | 'recover'>
   readonly offers: Pick<OfferSender, 'add'>
+  readonly viewState: ViewState
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 interface Followed {
-  /** Maps each of the player's feeds to the last ticket message that the feed received. */
+  /** Maps each of the player's feeds to the position that the feed last received. */
   readonly feeds: Map<Feed, string | undefined>
   leaseEndsAtMs: number
   state?: TicketState | undefined
   changedAtMs: number
   /** The ticket and match versions from the latest change event. The field is reset when a poll starts. */
   notified?: TicketPosition | undefined
-  offer?: Offer | undefined
+  offer?: Offer | Vacancy | undefined
   nextPollAtMs: number
   nextSerialPollAtMs: number
   /** The longest delay after a failed poll. */
@@ -66,7 +77,8 @@ interface Followed {
 
 /**
  * Polls the tickets of the players who are connected to this server. Each poll updates the player's feeds and sends a
- * waiting ticket to the matcher. A poll also finishes any claim or allocation that another server abandoned.
+ * waiting ticket or the match's free seats to the matcher. A poll also fires the match's timer, and finishes any claim or
+ * allocation that another server abandoned.
  *
  * While a match runs, a poll reads only the match's row, and serves all of the match's players on this server.
  */
@@ -164,7 +176,8 @@ export class FollowedTickets implements TicketLeases {
 
   #unfollow(userId: string, { offer }: Followed): void {
     this.#byUser.delete(userId)
-    if (offer) this.#deps.offers.add({ offer, isWithdrawn: true })
+    // A match's free seats stay on offer, because its other members may still be connected.
+    if (offer && !isVacancy(offer)) this.#deps.offers.add({ offer, isWithdrawn: true })
   }
 
   #tick(): void {
@@ -225,7 +238,7 @@ export class FollowedTickets implements TicketLeases {
   /** Returns the other players on this server who can share a read of the player's match. */
   #othersInMatch(followed: Followed): [userId: string, Followed][] {
     const match = playingState(followed)?.match
-    return (match?.teams.flat() ?? []).flatMap(({ userId }) => {
+    return (match ? currentMembers(match) : []).flatMap(({ userId }) => {
       const other = this.#byUser.get(userId)
       if (!other || other === followed || other.isPolling) return []
       return playingState(other)?.match.matchId === match?.matchId ? [[userId, other]] : []
@@ -265,26 +278,42 @@ export class FollowedTickets implements TicketLeases {
   #update(followed: Followed, state: TicketState | undefined): void {
     const { offers, runtime } = this.#deps
     const nowMs = runtime.monotonicNowMs()
-    if (String(positionOf(state)) !== String(positionOf(followed.state))) followed.changedAtMs = nowMs
+    if (progressOf(state) !== progressOf(followed.state)) followed.changedAtMs = nowMs
     followed.state = state
     if (followed.notified && !isBefore(positionOf(state), followed.notified)) followed.notified = undefined
-    if (state && isOpen(state) && !(state.match?.hosting && state.match.status === 'running'))
-      followed.nextPollAtMs = Math.min(followed.nextPollAtMs, nowMs + ACTIVE_POLL_MS)
     const offer = state && toOffer(state)
-    if (followed.offer && followed.offer.version !== offer?.version)
+    if (state && isOpen(state))
+      followed.nextPollAtMs = Math.min(
+        followed.nextPollAtMs,
+        nowMs + this.#pollDelayMs(state, offer !== undefined),
+      )
+    if (followed.offer && !(offer && offerKey(offer) === offerKey(followed.offer)))
       offers.add({ offer: followed.offer, isWithdrawn: true })
     if (offer) offers.add({ offer, isWithdrawn: false })
     followed.offer = offer
     this.#sendState(followed)
   }
 
+  #pollDelayMs(state: TicketState, hasOffer: boolean): number {
+    const { runtime } = this.#deps
+    if (!isPlaying(state) || state.match.status !== 'running') return ACTIVE_POLL_MS
+    if (state.match.hosting && !hasOffer) return IDLE_POLL_MS
+    const timerInMs = (state.match.timerAtMs ?? Infinity) - runtime.wallNowMs() + runtime.clockUncertaintyMs()
+    // If a timer is long overdue, this server lacks the rules to fire it.
+    return timerInMs > -ACTIVE_POLL_MS ? Math.min(timerInMs, ACTIVE_POLL_MS) : ACTIVE_POLL_MS
+  }
+
+  /** Builds a message only if something has changed, because building it runs the rules' `view`. */
   #sendState({ feeds, state }: Followed): void {
-    if (!state || feeds.size === 0) return
-    const message = stringifyJson({ type: 'ticket', ...ticketView(state) })
-    for (const [feed, sent] of feeds) {
-      if (sent === message) continue
-      feeds.set(feed, message)
-      guardSocket(this.#deps.runtime, feed, () => feed.send('ticket', message))
+    const { viewState, runtime } = this.#deps
+    if (!state) return
+    const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`
+    const outdated = [...feeds].flatMap(([feed, sent]) => (sent === position ? [] : feed))
+    if (outdated.length === 0) return
+    const message = stringifyJson({ type: 'ticket', ...ticketView(state, viewState) })
+    for (const feed of outdated) {
+      feeds.set(feed, position)
+      guardSocket(runtime, feed, () => feed.send('ticket', message))
     }
   }
 }
@@ -305,9 +334,18 @@ function pollPriority(followed: Followed): Priority {
   return hasOpenTicket(followed) ? 'normal' : 'low'
 }
 
-function toOffer(state: TicketState): Offer | undefined {
+function toOffer(state: TicketState): Offer | Vacancy | undefined {
+  if (isPlaying(state)) return toVacancy(state.match)
   const { request } = state.ticket
-  return request && isClaimable(state) ? { ...state.ticket, request } : undefined
+  return request && request.lobby === undefined && isClaimable(state)
+    ? { ...state.ticket, request }
+    : undefined
+}
+
+/** Changes whenever the ticket makes progress. The moves in a match are no progress for a claim that is still pending. */
+function progressOf(state: TicketState | undefined): string {
+  const claim = state && claimStatus(state)
+  return `${state?.ticket.version} ${claim === 'succeeded' ? state?.match?.version : claim}`
 }
 
 function positionOf(state: TicketState | undefined): TicketPosition {

@@ -18,11 +18,20 @@ export type MatchErrorCode =
   | 'rate_limited'
   | 'cooldown'
   | 'match_not_running'
+  | 'match_not_started'
+  | 'lobby_not_found'
+  | 'lobby_full'
+  | 'lobby_closed'
+  | 'not_enough_players'
+  | 'illegal_move'
+  | 'rules_failed'
 
 /** The current ticket or match. It is included in the error, so that the caller can recover without another request. */
 interface Current {
   readonly ticket?: TicketState
   readonly match?: Match
+  /** The player whose view of the match the error includes. Without a player, it includes the whole state. */
+  readonly userId?: string | undefined
 }
 
 /** A request violated a matchmaking rule. The error message is sent to the client. */

@@ -1,5 +1,6 @@
 import { MatchRejectedError } from './errors.ts'
-import { currentEpoch, hasStarted, isActive, isMember, type Match } from './match.ts'
+import { currentEpoch, hasRules, hasStarted, isActive, isVisible, type Match } from './match.ts'
+import { findHost, findMember, isCurrentMember } from './roster.ts'
 import { verifyServerToken } from './hosting/tokens.ts'
 
 /** The sender of a request about a match. */
@@ -13,27 +14,30 @@ export type Actor =
    */
   | { readonly kind: 'game-server' }
   /** The game server that hosts the match. It authenticates with the `server_token` from the allocation request. */
-  | { readonly kind: 'host'; readonly token: string }
+  | { readonly kind: 'server'; readonly token: string }
   | { readonly kind: 'operator' }
 
 /** Returns the match if the actor may read it, and throws otherwise. */
 export function checkReader(match: Match | undefined, matchId: string, actor: Actor): Match {
-  if (actor.kind === 'host') {
-    if (match && hostEpoch(match, actor.token) !== undefined) return match
+  if (actor.kind === 'server') {
+    if (match && serverEpoch(match, actor.token) !== undefined) return match
     throw new MatchRejectedError('unauthorized', 'The server token is not valid for this match.')
   }
-  const isVisible =
+  const mayRead =
     match &&
     (actor.kind === 'operator' ||
-      (hasStarted(match) && (actor.kind !== 'player' || isMember(match, actor.userId))))
-  if (!isVisible) throw new MatchRejectedError('match_not_found', `Match ${matchId} was not found.`)
+      (isVisible(match) && (actor.kind !== 'player' || findMember(match, actor.userId))))
+  if (!mayRead) throw new MatchRejectedError('match_not_found', `Match ${matchId} was not found.`)
   return match
 }
 
 /** Throws if this kind of actor is never allowed to update the match. */
-export function checkWriter({ hosting }: Match, { kind }: Actor): void {
-  if (kind === 'host' || kind === 'operator') return
-  if (hosting)
+export function checkWriter(match: Match, { kind }: Actor): void {
+  if (kind === 'server' || kind === 'operator') return
+  checkStarted(match)
+  if (hasRules(match))
+    throw new MatchRejectedError('forbidden', 'Only the rules can write this match. Send a move instead.')
+  if (match.hosting)
     throw new MatchRejectedError(
       'forbidden',
       'Only the current game server can write this match. Use its server_token.',
@@ -42,10 +46,21 @@ export function checkWriter({ hosting }: Match, { kind }: Actor): void {
     throw new MatchRejectedError('forbidden', 'Only the members can write a shared-state match.')
 }
 
+export function checkStarted(match: Match): void {
+  if (!hasStarted(match)) throw new MatchRejectedError('match_not_started', 'The match has not started.')
+}
+
+/** Throws unless the actor is an operator or the player who hosts the private match. */
+export function checkHost(match: Match, actor: Actor): void {
+  const isHost = actor.kind === 'player' && actor.userId === findHost(match)?.userId
+  if (!isHost && !(actor.kind === 'operator' && match.lobby))
+    throw new MatchRejectedError('forbidden', 'Only the host of a lobby can do this.')
+}
+
 /** Fences game servers: only the current epoch's server can write, and only while that epoch is running. */
 export function checkEpoch(match: Match, actor: Actor): void {
-  if (actor.kind !== 'host') return
-  checkCurrentHost(match, actor)
+  if (actor.kind !== 'server') return
+  checkCurrentServer(match, actor)
   if (match.status === 'placing')
     throw new MatchRejectedError(
       'match_not_running',
@@ -54,7 +69,7 @@ export function checkEpoch(match: Match, actor: Actor): void {
 }
 
 /** Like `checkEpoch`, but also accepts a game server that is still starting. */
-export function checkCurrentHost(match: Match, actor: Actor): void {
+export function checkCurrentServer(match: Match, actor: Actor): void {
   if (isSuperseded(match, actor) || !isActive(match)) throw superseded()
 }
 
@@ -66,14 +81,15 @@ export function superseded(): MatchRejectedError {
 }
 
 export function isSuperseded(match: Match, actor: Actor): boolean {
-  return actor.kind === 'host' && hostEpoch(match, actor.token) !== currentEpoch(match)
+  if (actor.kind !== 'server') return false
+  return match.status === 'lobby' || serverEpoch(match, actor.token) !== currentEpoch(match)
 }
 
-export function checkNotLeft({ left }: Match, actor: Actor): void {
-  if (actor.kind === 'player' && left.includes(actor.userId))
+export function checkNotLeft(match: Match, actor: Actor): void {
+  if (actor.kind === 'player' && !isCurrentMember(match, actor.userId))
     throw new MatchRejectedError('forbidden', 'The player has left this match.')
 }
 
-function hostEpoch({ hosting }: Match, token: string): number | undefined {
+function serverEpoch({ hosting }: Match, token: string): number | undefined {
   return hosting && verifyServerToken(hosting.secret, token)
 }

@@ -4,8 +4,9 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import { expireMatch, type Match } from './match.ts'
 import type { MatchListener, MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
+import type { RulesEngine } from './rules/rules-engine.ts'
 import { closeTicket } from './ticket-commands.ts'
-import { isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
+import { claimedMember, isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
 import { addReminder, reminderBefore } from './webhooks/reminders.ts'
 
 const MAX_ATTEMPTS = 10
@@ -15,6 +16,7 @@ const BACKOFF_STEP_MS = 20
 export interface MatchRowsDeps {
   readonly store: MatchStore
   readonly listener: MatchListener
+  readonly rules: Pick<RulesEngine, 'fireTimer'>
   readonly runtime: Runtime
 }
 
@@ -46,7 +48,7 @@ export class MatchRows {
 
   /**
    * Runs `work` at the given consistency level. Even a read can cause a write conflict, because reading an expired
-   * ticket or match saves its final status.
+   * ticket or match saves its final status, and reading a match fires its timer.
    */
   async read<T>(
     level: MatchReadLevel,
@@ -109,29 +111,43 @@ export class Attempt {
 
   /** Reads a ticket and its match. If the match's row decides that the ticket is closed, or the ticket is unclaimed and has timed out, closes it first. */
   async readTicket(userId: string): Promise<TicketState | undefined> {
-    const ticket = await this.#readRow<Ticket>('tickets', userId)
+    const ticket = await this.readTicketRow(userId)
     if (!ticket) return undefined
     const match =
       ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
     const state = ticketState(ticket, match)
     if (match?.isRejected) return this.writeTicket(ticket, closeTicket(state, 'rejected'))
     // A cancellation that stopped after voiding the match must not escape its cooldown.
-    if (match?.status === 'void' && match.left.includes(userId))
+    if (match?.status === 'void' && claimedMember(ticket, match)?.departure)
       return this.writeTicket(ticket, closeTicket(state, 'canceled'))
     if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state
     return this.writeTicket(ticket, closeTicket(state, 'timed_out'))
   }
 
-  /** Reads a match. If the match has exceeded its maximum duration, ends the match first. */
+  readTicketRow(userId: string): Promise<Ticket | undefined> {
+    return this.#readRow<Ticket>('tickets', userId)
+  }
+
+  /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
   async readMatch(matchId: string): Promise<Match | undefined> {
     const match = await this.#readRow<Match>('matches', matchId)
-    return match && this.writeMatch(match, expireMatch(match, this.#expiryNowMs()))
+    const nowMs = this.#expiryNowMs()
+    return match && this.writeMatch(match, expireMatch(this.#deps.rules.fireTimer(match, nowMs), nowMs))
   }
 
   async writeTicket(previous: Ticket | undefined, next: Ticket): Promise<TicketState> {
     await this.#writeRow('tickets', next.userId, previous, next)
     this.#deps.listener.ticketChanged(next)
     return ticketState(next, undefined)
+  }
+
+  writeClaim(previous: Ticket, claimed: Ticket): Promise<void> {
+    return this.#writeRow('tickets', claimed.userId, previous, claimed)
+  }
+
+  /** Runs the operation again, with serial reads. */
+  restart(): never {
+    throw new ConflictError()
   }
 
   /** Writes nothing if `next` is the same object as `previous`. */

@@ -6,28 +6,33 @@ import type { GameServers } from './hosting/game-servers.ts'
 import type { Heartbeats } from './hosting/heartbeats.ts'
 import {
   type Actor,
-  checkCurrentHost,
+  checkCurrentServer,
   checkEpoch,
+  checkHost,
   checkNotLeft,
   checkReader,
   isSuperseded,
   superseded,
 } from './match-access.ts'
 import type { MatchRows } from './match-rows.ts'
-import { finishMatch, type StateUpdate, updateState } from './match-state.ts'
-import { hasStarted, isActive, leaveMatch, type Match } from './match.ts'
+import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
+import { hasStarted, isActive, type Match } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queues } from './queue.ts'
+import type { Member } from './roster.ts'
+import { applyMove, type Move } from './rules/moves.ts'
+import type { RulesEngine } from './rules/rules-engine.ts'
 
 export const MAX_HISTORY_LENGTH = 20
 
-type Host = Extract<Actor, { kind: 'host' }>
+type Server = Extract<Actor, { kind: 'server' }>
 
 export interface MatchServiceDeps {
   readonly queues: Queues
   readonly rows: MatchRows
   readonly gameServers: Pick<GameServers, 'failOver'>
   readonly heartbeats: Heartbeats
+  readonly rules: Pick<RulesEngine, 'apply' | 'leave'>
   readonly runtime: Runtime
 }
 
@@ -47,15 +52,28 @@ export class MatchService {
   /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
   async listByPlayer(userId: string, { deadline }: RequestContext): Promise<Match[]> {
     const state = await this.#deps.rows.read('serial', deadline, (attempt) => attempt.readTicket(userId))
-    const matches = state?.match && hasStarted(state.match) ? [state.match] : []
-    let matchId = state?.ticket.history?.lastMatchId
-    while (matchId !== undefined && matches.length < MAX_HISTORY_LENGTH) {
-      const local = await this.#read(matchId, 'local', deadline)
-      const match = local && !isActive(local) ? local : await this.#read(matchId, 'serial', deadline)
-      if (match) matches.push(match)
-      matchId = match?.teams.flat().find((member) => member.userId === userId)?.previousMatchId
+    const current =
+      state?.status === 'matched' && state.match && hasStarted(state.match) ? state.match : undefined
+    const isPlayedIn = (member: Member) => member.userId === userId && !member.departure?.isFromLobby
+    const matches = new Map(current?.members.some(isPlayedIn) ? [[current.matchId, current]] : [])
+    // A player who rejoined a match has several links in it. Each older link belongs to an older ticket.
+    let link: Pick<Member, 'previousMatchId' | 'ticketVersion'> | undefined = state && {
+      previousMatchId: state.ticket.history?.lastMatchId,
+      ticketVersion: state.ticket.version,
     }
-    return matches
+    for (
+      let count = matches.size;
+      link?.previousMatchId !== undefined && count < MAX_HISTORY_LENGTH;
+      count++
+    ) {
+      const { previousMatchId: matchId, ticketVersion: newer }: NonNullable<typeof link> = link
+      const local = await this.#read(matchId, 'local', deadline)
+      const match: Match | undefined =
+        local && !isActive(local) ? local : await this.#read(matchId, 'serial', deadline)
+      if (match) matches.set(matchId, match)
+      link = match?.members.findLast((member) => isPlayedIn(member) && member.ticketVersion < newer)
+    }
+    return [...matches.values()]
   }
 
   /** Applies a state update and returns the current match. After a retry, the result can include later updates. */
@@ -71,19 +89,37 @@ export class MatchService {
     )
   }
 
-  /** Removes a member, on behalf of that member or of the match's game server. */
-  leave(matchId: string, userId: string, { deadline }: RequestContext, host?: Host): Promise<Match> {
-    const actor = host ?? { kind: 'player', userId }
+  /** Applies a move and returns the current match. After a conflict, the rules run again on the newer state. */
+  move(matchId: string, move: Move, { deadline }: RequestContext): Promise<Match> {
+    const { rules, runtime } = this.#deps
+    return this.#change(matchId, { kind: 'player', userId: move.userId }, deadline, (match) =>
+      applyMove(match, move, rules, runtime.wallNowMs()),
+    )
+  }
+
+  setBackfill(matchId: string, actor: Actor, isOpen: boolean, { deadline }: RequestContext): Promise<Match> {
+    return this.#change(matchId, actor, deadline, (match) => updateBackfill(match, actor, isOpen))
+  }
+
+  /** Takes a member out of the match. `remover` is the lobby's host or the game server, unless the member is leaving. */
+  leave(matchId: string, userId: string, { deadline }: RequestContext, remover?: Actor): Promise<Match> {
+    const { rules, runtime } = this.#deps
+    const actor = remover ?? { kind: 'player', userId }
     return this.#change(matchId, actor, deadline, (match) => {
       checkEpoch(match, actor)
-      return leaveMatch(match, userId, this.#deps.runtime.wallNowMs())
+      if (remover?.kind === 'player') {
+        checkHost(match, remover)
+        if (hasStarted(match))
+          throw new MatchRejectedError('forbidden', 'The host can remove members only before the start.')
+      }
+      return rules.leave(match, userId, runtime.wallNowMs(), remover !== undefined)
     })
   }
 
   /** Starts or resumes the match on a game server that has finished starting. Safe to retry. */
-  ready(matchId: string, host: Host, serverJson: string, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, host, deadline, (match) => {
-      checkCurrentHost(match, host)
+  ready(matchId: string, server: Server, serverJson: string, { deadline }: RequestContext): Promise<Match> {
+    return this.#change(matchId, server, deadline, (match) => {
+      checkCurrentServer(match, server)
       if (isPlacing(match)) return markEpochRunning(match, serverJson, this.#deps.runtime.wallNowMs())
       if (match.hosting?.serverJson !== serverJson) throw superseded()
       return match
@@ -91,14 +127,14 @@ export class MatchService {
   }
 
   /** Records that the game server is alive. The returned match can be slightly stale, but a rejection never is. */
-  async heartbeat(matchId: string, host: Host, { deadline }: RequestContext): Promise<Match> {
-    const readAsHost = async (level: MatchReadLevel) => {
-      const match = checkReader(await this.#read(matchId, level, deadline), matchId, host)
-      checkCurrentHost(match, host)
+  async heartbeat(matchId: string, server: Server, { deadline }: RequestContext): Promise<Match> {
+    const readAsServer = async (level: MatchReadLevel) => {
+      const match = checkReader(await this.#read(matchId, level, deadline), matchId, server)
+      checkCurrentServer(match, server)
       return match
     }
-    const match = await readAsHost('local').catch((error: unknown) => {
-      if (error instanceof MatchRejectedError) return readAsHost('serial')
+    const match = await readAsServer('local').catch((error: unknown) => {
+      if (error instanceof MatchRejectedError) return readAsServer('serial')
       throw error
     })
     await this.#deps.heartbeats.record(match, deadline)

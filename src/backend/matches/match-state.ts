@@ -3,15 +3,14 @@ import {
   type Actor,
   checkEpoch,
   checkNotLeft,
+  checkStarted,
   checkWriter,
   isSuperseded,
   superseded,
 } from './match-access.ts'
-import { closeMatch, isActive, type Match } from './match.ts'
+import { closeMatch, isActive, type Match, setBackfill, withState } from './match.ts'
 
-/** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
-const MAX_UPDATE_IDS = 100
-const UPDATES_PER_SECOND = 5
+export const UPDATES_PER_SECOND = 5
 const SAVES_PER_SECOND = 1
 
 export interface StateUpdate {
@@ -26,16 +25,13 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
   // Check for a retry first. A retry of an applied update must succeed even if the match has ended in the meantime.
   if (wasApplied(match, update)) return match
   checkEpoch(match, actor)
-  checkVersion(match, update)
+  checkStarted(match)
+  checkVersion(match, update, actor.kind === 'player' ? actor.userId : undefined)
   checkNotLeft(match, actor)
-  if (!isActive(match)) throw new MatchRejectedError('match_ended', 'The match has ended.')
+  if (!isActive(match)) throw matchEnded()
   checkRate(match, nowMs)
   return {
-    ...match,
-    version: match.version + 1,
-    stateJson: update.stateJson,
-    stateVersion: match.stateVersion + 1,
-    updateIds: [...match.updateIds, update.updateId ?? ''].slice(-MAX_UPDATE_IDS),
+    ...withState(match, update.stateJson, update.updateId ?? ''),
     updateTimesMs: [...match.updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND),
   }
 }
@@ -45,12 +41,50 @@ export function finishMatch(match: Match, actor: Actor, resultJson: string, nowM
   checkWriter(match, actor)
   if (match.status === 'ended') {
     const hasResult = match.endReason === 'finished' && match.resultJson === resultJson
-    if (actor.kind === 'host' && (!hasResult || isSuperseded(match, actor))) throw superseded()
+    if (actor.kind === 'server' && (!hasResult || isSuperseded(match, actor))) throw superseded()
     return match
   }
   checkEpoch(match, actor)
   checkNotLeft(match, actor)
   return closeMatch(match, 'finished', nowMs, resultJson)
+}
+
+export function updateBackfill(match: Match, actor: Actor, isOpen: boolean): Match {
+  checkWriter(match, actor)
+  checkEpoch(match, actor)
+  checkStarted(match)
+  checkNotLeft(match, actor)
+  if (!isActive(match)) throw matchEnded()
+  return setBackfill(match, isOpen)
+}
+
+export function matchEnded(): MatchRejectedError {
+  return new MatchRejectedError('match_ended', 'The match has ended.')
+}
+
+export function checkVersionExists({ stateVersion: current }: Match, stateVersion: number): void {
+  if (stateVersion > current)
+    throw new MatchRejectedError(
+      'invalid_request',
+      `Version ${stateVersion} does not exist yet. The current state_version is ${current}.`,
+    )
+}
+
+export function versionTooOld(
+  match: Match,
+  stateVersion: number,
+  userId: string | undefined,
+): MatchRejectedError {
+  return new MatchRejectedError(
+    'version_too_old',
+    `Version ${stateVersion} is too old to check whether this update was already applied. The current state_version is ${match.stateVersion}.`,
+    { match, userId },
+  )
+}
+
+/** A time can be in the future if it came from a server whose clock is ahead. Such a time must not block updates. */
+export function isWithinLastSecond(atMs: number, nowMs: number): boolean {
+  return Math.abs(nowMs - atMs) < 1_000
 }
 
 function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {
@@ -66,26 +100,26 @@ function recordedId({ updateIds, stateVersion: current }: Match, stateVersion: n
   return updateIds.at(stateVersion - current)
 }
 
-function checkVersion(match: Match, { stateVersion, updateId }: StateUpdate): void {
+function checkVersion(
+  match: Match,
+  { stateVersion, updateId }: StateUpdate,
+  userId: string | undefined,
+): void {
   if (stateVersion === match.stateVersion) return
-  const current = `The current state_version is ${match.stateVersion}.`
-  if (stateVersion > match.stateVersion)
-    throw new MatchRejectedError('invalid_request', `Version ${stateVersion} does not exist yet. ${current}`)
+  checkVersionExists(match, stateVersion)
   if (updateId !== undefined && recordedId(match, stateVersion) === undefined)
-    throw new MatchRejectedError(
-      'version_too_old',
-      `Version ${stateVersion} is too old to check whether this update was already applied. ${current}`,
-      { match },
-    )
-  throw new MatchRejectedError('version_conflict', `The state has changed. ${current}`, { match })
+    throw versionTooOld(match, stateVersion, userId)
+  throw new MatchRejectedError(
+    'version_conflict',
+    `The state has changed. The current state_version is ${match.stateVersion}.`,
+    { match, userId },
+  )
 }
 
 function checkRate({ hosting, updateTimesMs }: Match, nowMs: number): void {
   const limit = hosting ? SAVES_PER_SECOND : UPDATES_PER_SECOND
   const oldestMs = updateTimesMs.at(-limit)
-  // `oldestMs` can be in the future if it came from a server whose clock is ahead. Use the absolute value, so that such
-  // a timestamp does not block updates.
-  if (oldestMs !== undefined && Math.abs(nowMs - oldestMs) < 1_000)
+  if (oldestMs !== undefined && isWithinLastSecond(oldestMs, nowMs))
     throw new MatchRejectedError(
       'rate_limited',
       `This match's state can change at most ${hosting ? 'once' : `${limit} times`} per second.`,

@@ -1,27 +1,36 @@
 import type { TraceContext } from '../../base/tracer-port.ts'
+import type { Queue } from './queue.ts'
+import { currentMembers, type Departure, findMember, type Member, updateMember } from './roster.ts'
 
 /** After the last member has left, the game server has this long to send the result. */
 const RESULT_GRACE_MS = 30_000
+/** The first member who leaves a match this soon after its start is penalized. */
+const EARLY_LEAVE_MS = 30_000
+/** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
+const MAX_UPDATE_IDS = 100
 
 /** A match is one row, stored as JSON. */
 export interface Match {
   readonly matchId: string
   readonly version: number
   /**
+   * - `lobby`: players can join with the code until the host starts the match.
    * - `placing`: the match is waiting for a game server.
    * - `void`: the match will never start, so its tickets return to the queue.
    */
-  readonly status: 'placing' | 'running' | 'ended' | 'void'
+  readonly status: 'lobby' | 'placing' | 'running' | 'ended' | 'void'
   readonly queue: string
   readonly pool: string
   /** The regions, sorted by the highest latency of any player, lowest first. */
   readonly regions: readonly string[]
-  readonly teams: readonly (readonly Member[])[]
-  /** The members who have left, in order. In a void match, the member who canceled during allocation. */
-  readonly left: readonly string[]
-  /** When the first member left. Absent if the match had lost its game server at that time. */
-  readonly firstLeftAtMs?: number
-  /** When the match first became `running`. Players cannot see a match before then. */
+  /** The seats are copied from the queue, so that every server counts them alike. */
+  readonly teams: number
+  readonly teamSize: number
+  /** Everyone who has had a seat, in the order in which they joined. */
+  readonly members: readonly Member[]
+  /** A claim can be seated only while the match has the roster version that the claim expects. */
+  readonly rosterVersion: number
+  /** When the match first became `running`. Players cannot see a public match before then. */
   readonly startedAtMs?: number
   readonly expiresAtMs: number
   /** The `…Json` fields are kept as strings, because parsing a malicious value can take 20 ms. */
@@ -33,25 +42,33 @@ export interface Match {
   readonly endedAtMs?: number
   readonly endReason?: EndReason
   readonly resultJson?: string
-  /** True if the match is void because the allocator rejected its tickets. */
+  /** True if the match is void because the allocator or the rules rejected its tickets. */
   readonly isRejected?: boolean
-  /** The state of the `match.ended` webhook. Absent if the queue has no webhook. */
-  readonly webhook?: 'pending' | 'delivered'
-  /** Absent in shared-state mode. */
+  /** The state of the `match.ended` webhook. Absent if the queue has no webhook, and in a lobby. */
+  readonly webhook?: 'pending' | 'delivered' | undefined
+  /** True while new players can take the free seats of the running match. */
+  readonly backfill?: boolean | undefined
+  /** Present if the match is private, even after it has started. */
+  readonly lobby?: Lobby
+  /** The key for the rules' random numbers. It is never exposed. A match has rules if and only if it has this key. */
+  readonly rulesSecret?: string
+  /** When the rules get their next `timer` event. */
+  readonly timerAtMs?: number | undefined
+  /** Present only in game-server mode. */
   readonly hosting?: Hosting
   /** The trace context of one of the tickets. */
   readonly trace?: TraceContext | undefined
 }
 
-export interface Member {
-  readonly userId: string
-  readonly skill: number
-  readonly dataJson?: string | undefined
-  /** The version of the member's ticket after it was claimed. */
-  readonly ticketVersion: number
-  readonly queuedAtMs: number
-  readonly previousMatchId?: string | undefined
+export interface Lobby {
+  readonly code: string
+  /** When the lobby ends unless it has started. */
+  readonly expiresAtMs: number
+  /** Why the last start failed. */
+  readonly startError?: StartError | undefined
 }
+
+export type StartError = 'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left'
 
 export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost'
 
@@ -101,8 +118,21 @@ export function hasStarted(match: Match): boolean {
   return match.startedAtMs !== undefined
 }
 
+/** Returns true if the match's members can see it. */
+export function isVisible(match: Match): boolean {
+  return hasStarted(match) || match.lobby !== undefined
+}
+
 export function isActive({ status }: Match): boolean {
-  return status === 'placing' || status === 'running'
+  return status === 'lobby' || status === 'placing' || status === 'running'
+}
+
+export function hasRules({ rulesSecret }: Match): boolean {
+  return rulesSecret !== undefined
+}
+
+export function acceptsBackfill(match: Match): boolean {
+  return match.backfill === true && match.status === 'running' && currentMembers(match).length > 0
 }
 
 export function currentEpoch({ hosting }: Match): number {
@@ -113,40 +143,31 @@ export function currentRegion({ hosting, regions }: Match): string {
   return hosting?.epochs.at(-1)?.region ?? regions[0] ?? ''
 }
 
-export function isMember({ teams }: Match, userId: string): boolean {
-  return teams.some((team) => team.some((member) => member.userId === userId))
-}
-
-export function remainingMembers({ teams, left }: Match): string[] {
-  return teams.flat().flatMap(({ userId }) => (left.includes(userId) ? [] : userId))
-}
-
-// Each state transition function in this folder returns the next version of the match, or the same object if nothing
-// changes.
-
-/** Ends an active match. A match that never started becomes `void` instead, and its tickets return to the queue. */
-export function closeMatch(match: Match, endReason: EndReason, nowMs: number, resultJson = 'null'): Match {
-  if (!isActive(match)) return match
-  const version = match.version + 1
-  if (!hasStarted(match)) return { ...match, version, status: 'void' }
-  return { ...match, version, status: 'ended', endedAtMs: nowMs, endReason, resultJson }
-}
-
-export function expireMatch(match: Match, nowMs: number): Match {
-  if (nowMs < match.expiresAtMs) return match
-  return closeMatch(match, remainingMembers(match).length > 0 ? 'expired' : 'abandoned', match.expiresAtMs)
-}
-
-/** Leaving a match that has not started voids it. */
-export function leaveMatch(match: Match, userId: string, nowMs: number): Match {
-  const remaining = remainingMembers(match)
-  if (!isActive(match) || !remaining.includes(userId)) return match
-  const isExcused = match.left.length > 0 || (hasStarted(match) && match.status === 'placing')
-  const left = { ...match, left: [...match.left, userId], ...(!isExcused && { firstLeftAtMs: nowMs }) }
-  const next = { ...left, version: match.version + 1 }
-  if (hasStarted(match) && remaining.length > 1) return next
-  if (!match.hosting || match.status === 'placing') return closeMatch(left, 'abandoned', nowMs)
-  return { ...next, expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS) }
+/** Builds a new match with the status `void`. */
+export function draftMatch(
+  matchId: string,
+  { name, teams, teamSize }: Pick<Queue, 'name' | 'teams' | 'teamSize'>,
+  pool: string,
+  regions: readonly string[],
+  members: readonly Member[],
+): Match {
+  return {
+    matchId,
+    version: 1,
+    status: 'void',
+    queue: name,
+    pool,
+    regions,
+    teams,
+    teamSize,
+    members,
+    rosterVersion: 1,
+    expiresAtMs: 0,
+    stateJson: 'null',
+    stateVersion: 0,
+    updateIds: [],
+    updateTimesMs: [],
+  }
 }
 
 /**
@@ -154,23 +175,91 @@ export function leaveMatch(match: Match, userId: string, nowMs: number): Match {
  * match.
  */
 export function voidMatch(matchId: string): Match {
+  return draftMatch(matchId, { name: '', teams: 0, teamSize: 0 }, '', [], [])
+}
+
+// Each state transition function in this folder returns a later version of the match, or the same object if nothing
+// changes.
+
+export function withState(match: Match, stateJson: string, updateId: string): Match {
   return {
-    ...NO_STATE,
-    matchId,
-    version: 1,
-    status: 'void',
-    queue: '',
-    pool: '',
-    regions: [],
-    teams: [],
-    expiresAtMs: 0,
+    ...match,
+    version: match.version + 1,
+    stateJson,
+    stateVersion: match.stateVersion + 1,
+    updateIds: [...match.updateIds, updateId].slice(-MAX_UPDATE_IDS),
   }
 }
 
-export const NO_STATE = {
-  left: [],
-  stateJson: 'null',
-  stateVersion: 0,
-  updateIds: [],
-  updateTimesMs: [],
-} as const
+export function setBackfill(match: Match, backfill: boolean): Match {
+  return backfill === (match.backfill ?? false) ? match : { ...match, version: match.version + 1, backfill }
+}
+
+/** Ends an active match. A public match that never started becomes `void` instead, and its tickets return to the queue. */
+export function closeMatch(match: Match, endReason: EndReason, nowMs: number, resultJson = 'null'): Match {
+  if (!isActive(match)) return match
+  const version = match.version + 1
+  if (!isVisible(match)) return { ...match, version, status: 'void' }
+  const webhook = hasStarted(match) ? match.webhook : undefined
+  return { ...match, version, status: 'ended', endedAtMs: nowMs, endReason, resultJson, webhook }
+}
+
+/** Gives up on a match that is waiting for its first game server. A private match becomes a lobby again. */
+export function cancelStart(match: Match, startError: StartError): Match {
+  const { lobby } = match
+  const version = match.version + 1
+  if (!lobby)
+    return { ...match, version, status: 'void', ...(startError === 'rejected' && { isRejected: true }) }
+  const { expiresAtMs } = lobby
+  return {
+    ...match,
+    version,
+    status: 'lobby',
+    expiresAtMs,
+    webhook: undefined,
+    lobby: { ...lobby, startError },
+  }
+}
+
+export function expireMatch(match: Match, nowMs: number): Match {
+  if (nowMs < match.expiresAtMs) return match
+  return closeMatch(match, currentMembers(match).length > 0 ? 'expired' : 'abandoned', match.expiresAtMs)
+}
+
+/** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
+export function leaveMatch(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
+  const member = findMember(match, userId)
+  if (!member || !isActive(match)) return match
+  // A player must not escape a removal by leaving first.
+  if (member.departure)
+    return isRemoved && !member.departure.isRemoved
+      ? updateMember(match, member, { departure: { ...member.departure, isRemoved } })
+      : match
+  const isFromLobby = match.lobby !== undefined && !hasStarted(match)
+  const departure: Departure = {
+    order: match.members.length - currentMembers(match).length,
+    atMs: nowMs,
+    ...(isFromLobby ? { isFromLobby } : isEarlyLeave(match, nowMs) && { isEarly: true }),
+    ...(isRemoved && { isRemoved }),
+  }
+  const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
+  return match.status === 'placing' && !hasStarted(match) ? cancelStart(left, 'member_left') : left
+}
+
+/** Ends a match that has no members left. A running game server first gets time to send the result. */
+export function closeIfEmpty(match: Match, nowMs: number): Match {
+  if (currentMembers(match).length > 0) return match
+  if (!match.hosting || match.status !== 'running') return closeMatch(match, 'abandoned', nowMs)
+  return {
+    ...match,
+    version: match.version + 1,
+    expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS),
+  }
+}
+
+/** A member is excused if someone else has already left, or if the match has lost its game server. */
+function isEarlyLeave({ members, status, startedAtMs }: Match, nowMs: number): boolean {
+  if (startedAtMs === undefined) return true
+  const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)
+  return isFirst && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
+}

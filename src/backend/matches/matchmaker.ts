@@ -1,12 +1,14 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { GameServers } from './hosting/game-servers.ts'
 import type { MatchStarter } from './match-starter.ts'
-import type { Proposal } from './matcher/proposal.ts'
+import { backfillRound } from './matcher/backfill.ts'
+import type { Pausable } from './matcher/pausable.ts'
 import { matchRound } from './matcher/round.ts'
-import type { OfferChange } from './offers.ts'
+import { isVacancy, type OfferChange, offerKey, queueOf } from './offers.ts'
 import type { MatchMetrics } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
+import type { Vacancy } from './vacancy.ts'
 
 const ROUND_INTERVAL_MS = 100
 /** Rounds run even when no offer has changed, because the skill and latency limits widen as tickets wait. */
@@ -23,8 +25,10 @@ const MAX_BLOCKING_MS = 10
 
 export interface MatchmakerDeps {
   readonly queues: Queues
-  readonly starter: Pick<MatchStarter, 'start'>
+  readonly starter: Pick<MatchStarter, 'start' | 'fill'>
   readonly gameServers: Pick<GameServers, 'usableRegions' | 'isFull'>
+  /** Returns the available regions, whether or not their allocators work. */
+  readonly regions: () => readonly string[]
   /** The number of calls that the store can handle at once. */
   readonly storeLimit: { readonly current: number }
   readonly metrics?: MatchMetrics | undefined
@@ -32,7 +36,7 @@ export interface MatchmakerDeps {
 }
 
 interface Lease {
-  readonly offer: Offer
+  readonly offer: Offer | Vacancy
   expiresAtMs: number
   readonly isClaimed: boolean
 }
@@ -45,7 +49,7 @@ interface QueueState {
 }
 
 /**
- * Runs the matcher on the offers (waiting tickets) that this server receives. Offers are kept only in memory. A crash
+ * Runs the matcher on the offers (waiting tickets and the free seats of running matches) that this server receives. Offers are kept only in memory. A crash
  * loses no tickets, because each poll of a ticket resends its offer.
  */
 export class Matchmaker {
@@ -80,23 +84,25 @@ export class Matchmaker {
 
   /** Returns the tickets that are waiting in a queue on this server. */
   waiting(queue: string): Offer[] {
-    const leases = this.#states.get(queue)?.leases.values() ?? []
-    return [...leases].filter(({ isClaimed }) => !isClaimed).map(({ offer }) => offer)
+    return this.#unclaimed(queue).filter((offer): offer is Offer => !isVacancy(offer))
   }
 
   receive({ offer, isWithdrawn }: OfferChange): void {
-    const state = this.#states.get(offer.request.queue)
+    const state = this.#states.get(queueOf(offer))
     if (!state) return
-    const { userId, version } = offer
-    const known = state.leases.get(userId)
+    const { version } = offer
+    const key = offerKey(offer)
+    const known = state.leases.get(key)
+    // A match's version changes with every move, so a newer version does not show that its seats are still free.
+    if (known?.isClaimed && isVacancy(offer)) return
     const isSameVersion = known?.offer.version === version
     if (known && (version < known.offer.version || (isSameVersion && known.isClaimed))) return
     const expiresAtMs = this.#deps.runtime.monotonicNowMs() + OFFER_LEASE_MS
-    if (isWithdrawn) state.leases.delete(userId)
+    if (isWithdrawn) state.leases.delete(key)
     else if (known && isSameVersion) known.expiresAtMs = expiresAtMs
     else if (known || state.leases.size < MAX_OFFERS_PER_QUEUE) {
-      state.leases.set(userId, { offer, expiresAtMs, isClaimed: false })
-      state.nextRoundAtMs = 0
+      state.leases.set(key, { offer, expiresAtMs, isClaimed: false })
+      if (!known || !isVacancy(offer)) state.nextRoundAtMs = 0
     }
   }
 
@@ -107,50 +113,75 @@ export class Matchmaker {
       const nowMs = this.#deps.runtime.monotonicNowMs()
       if (nowMs < state.nextRoundAtMs) continue
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
-      for (const [userId, { expiresAtMs }] of state.leases)
-        if (expiresAtMs <= nowMs) state.leases.delete(userId)
-      const proposals = await this.#runRound(state)
-      for (const proposal of proposals) this.#startMatch(state, proposal)
+      for (const [key, { expiresAtMs }] of state.leases) if (expiresAtMs <= nowMs) state.leases.delete(key)
+      const proposals = (await this.#fillMatches(state)) + (await this.#startMatches(state))
       // The round may have stopped early at the claim limit, so run the next round soon.
-      if (proposals.length > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
+      if (proposals > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
     }
   }
 
-  async #runRound({ queue }: QueueState): Promise<readonly Proposal[]> {
-    const { gameServers, runtime } = this.#deps
+  /** Backfill needs no game server, so it continues while the allocator is failing or full. */
+  async #fillMatches(state: QueueState): Promise<number> {
+    const { starter, regions, runtime } = this.#deps
+    const { queue } = state
+    const vacancies = this.#unclaimed(queue.name).filter(isVacancy)
+    if (vacancies.length === 0 || this.#availableClaims <= 0) return 0
+    const offers = this.waiting(queue.name)
+    const fills = await this.#run(
+      backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), this.#availableClaims),
+    )
+    for (const fill of fills ?? [])
+      this.#claim(state, fill.groups.flat(), () => starter.fill(fill), fill.vacancy)
+    return fills?.length ?? 0
+  }
+
+  async #startMatches(state: QueueState): Promise<number> {
+    const { starter, gameServers, metrics, runtime } = this.#deps
+    const { queue } = state
     const offers = this.waiting(queue.name).filter(
       ({ request }) => !gameServers.isFull(queue.name, request.pool),
     )
     const regions = offers.length > 0 ? gameServers.usableRegions(queue.name) : []
-    if (regions.length === 0 || this.#availableClaims <= 0) return []
+    if (regions.length === 0 || this.#availableClaims <= 0) return 0
     // Always allow enough claims for one full match. Otherwise, a queue with small matches could starve a queue with
     // large matches.
     const maxPlayers = Math.max(this.#availableClaims, queue.teams * queue.teamSize)
-    const round = matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers)
+    const proposals = await this.#run(matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers))
+    if (!proposals) return 0
+    metrics?.roundCompleted(queue.name)
+    for (const proposal of proposals)
+      this.#claim(state, proposal.teams.flat(), () => starter.start(queue, proposal))
+    return proposals.length
+  }
+
+  /** Runs a round in slices, so that it does not block the event loop. Resolves to undefined if the server stops. */
+  async #run<T>(round: Pausable<T>): Promise<T | undefined> {
+    const { runtime } = this.#deps
     let resumedAtMs = runtime.monotonicNowMs()
     while (!this.#stop.signal.aborted) {
       const step = round.next()
-      if (step.done) {
-        this.#deps.metrics?.roundCompleted(queue.name)
-        return step.value
-      }
+      if (step.done) return step.value
       if (runtime.monotonicNowMs() - resumedAtMs < MAX_BLOCKING_MS) continue
       await runtime.sleep(0)
       resumedAtMs = runtime.monotonicNowMs()
     }
-    return []
+    return undefined
   }
 
-  #startMatch(state: QueueState, proposal: Proposal): void {
-    const { starter, runtime } = this.#deps
-    const offers = proposal.teams.flat()
+  #claim(state: QueueState, offers: readonly Offer[], write: () => Promise<void>, vacancy?: Vacancy): void {
     // An offer can be withdrawn or replaced while the round is paused.
-    if (offers.some((offer) => state.leases.get(offer.userId)?.offer !== offer)) return
-    state.lastStartAtMs = runtime.monotonicNowMs()
+    if (offers.some((offer) => state.leases.get(offerKey(offer))?.offer !== offer)) return
+    state.lastStartAtMs = this.#deps.runtime.monotonicNowMs()
     const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
-    for (const offer of offers) state.leases.set(offer.userId, { offer, expiresAtMs, isClaimed: true })
+    for (const offer of vacancy ? [...offers, vacancy] : offers)
+      state.leases.set(offerKey(offer), { offer, expiresAtMs, isClaimed: true })
     this.#claimsInFlight += offers.length
-    void starter.start(state.queue, proposal).then(() => (this.#claimsInFlight -= offers.length))
+    void write().then(() => (this.#claimsInFlight -= offers.length))
+  }
+
+  #unclaimed(queue: string): (Offer | Vacancy)[] {
+    const leases = this.#states.get(queue)?.leases.values() ?? []
+    return [...leases].filter(({ isClaimed }) => !isClaimed).map(({ offer }) => offer)
   }
 
   /** A backlog waits here as offers, which cost nothing. As queued claims, it would delay session requests. */

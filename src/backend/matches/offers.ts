@@ -6,6 +6,7 @@ import { Throttle } from '../../base/throttle.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { MAX_MATCH_PLAYERS, MAX_SKILL, type Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
+import { type Vacancy, vacancySchema } from './vacancy.ts'
 
 const BATCH_INTERVAL_MS = 100
 /** About half the maximum size of a mesh message. */
@@ -32,11 +33,26 @@ const offerSchema = z.object({
   trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
 })
 
-const offerBatch = z.array(z.object({ offer: offerSchema, isWithdrawn: z.boolean() }))
+const offerBatch = z.array(
+  z.object({ offer: z.union([offerSchema, vacancySchema.strict()]), isWithdrawn: z.boolean() }),
+)
 
 export interface OfferChange {
-  readonly offer: Offer
+  readonly offer: Offer | Vacancy
   readonly isWithdrawn: boolean
+}
+
+export function isVacancy(offer: Offer | Vacancy): offer is Vacancy {
+  return !('request' in offer)
+}
+
+export function queueOf(offer: Offer | Vacancy): string {
+  return isVacancy(offer) ? offer.queue : offer.request.queue
+}
+
+/** Identifies the queue and the row that an offer comes from. */
+export function offerKey(offer: Offer | Vacancy): string {
+  return isVacancy(offer) ? `match ${offer.matchId}` : `ticket ${offer.request.queue} ${offer.userId}`
 }
 
 /** Parses a batch from an `OfferSender`. A malformed batch is ignored. */
@@ -46,7 +62,7 @@ export function parseOffers(json: string): readonly OfferChange[] {
   return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
 }
 
-/** Hashes the queue configuration. A server offers tickets only to servers that advertise the same digest. */
+/** Hashes the queue configuration, including the digests of the rules modules. A server offers tickets only to servers that advertise the same digest. */
 export function queuesDigest(queues: Queues): string {
   const sorted = [...queues].sort(([a], [b]) => (a < b ? -1 : 1))
   return sha256(JSON.stringify(sorted)).slice(0, 16)
@@ -81,7 +97,7 @@ export function selectMatcher(
 export class OfferSender {
   readonly #send: (queue: string, json: string) => void
   readonly #throttle: Throttle
-  /** The latest change for each queue and user. */
+  /** The latest change for each queue and row. */
   readonly #pending = new Map<string, Map<string, OfferChange>>()
 
   constructor(runtime: Runtime, send: (queue: string, json: string) => void) {
@@ -90,9 +106,9 @@ export class OfferSender {
   }
 
   add(change: OfferChange): void {
-    const { userId, request } = change.offer
-    const changes = this.#pending.get(request.queue) ?? new Map<string, OfferChange>()
-    this.#pending.set(request.queue, changes.set(userId, change))
+    const queue = queueOf(change.offer)
+    const changes = this.#pending.get(queue) ?? new Map<string, OfferChange>()
+    this.#pending.set(queue, changes.set(offerKey(change.offer), change))
     this.#throttle.schedule()
   }
 

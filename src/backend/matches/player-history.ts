@@ -1,10 +1,9 @@
-import { hasStarted, type Match } from './match.ts'
+import { hasStarted } from './match.ts'
+import { claimedMember, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
 const MATCH_BURST = 5
 const MATCH_INTERVAL_MS = 10_000
-/** The first member who leaves a match this soon after its start is penalized. */
-const EARLY_LEAVE_MS = 30_000
 const FIRST_PENALTY_MS = 5_000
 const MAX_PENALTY_MS = 300_000
 /** The penalty resets once a player has gone this long without one. */
@@ -19,45 +18,51 @@ export interface PlayerHistory {
   readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined
 }
 
-interface ClaimedTicket {
-  readonly userId: string
-  readonly isFromBackend?: boolean | undefined
-  readonly history?: PlayerHistory | undefined
+/**
+ * Adds the match that claimed the player's ticket. A void match counts only if it was rejected, or if the player
+ * canceled it during allocation. A lobby counts only if the player started it or played in it.
+ */
+export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
+  const { history, isFromBackend } = ticket
+  const member = claimedMember(ticket, match)
+  if (!match || !member) return history
+  const { departure, joinedAtMs } = member
+  const hasPlayed = hasStarted(match) && !departure?.isFromLobby
+  const isCounted = hasPlayed || match.isRejected || departure?.isEarly
+  if (!isCounted && member.refilledAtMs === undefined) return history
+  const matchedAtMs = Math.max(match.startedAtMs ?? 0, joinedAtMs)
+  return {
+    lastMatchId: hasPlayed ? match.matchId : history?.lastMatchId,
+    refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
+    penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
+  }
 }
 
-/**
- * Adds the match that claimed the player's ticket. A void match counts only if the allocator rejected it, or if the
- * player canceled it during allocation.
- */
-export function addMatch(
-  { history, userId, isFromBackend }: ClaimedTicket,
-  match: Match | undefined,
-): PlayerHistory | undefined {
-  const isFirstToLeave = match?.left[0] === userId
-  if (!match || !(hasStarted(match) || match.isRejected || isFirstToLeave)) return history
-  const { startedAtMs, firstLeftAtMs = Infinity } = match
-  const matchedAtMs = startedAtMs ?? match.hosting?.epochs[0]?.beganAtMs ?? 0
-  const isPenalized =
-    isFirstToLeave && !isFromBackend && firstLeftAtMs - (startedAtMs ?? firstLeftAtMs) < EARLY_LEAVE_MS
-  const previous = history?.penalty
-  const previousMs = previous && firstLeftAtMs - previous.atMs < PENALTY_MEMORY_MS ? previous.ms : 0
-  const penaltyMs = Math.min(MAX_PENALTY_MS, Math.max(FIRST_PENALTY_MS, 2 * previousMs))
-  const debtMs = Math.max(0, (history?.refilledAtMs ?? 0) - matchedAtMs) + MATCH_INTERVAL_MS
-  return {
-    lastMatchId: hasStarted(match) ? match.matchId : history?.lastMatchId,
-    refilledAtMs: matchedAtMs + Math.min(debtMs, MATCH_BURST * MATCH_INTERVAL_MS),
-    penalty: isPenalized ? { atMs: firstLeftAtMs, ms: penaltyMs } : previous,
-  }
+/** Returns the value of `refilledAtMs` after one more match. */
+export function countMatch(refilledAtMs: number, matchedAtMs: number): number {
+  const debtMs = Math.max(0, refilledAtMs - matchedAtMs) + MATCH_INTERVAL_MS
+  return matchedAtMs + Math.min(debtMs, MATCH_BURST * MATCH_INTERVAL_MS)
 }
 
 /** Returns how long the player must wait before creating a ticket. */
 export function cooldownMs(history: PlayerHistory | undefined, nowMs: number): number {
   if (!history) return 0
   const { refilledAtMs, penalty } = history
-  const endsAtMs = [
-    refilledAtMs - (MATCH_BURST - 1) * MATCH_INTERVAL_MS,
-    penalty ? penalty.atMs + penalty.ms : 0,
-  ]
-  // A wait that is far longer than any cooldown was recorded by a server whose clock was wrong.
-  return Math.max(0, ...endsAtMs.map((atMs) => atMs - nowMs).filter((ms) => ms <= 2 * MAX_PENALTY_MS))
+  return Math.max(burstWaitMs(refilledAtMs, nowMs), penalty ? waitMs(penalty.atMs + penalty.ms, nowMs) : 0)
+}
+
+/** Returns how long the player must wait because of too many matches. */
+export function burstWaitMs(refilledAtMs: number, nowMs: number): number {
+  return waitMs(refilledAtMs - (MATCH_BURST - 1) * MATCH_INTERVAL_MS, nowMs)
+}
+
+/** A wait that is far longer than any cooldown was recorded by a server whose clock was wrong. */
+function waitMs(untilMs: number, nowMs: number): number {
+  return untilMs - nowMs <= 2 * MAX_PENALTY_MS ? Math.max(0, untilMs - nowMs) : 0
+}
+
+function nextPenalty(history: PlayerHistory | undefined, atMs: number): PlayerHistory['penalty'] {
+  const previous = history?.penalty
+  const previousMs = previous && atMs - previous.atMs < PENALTY_MEMORY_MS ? previous.ms : 0
+  return { atMs, ms: Math.min(MAX_PENALTY_MS, Math.max(FIRST_PENALTY_MS, 2 * previousMs)) }
 }

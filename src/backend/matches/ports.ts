@@ -5,7 +5,7 @@ import type { ClosedStatus, Ticket } from './ticket.ts'
 
 /**
  * How long the store keeps a row after its last write. A match is written after the claims on its tickets, so it outlives
- * them. If an open ticket's match row is missing, the claim must therefore still be pending.
+ * them. If an open ticket's match row is missing, the claim must therefore never have succeeded.
  */
 export const ROW_TTL_MS = 7 * 24 * 3_600_000
 export const ENTRY_TTL_MS: Readonly<Record<EntryTable, number>> = {

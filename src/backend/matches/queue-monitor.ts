@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { currentEpoch, currentRegion, type Match } from './match.ts'
+import { currentEpoch, currentRegion, hasStarted, type Match } from './match.ts'
 import type { MatchListener, MatchMetrics, QueueSize } from './ports.ts'
 import {
   NO_TOTALS,
@@ -11,7 +11,8 @@ import {
   sumTotals,
   WINDOW_MINUTES,
 } from './queue-report.ts'
-import type { Queues } from './queue.ts'
+import { queueMode, type Queues } from './queue.ts'
+import { type Member, participants } from './roster.ts'
 import type { Offer, Ticket } from './ticket.ts'
 
 export interface QueueMonitorDeps {
@@ -46,31 +47,29 @@ export class QueueMonitor implements MatchListener {
   matchChanged(match: Match, previous: Match | undefined): void {
     const { metrics, log } = this.#deps
     const { matchId, version, status, queue, startedAtMs, endReason } = match
+    if (previous && hasStarted(previous))
+      this.#countWaits(match, match.members.slice(previous.members.length))
     if (status === previous?.status) return
     if (status === 'void') {
       metrics?.matchChanged(queue, 'voided')
       this.#add(queue, { voided: 1 })
       return
     }
-    if (startedAtMs === undefined) return
-    const members = match.teams.flat()
+    if (startedAtMs === undefined || status === 'lobby') return
+    const members = participants(match)
     const region = currentRegion(match)
     const fields = { match_id: matchId, queue, of_region: region, epoch: currentEpoch(match) || undefined }
+    if (previous?.startedAtMs === undefined) {
+      log.info('match started', { ...fields, players: members.length })
+      metrics?.matchChanged(queue, 'started')
+      if (!match.lobby) this.#countWaits(match, members)
+    }
     if (endReason) {
       log.info('match ended', { ...fields, end_reason: endReason })
       metrics?.matchEnded(queue, endReason)
     } else if (status === 'placing') {
       log.info('match is failing over', fields)
       metrics?.failoverStarted(queue)
-    } else if (previous?.startedAtMs === undefined) {
-      log.info('match started', { ...fields, players: members.length })
-      metrics?.matchChanged(queue, 'started')
-      for (const { queuedAtMs } of members) {
-        // The timestamps can come from different servers, so clock skew could make the wait negative.
-        const waitMs = Math.max(0, startedAtMs - queuedAtMs)
-        metrics?.ticketMatched(queue, waitMs / 1000)
-        this.#add(queue, { matched: 1, totalWaitMs: waitMs, maxWaitMs: waitMs })
-      }
     }
     const recent = { matchId, version, status, queue, region, players: members.length, startedAtMs }
     this.#recentMatches = newestMatches([...this.#recentMatches, recent])
@@ -78,13 +77,22 @@ export class QueueMonitor implements MatchListener {
 
   report(): Omit<QueueReport, 'digest'> {
     this.#dropOldMinutes()
-    const queues = [...this.#deps.queues.values()].map(({ name, allocator }) => ({
-      name,
-      hasAllocator: allocator !== undefined,
-      ...this.#size(name),
-      totals: sumTotals([...this.#minutes.values()].flatMap((totals) => totals.get(name) ?? [])),
+    const queues = [...this.#deps.queues.values()].map((queue) => ({
+      name: queue.name,
+      mode: queueMode(queue),
+      ...this.#size(queue.name),
+      totals: sumTotals([...this.#minutes.values()].flatMap((totals) => totals.get(queue.name) ?? [])),
     }))
     return { queues, matches: [...this.#recentMatches] }
+  }
+
+  #countWaits({ queue, startedAtMs = 0 }: Match, members: readonly Member[]): void {
+    for (const { queuedAtMs, joinedAtMs } of members) {
+      // The timestamps can come from different servers, so clock skew could make the wait negative.
+      const waitMs = Math.max(0, Math.max(startedAtMs, joinedAtMs) - queuedAtMs)
+      this.#deps.metrics?.ticketMatched(queue, waitMs / 1000)
+      this.#add(queue, { matched: 1, totalWaitMs: waitMs, maxWaitMs: waitMs })
+    }
   }
 
   #size(queue: string): QueueSize {

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { selectMatcher } from './offers.ts'
+import { QUEUE_MODES } from './queue.ts'
 
 export const WINDOW_MINUTES = 15
 export const MAX_RECENT_MATCHES = 20
@@ -33,7 +34,7 @@ const queueReport = z.object({
   queues: z.array(
     z.object({
       name: z.string(),
-      hasAllocator: z.boolean(),
+      mode: z.enum(QUEUE_MODES),
       waiting: count,
       oldestWaitMs: milliseconds,
       totals: queueTotals,

@@ -1,9 +1,13 @@
+import type { Rules } from './rules/rules.ts'
+
 /** A limit that grows linearly from `from` to `to` while a ticket waits. */
 export type WideningLimit = readonly [from: number, to: number]
 
 export const MAX_MATCH_PLAYERS = 100
 export const MAX_SKILL = 1_000_000
 export const MAX_TICKET_DATA_BYTES = 256
+/** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
+export const MAX_STATE_BYTES = 16 * 1024
 /** The maximum size of the JSON that describes a game server. */
 export const MAX_SERVER_BYTES = 2 * 1024
 
@@ -20,7 +24,12 @@ export interface Queue {
   readonly widenMs: number
   readonly timeoutMs: number
   readonly ticketsBy: 'player' | 'operator'
-  /** The allocator's URL, which can contain `{region}`. A queue without an allocator uses shared-state mode. */
+  readonly allowsLobbies: boolean
+  /** True if the queue's public matches start with backfill on. */
+  readonly backfill: boolean
+  /** `digest` is a hash of the module's file. A queue with neither rules nor an allocator uses shared-state mode. */
+  readonly rules: (Rules & { readonly digest: string }) | undefined
+  /** The allocator's URL, which can contain `{region}`. */
   readonly allocator: string | undefined
   readonly allocatorTimeoutMs: number
   /** How long a match waits for one game server. */
@@ -33,3 +42,10 @@ export interface Queue {
 }
 
 export type Queues = ReadonlyMap<string, Queue>
+
+export const QUEUE_MODES = ['shared_state', 'rules', 'game_server'] as const
+
+export function queueMode({ allocator, rules }: Queue): (typeof QUEUE_MODES)[number] {
+  if (allocator !== undefined) return 'game_server'
+  return rules ? 'rules' : 'shared_state'
+}

@@ -42,7 +42,7 @@ export function createTicket(
   request: TicketRequest,
   queue: Queue,
   nowMs: number,
-): Ticket {
+): Offer {
   const ticket = nextTicket(current, command, nowMs)
   const { isFromBackend } = command
   const waitSeconds = isFromBackend ? 0 : Math.ceil(cooldownMs(ticket.history, nowMs) / 1_000)
@@ -71,7 +71,7 @@ export function cancelTicket(
   if (current.status === 'matched')
     throw new MatchRejectedError(
       'already_matched',
-      'The match has already started. Leave the match instead.',
+      'The player is already in a match or a lobby. Leave it instead.',
       {
         ticket: current,
       },
@@ -84,11 +84,11 @@ export function targetsCurrentTicket(current: TicketState | undefined, { number 
 }
 
 export function closeTicket(state: TicketState, closed: ClosedStatus): Ticket {
-  return { ...state.ticket, version: state.ticket.version + 1, closed, history: historyOf(state) }
+  return { ...state.ticket, version: state.ticket.version + 1, closed, history: addMatch(state) }
 }
 
-export function claimTicket(offer: Offer, matchId: string): Ticket {
-  return { ...offer, version: offer.version + 1, matchId }
+export function claimTicket(offer: Offer, matchId: string, rosterVersion: number): Offer {
+  return { ...offer, version: offer.version + 1, matchId, rosterVersion }
 }
 
 export function ticketNotFound(userId: string): MatchRejectedError {
@@ -126,12 +126,8 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
     number,
     createdAtMs: nowMs,
     expiresAtMs: nowMs,
-    history: current && historyOf(current),
+    history: current && addMatch(current),
   }
-}
-
-function historyOf({ ticket, match }: TicketState): Ticket['history'] {
-  return addMatch(ticket, match)
 }
 
 function digestOf(request: TicketRequest): string {

@@ -2,12 +2,16 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import type { GameServers } from './hosting/game-servers.ts'
+import type { LobbyService } from './lobbies/lobby-service.ts'
 import type { Attempt, MatchRows } from './match-rows.ts'
 import { leaveMatch, type Match, voidMatch } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
-import type { Queues } from './queue.ts'
+import type { Queue, Queues } from './queue.ts'
+import { voidPendingClaims } from './roster.ts'
+import type { RulesEngine } from './rules/rules-engine.ts'
 import {
   cancelTicket,
+  closeTicket,
   createTicket,
   type CreateTicket,
   isRepeat,
@@ -15,7 +19,7 @@ import {
   type TicketCommand,
   ticketNotFound,
 } from './ticket-commands.ts'
-import { isClaimable, type TicketRequest, type TicketState } from './ticket.ts'
+import { claimStatus, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
 
 /**
  * If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed.
@@ -40,6 +44,8 @@ export interface TicketServiceDeps {
   readonly queues: Queues
   readonly rows: MatchRows
   readonly gameServers: Pick<GameServers, 'stepMs' | 'advance'>
+  readonly lobbies: Pick<LobbyService, 'claim' | 'seat'>
+  readonly rules: Pick<RulesEngine, 'leave'>
   readonly guardTicket?: TicketGuard | undefined
   /** Returns the region of the player's active session, if there is one. */
   readonly findRegion: (userId: string, context: RequestContext) => Promise<string | undefined>
@@ -55,7 +61,7 @@ export class TicketService {
   }
 
   async create(command: CreateTicket, context: RequestContext): Promise<TicketState> {
-    const { queues, rows, guardTicket, findRegion, leases, runtime } = this.#deps
+    const { queues, rows, guardTicket, findRegion, lobbies, leases, runtime } = this.#deps
     const { deadline } = context
     const queue = queues.get(command.request.queue)
     if (!queue)
@@ -65,12 +71,15 @@ export class TicketService {
     if (Object.keys(request.latenciesMs).length === 0)
       request = { ...request, sessionRegion: await findRegion(command.userId, context) }
     try {
-      const state = await rows.change(deadline, async (attempt) => {
+      let state = await rows.change(deadline, async (attempt) => {
         const current = await attempt.readTicket(command.userId)
         if (current && isRepeat(current.ticket, command)) return current
-        const ticket = createTicket(current, command, request, queue, runtime.wallNowMs())
+        const created = createTicket(current, command, request, queue, runtime.wallNowMs())
+        const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created)
         return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace })
       })
+      if (request.lobby !== undefined && state.status === 'waiting')
+        state = await this.#enterLobby(state.ticket, queue, deadline)
       leases.renew(state)
       return state
     } catch (error) {
@@ -86,7 +95,7 @@ export class TicketService {
     return state
   }
 
-  cancel(command: TicketCommand, { deadline }: RequestContext): Promise<TicketState> {
+  cancel(command: TicketCommand, { deadline }: Pick<RequestContext, 'deadline'>): Promise<TicketState> {
     return this.#deps.rows.change(deadline, async (attempt) => {
       let current = await attempt.readTicket(command.userId)
       const nowMs = this.#deps.runtime.wallNowMs()
@@ -108,7 +117,8 @@ export class TicketService {
       if (!current) return
       const { ticket, match, status } = current
       const nowMs = this.#deps.runtime.wallNowMs()
-      if (match && status === 'matched') await attempt.writeMatch(match, leaveMatch(match, userId, nowMs))
+      if (match && status === 'matched')
+        await attempt.writeMatch(match, this.#deps.rules.leave(match, userId, nowMs))
       else await releaseClaim(attempt, current, nowMs)
       await attempt.deleteTicket(ticket)
     })
@@ -129,25 +139,52 @@ export class TicketService {
    */
   async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
     const { rows, gameServers } = this.#deps
-    const { ticket, match, status } = state
-    const overdueMs = unchangedMs - (match ? gameServers.stepMs(match) : 0)
-    if (overdueMs < ABANDONED_AFTER_MS) return false
-    if (match?.status === 'placing')
+    const { ticket, match } = state
+    const claim = claimStatus(state)
+    if (claim === 'succeeded' && match?.status === 'placing') {
+      if (unchangedMs - gameServers.stepMs(match) < ABANDONED_AFTER_MS) return false
       await gameServers.advance(match, { kind: 'timer' }, unchangedMs, deadline)
-    else if (status === 'waiting' && ticket.matchId !== undefined && !match)
-      await rows.insertMatch(voidMatch(ticket.matchId), deadline)
-    else return false
+      return true
+    }
+    const isLobbyTicket = ticket.request?.lobby !== undefined
+    if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
+      return false
+    await rows.change(deadline, async (attempt) => {
+      const current = await attempt.readTicket(ticket.userId)
+      if (current?.ticket.version !== ticket.version || claimStatus(current) === 'succeeded') return
+      const released = await releaseClaim(attempt, current, this.#deps.runtime.wallNowMs())
+      if (isLobbyTicket) await attempt.writeTicket(current.ticket, closeTicket(released, 'canceled'))
+    })
     return true
+  }
+
+  /** Seats a lobby ticket. If the lobby has no seat for it, cancels the ticket and throws the reason. */
+  async #enterLobby({ userId, number }: Ticket, queue: Queue, deadline: Deadline): Promise<TicketState> {
+    const { rows, lobbies } = this.#deps
+    try {
+      return await rows.change(deadline, async (attempt) => {
+        const current = await attempt.readTicket(userId)
+        if (current?.ticket.number !== number) throw ticketNotFound(userId)
+        return lobbies.seat(attempt, current, queue)
+      })
+    } catch (error) {
+      if (!(error instanceof MatchRejectedError) || error.code === 'ticket_not_found') throw error
+      // If a duplicate of this request has seated the ticket in the meantime, this throws `already_matched`.
+      await this.cancel({ userId, number }, { deadline })
+      throw error
+    }
   }
 }
 
 /**
- * Voids the match that claimed a waiting ticket. This function and the matcher race to insert the same match row. Only
- * one insert succeeds, so the ticket is either canceled or matched, but never both.
+ * Voids a waiting ticket's claim. This function races with the write that seats the ticket. Both are conditional writes
+ * to the same match row, so the ticket is either canceled or matched, but never both.
  */
 async function releaseClaim(attempt: Attempt, state: TicketState, nowMs: number): Promise<TicketState> {
   const { ticket, match, status } = state
-  if (status !== 'waiting' || ticket.matchId === undefined || isClaimable(state)) return state
-  const voided = match ? leaveMatch(match, ticket.userId, nowMs) : voidMatch(ticket.matchId)
+  const claim = claimStatus(state)
+  if (status !== 'waiting' || ticket.matchId === undefined || claim === 'void') return state
+  let voided = voidMatch(ticket.matchId)
+  if (match) voided = claim === 'pending' ? voidPendingClaims(match) : leaveMatch(match, ticket.userId, nowMs)
   return { ...state, match: await attempt.writeMatch(match, voided) }
 }

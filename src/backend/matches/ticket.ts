@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import { hasStarted, isActive, type Match } from './match.ts'
+import { isActive, isVisible, type Match } from './match.ts'
 import type { PlayerHistory } from './player-history.ts'
+import type { Member } from './roster.ts'
 
 /** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
@@ -21,6 +22,10 @@ export interface Ticket {
   readonly history?: PlayerHistory | undefined
   /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
   readonly matchId?: string
+  /** The roster version that the claim expects. It is 0 if the claim is for a new match. */
+  readonly rosterVersion?: number
+  /** The code of the lobby that the claim creates. */
+  readonly code?: string
   readonly closed?: ClosedStatus
   /** Set only if this server decided to trace the `PUT`. A client cannot force tracing by sending trace headers. */
   readonly trace?: TraceContext | undefined
@@ -35,6 +40,10 @@ export interface TicketRequest {
   /** The region of the player's session. Set only if the request has no latencies. */
   readonly sessionRegion?: string | undefined
   readonly dataJson?: string | undefined
+  /** `new`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
+  readonly lobby?: string | undefined
+  /** The requested team in the lobby. */
+  readonly team?: number | undefined
 }
 
 /** A party is identified by a hash. A member list would leave an erased user's ID in the other members' tickets. */
@@ -63,12 +72,33 @@ export function toParty(userIds: readonly string[]): Party {
 
 export function ticketState(ticket: Ticket, match: Match | undefined): TicketState {
   if (ticket.closed) return { ticket, match: undefined, status: ticket.closed }
-  return { ticket, match, status: match && hasStarted(match) ? 'matched' : 'waiting' }
+  return {
+    ticket,
+    match,
+    status: match && isVisible(match) && claimedMember(ticket, match) ? 'matched' : 'waiting',
+  }
+}
+
+/** Returns the match's entry for the ticket's claim. */
+export function claimedMember({ userId, version }: Ticket, match: Match | undefined): Member | undefined {
+  return match?.members.find((member) => member.userId === userId && member.ticketVersion === version)
+}
+
+/**
+ * Decides a ticket's claim from its match's row. A claim that is `void` stays void, so even a stale read can safely
+ * release the ticket.
+ */
+export function claimStatus({ ticket, match }: TicketState): 'none' | 'pending' | 'succeeded' | 'void' {
+  if (ticket.matchId === undefined || ticket.closed) return 'none'
+  if (!match) return 'pending'
+  if (match.status !== 'void' && claimedMember(ticket, match)) return 'succeeded'
+  return match.rosterVersion > (ticket.rosterVersion ?? 0) || !isActive(match) ? 'void' : 'pending'
 }
 
 /** Returns true if the ticket is waiting and no match holds a claim on it. */
-export function isClaimable({ ticket, match, status }: TicketState): boolean {
-  return status === 'waiting' && (ticket.matchId === undefined || match?.status === 'void')
+export function isClaimable(state: TicketState): boolean {
+  const claim = claimStatus(state)
+  return state.status === 'waiting' && (claim === 'none' || claim === 'void')
 }
 
 /** Returns true while the player is in a match. The ticket's row cannot change until the player is out of the match. */
@@ -79,5 +109,5 @@ export function isPlaying(state: TicketState): state is TicketState & { readonly
 /** Returns true while the player is waiting or playing. The player cannot create another ticket during that time. */
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'
-  return match !== undefined && isActive(match) && !match.left.includes(ticket.userId)
+  return match !== undefined && isActive(match) && !claimedMember(ticket, match)?.departure
 }

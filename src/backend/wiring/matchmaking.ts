@@ -6,16 +6,18 @@ import { FollowedTickets, type TicketPosition } from '../live/followed-tickets.t
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
+import { LobbyService } from '../matches/lobbies/lobby-service.ts'
 import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
 import { MatchStarter } from '../matches/match-starter.ts'
 import type { Match } from '../matches/match.ts'
 import { Matchmaker } from '../matches/matchmaker.ts'
-import { OfferSender, parseOffers, queuesDigest, selectMatcher } from '../matches/offers.ts'
+import { OfferSender, parseOffers, queueOf, queuesDigest, selectMatcher } from '../matches/offers.ts'
 import type { Allocator, MatchListener, MatchMetrics, MatchStore, WebhookClient } from '../matches/ports.ts'
 import { QueueMonitor } from '../matches/queue-monitor.ts'
 import { mergeReports, type QueueOverview, type QueueReport } from '../matches/queue-report.ts'
 import type { Queues } from '../matches/queue.ts'
+import { RulesEngine } from '../matches/rules/rules-engine.ts'
 import {
   type TicketGuard,
   type TicketLeases,
@@ -85,34 +87,25 @@ export function composeMatchmaking(
       publisher.ticketChanged(userId, position)
     },
   )
-  const rows = new MatchRows({ store, listener, runtime })
+  const rules = new RulesEngine(queues, log)
+  const rows = new MatchRows({ store, listener, rules, runtime })
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
-  const gameServers = new GameServers({
-    ...deps,
-    rows,
-    tasks,
-    regions: () => availableRegions(servers, deps.region),
-  })
-  const starter = new MatchStarter({ rows, gameServers, tasks, metrics, runtime })
-  const matchmaker: Matchmaker = new Matchmaker({
-    queues,
-    starter,
-    gameServers,
-    storeLimit,
-    metrics,
-    runtime,
-  })
+  const regions = () => availableRegions(servers, deps.region)
+  const gameServers = new GameServers({ ...deps, rows, tasks, regions })
+  const starter = new MatchStarter({ rows, gameServers, rules, tasks, metrics, runtime })
+  const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, regions })
+  const lobbies = new LobbyService({ queues, rows, starter, gameServers, rules, runtime })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const leases: TicketLeases = {
     checkCapacity: (userId) => followedTickets.checkCapacity(userId),
     renew: (state) => isEnabled && followedTickets.renew(state),
   }
-  const tickets = new TicketService({ ...deps, rows, gameServers, leases })
-  const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
+  const tickets = new TicketService({ ...deps, rows, gameServers, lobbies, rules, leases })
+  const followedTickets = new FollowedTickets({ tickets, offers, viewState: rules.view, runtime, log })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
   const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
-  const matches = new MatchService({ queues, rows, gameServers, heartbeats, runtime })
+  const matches = new MatchService({ queues, rows, gameServers, heartbeats, rules, runtime })
   const sender: ResultSender = new ResultSender({ ...deps, rows, tasks })
   const isAssigned = (shard: string) => selectMatcher(shard, digest, discovery.members())?.isSelf ?? true
   const outbox = new OutboxSweep({ queues, store, rows, sender, isAssigned, tasks, runtime })
@@ -124,6 +117,8 @@ export function composeMatchmaking(
       queueOverview: sharedOverview(discovery, queueReport),
       tickets,
       matches,
+      lobbies,
+      viewState: rules.view,
       tokenKey: deps.tokenKey,
     },
     followedTickets: isEnabled ? followedTickets : undefined,
@@ -159,8 +154,8 @@ function matchListener(
       monitor.matchChanged(match, previous)
       sendResult(match)
       if (isSave(match, previous)) return
-      for (const { userId, ticketVersion } of match.teams.flat())
-        notify(userId, [ticketVersion, match.version], match)
+      for (const [index, { userId, ticketVersion }] of match.members.entries())
+        if (!previous?.members[index]?.departure) notify(userId, [ticketVersion, match.version], match)
     },
   }
 }
@@ -174,7 +169,7 @@ function exchangeOffers(
 ) {
   const receiveOffers = (json: string) => {
     const changes = parseOffers(json)
-    if (changes[0]) metrics?.offersTransferred(changes[0].offer.request.queue, 'received')
+    if (changes[0]) metrics?.offersTransferred(queueOf(changes[0].offer), 'received')
     for (const change of changes) matchmaker.receive(change)
   }
   const offers = new OfferSender(runtime, (queue, json) => {

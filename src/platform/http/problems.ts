@@ -53,6 +53,7 @@ export const PROBLEM_KINDS = {
   player_not_found: { status: 404, title: 'Player not found' },
   ticket_not_found: { status: 404, title: 'Ticket not found' },
   match_not_found: { status: 404, title: 'Match not found' },
+  lobby_not_found: { status: 404, title: 'Lobby not found' },
   key_not_found: { status: 404, title: 'Key not found' },
   unknown_member: { status: 404, title: 'Member not found' },
   method_not_allowed: { status: 405, title: 'Method not allowed' },
@@ -67,6 +68,10 @@ export const PROBLEM_KINDS = {
   version_conflict: { status: 409, title: 'Match state has changed' },
   version_too_old: { status: 409, title: 'State version is too old' },
   match_ended: { status: 409, title: 'Match has ended' },
+  match_not_started: { status: 409, title: 'Match has not started' },
+  lobby_full: { status: 409, title: 'Lobby is full' },
+  lobby_closed: { status: 409, title: 'Lobby is closed' },
+  not_enough_players: { status: 409, title: 'Not enough players' },
   superseded: { status: 409, title: 'Game server was superseded' },
   payload_too_large: { status: 413, title: 'Request body too large' },
   uri_too_long: { status: 414, title: 'URL too long' },
@@ -74,6 +79,7 @@ export const PROBLEM_KINDS = {
   unsupported_encoding: { status: 415, title: 'Unsupported encoding' },
   expectation_failed: { status: 417, title: 'Unsupported Expect header' },
   host_not_served: { status: 421, title: 'Host not allowed' },
+  illegal_move: { status: 422, title: 'Illegal move' },
   upgrade_required: { status: 426, title: 'WebSocket required' },
   registry_full: { status: 429, title: 'Region registry is full', retryAfterSeconds: 30 },
   region_full: { status: 429, title: 'Region is at capacity', retryAfterSeconds: 5 },
@@ -94,6 +100,7 @@ export const PROBLEM_KINDS = {
     title: 'Application hook failed',
     detail: 'The error was logged with this request_id.',
   },
+  rules_failed: { status: 500, title: 'Rules failed' },
   store_unavailable: {
     status: 503,
     title: 'Session store unavailable',
@@ -219,7 +226,7 @@ export function isClientError(error: unknown): error is ClientError {
   return typeof status === 'number' && Number.isInteger(status) && status >= 400 && status < 500
 }
 
-const MAX_DETAIL_LENGTH = 1024
+export const MAX_DETAIL_LENGTH = 1024
 
 /**
  * `detail` defaults to the standard detail for `code`. If the code has no standard detail, the code's title is used.

@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { CooldownError } from '../../../src/backend/matches/errors.ts'
 import { DeadlineExceededError } from '../../../src/base/errors.ts'
+import { isCurrentMember } from '../../../src/backend/matches/roster.ts'
 import { ALLOCATOR, createCluster, player } from './cluster.ts'
 
 type Cluster = ReturnType<typeof createCluster>
@@ -82,7 +83,7 @@ describe('an attacker', () => {
       await put(`honest-${index}`)
       await advance(500)
       const { match, status } = await get('eve')
-      if (match && status === 'matched' && !match.left.includes('eve')) {
+      if (match && status === 'matched' && isCurrentMember(match, 'eve')) {
         await matchOf(match.matchId).leave('eve')
         spoiled++
       }

@@ -9,12 +9,15 @@ import {
   UNAVAILABLE,
 } from './operation-helpers.ts'
 import {
+  backfillRequest,
   cancelQuery,
   ticketQuery,
   endRequest,
   leaveRequest,
   matchParams,
+  moveRequest,
   readyRequest,
+  startMatchRequest,
   stateRequest,
   ticketRequest,
   unreachableRequest,
@@ -52,26 +55,34 @@ const MATCH_RESPONSES = {
 }
 
 const SUPERSEDED = problemResponse('The game server must stop (`superseded`).')
-const HOST_ROUTE = { ...MATCH_ROUTE, method: 'post', roles: [], acceptsServerToken: true } as const
+const SERVER_ROUTE = { ...MATCH_ROUTE, method: 'post', roles: [], acceptsServerToken: true } as const
+
+const RULES_ERRORS = {
+  422: problemResponse('The rules returned an error, which is in `detail` (`illegal_move`).'),
+  500: problemResponse(
+    'The rules threw an error or returned an invalid value, and nothing changed (`rules_failed`).',
+  ),
+}
 
 const WRITERS =
-  'In shared-state mode, any remaining member can call this. In game-server mode, the current game server calls it with its `server_token`, retries on 503, and must stop on `superseded`.'
+  'In shared-state mode, any remaining member can call this. With rules, players cannot. In game-server mode, the current game server calls it with its `server_token`, retries on 503, and must stop on `superseded`.'
 
 export const MATCH_OPERATIONS: readonly Operation[] = [
   {
     ...TICKET_ROUTE,
     method: 'put',
     operationId: 'createTicket',
-    summary: 'Enter a matchmaking queue',
+    summary: 'Enter a matchmaking queue, or create or join a lobby',
     description:
-      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets.',
+      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. An attempt to join a lobby counts as ten requests against the rate limit.',
     requestBody: jsonBody(ticketRequest),
     responses: {
       201: jsonResponse('The ticket. A retry returns its current state.', ticketResponse),
       ...BODY_ERRORS,
       400: INVALID_TICKET,
+      404: problemResponse('No lobby has this code in this queue and pool (`lobby_not_found`).'),
       409: problemResponse(
-        'The player is already waiting or playing (`ticket_open`), or `number` belongs to another ticket (`ticket_number_used`).',
+        'The player is already waiting or playing (`ticket_open`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`).',
         ticketProblem,
       ),
       429: retryableResponse(
@@ -106,7 +117,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       400: INVALID_TICKET,
       404: NO_TICKET,
       409: problemResponse(
-        'The match has started (`already_matched`), `number` belongs to an earlier ticket (`ticket_number_used`), or the previous ticket is still open (`ticket_open`).',
+        'The player is in a match or a lobby (`already_matched`), `number` belongs to an earlier ticket (`ticket_number_used`), or the previous ticket is still open (`ticket_open`).',
         ticketProblem,
       ),
       503: UNAVAILABLE,
@@ -125,7 +136,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     },
   },
   {
-    ...HOST_ROUTE,
+    ...SERVER_ROUTE,
     path: '/game/matches/{match_id}/ready',
     operationId: 'markServerReady',
     summary: 'Report that the game server has started',
@@ -134,7 +145,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     responses: { ...MATCH_RESPONSES, ...BODY_ERRORS, 409: SUPERSEDED },
   },
   {
-    ...HOST_ROUTE,
+    ...SERVER_ROUTE,
     path: '/game/matches/{match_id}/heartbeat',
     operationId: 'sendMatchHeartbeat',
     summary: 'Report that the game server is alive',
@@ -169,7 +180,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       ...MATCH_RESPONSES,
       ...BODY_ERRORS,
       409: problemResponse(
-        'The state has changed (`version_conflict`), the outcome of this `update_id` is no longer stored (`version_too_old`), the match has ended (`match_ended`), or the game server must stop (`superseded`).',
+        'The state has changed (`version_conflict`), the outcome of this `update_id` is no longer stored (`version_too_old`), the match is not running (`match_not_started`, `match_ended`), or the game server must stop (`superseded`).',
         stateProblem,
       ),
       429: retryableResponse(
@@ -190,7 +201,68 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     responses: {
       ...MATCH_RESPONSES,
       ...BODY_ERRORS,
-      409: SUPERSEDED,
+      409: problemResponse(
+        'The match has not started (`match_not_started`), or the game server must stop (`superseded`).',
+      ),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/moves',
+    roles: ['player', 'operator'],
+    operationId: 'sendMove',
+    summary: 'Make a move in a match with rules',
+    description:
+      'The rules apply the move to the current state. The response has the player’s view of the new state.',
+    requestBody: jsonBody(moveRequest),
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The match is not running (`match_not_started`, `match_ended`), or the outcome of this `update_id` is no longer stored (`version_too_old`).',
+        stateProblem,
+      ),
+      ...RULES_ERRORS,
+      429: retryableResponse('The player exceeded the rate limit, or their share of five moves per second.'),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/start',
+    roles: ['player', 'operator'],
+    operationId: 'startLobby',
+    summary: 'Start a lobby’s match',
+    description:
+      'Only the host or an operator can call this. Safe to retry. If no game server can be allocated, the match becomes a lobby again and has a `start_error`.',
+    requestBody: { ...jsonBody(startMatchRequest), required: false },
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The lobby has fewer than `min_players` (`not_enough_players`), or has ended (`lobby_closed`).',
+      ),
+      ...RULES_ERRORS,
+      429: retryableResponse('The host exceeded the rate limit, or started too many matches (`cooldown`).'),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'put',
+    path: '/game/matches/{match_id}/backfill',
+    roles: ['player', 'operator'],
+    acceptsServerToken: true,
+    operationId: 'setBackfill',
+    summary: 'Open or close a running match’s free seats',
+    description: `The matcher fills the free seats from the queue, and a private match’s code works again. ${WRITERS}`,
+    requestBody: jsonBody(backfillRequest),
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The match is not running (`match_not_started`, `match_ended`), or the game server must stop (`superseded`).',
+      ),
     },
   },
   {
@@ -200,9 +272,9 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     roles: ['player', 'game-server', 'operator'],
     acceptsServerToken: true,
     operationId: 'leaveMatch',
-    summary: 'Leave a match permanently',
+    summary: 'Leave a match, or remove a member',
     description:
-      'The match ends when its last member leaves, but a game server has 30 more seconds to send the result. Safe to retry.',
+      'The match ends when its last member leaves, but a game server has 30 more seconds to send the result. The game server can remove any member, and so can the host of a lobby that has not started. Safe to retry.',
     requestBody: { ...jsonBody(leaveRequest), required: false },
     responses: { ...MATCH_RESPONSES, ...BODY_ERRORS, 409: SUPERSEDED },
   },

@@ -1,11 +1,16 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
-import { MAX_MATCH_PLAYERS, MAX_SERVER_BYTES, MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../../matches/queue.ts'
+import { parseCode } from '../../matches/lobbies/codes.ts'
+import {
+  MAX_MATCH_PLAYERS,
+  MAX_SERVER_BYTES,
+  MAX_SKILL,
+  MAX_STATE_BYTES,
+  MAX_TICKET_DATA_BYTES,
+} from '../../matches/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
-/** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
-export const MAX_STATE_BYTES = 16 * 1024
 const MAX_NAME_LENGTH = 64
 
 function integer(min: number, max = Number.MAX_SAFE_INTEGER) {
@@ -45,7 +50,20 @@ const NUMBER_DESCRIPTION =
 
 export const ticketRequest = z
   .strictObject({
-    queue: name.meta({ description: 'A queue in the MATCH_QUEUES file.', example: 'duel' }),
+    queue: name.optional().meta({
+      description: 'A queue in the MATCH_QUEUES file. It is required unless `lobby` is a code.',
+      example: 'duel',
+    }),
+    lobby: name
+      .transform((value) => (value === 'new' ? value : (parseCode(value) ?? '')))
+      .refine((value) => value !== '', 'must be "new" or a code of eight characters, such as K7Q2-9XMA')
+      .optional()
+      .meta({
+        description: '`new` creates a lobby, and a code joins one. Case and hyphens are ignored in a code.',
+      }),
+    team: integer(0, MAX_MATCH_PLAYERS - 1)
+      .optional()
+      .meta({ description: 'The index of a team in the lobby. It defaults to the smallest team.' }),
     number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
     skill: integer(0, MAX_SKILL).default(0).meta({ example: 1500 }),
     pool: name.default('').meta({ description: 'Tickets match only within the same pool.', example: '' }),
@@ -63,7 +81,7 @@ export const ticketRequest = z
     data: smallJson(MAX_TICKET_DATA_BYTES)
       .optional()
       .meta({
-        description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes. The allocator and the webhook receive it, but other players do not.`,
+        description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes. The rules, the allocator and the webhook receive it, but other players do not.`,
       }),
   })
   .meta({ id: 'TicketRequest' })
@@ -89,17 +107,19 @@ export const cancelQuery = z.strictObject({
 
 export const matchParams = z.object({ match_id: sessionIdInput })
 
+const updateId = name
+  .refine((value) => value !== '', 'must not be empty')
+  .optional()
+  .meta({
+    minLength: 1,
+    description: 'A random ID that makes the request safe to retry. Use a new ID for each change.',
+  })
+
 export const stateRequest = z
   .strictObject({
     state_version: integer(0).meta({ description: 'The version that the new state is based on.' }),
     state: stateValue,
-    update_id: name
-      .refine((value) => value !== '', 'must not be empty')
-      .optional()
-      .meta({
-        minLength: 1,
-        description: 'A random ID that makes the request safe to retry. Use a new ID for each new state.',
-      }),
+    update_id: updateId,
   })
   .meta({ id: 'StateRequest' })
 
@@ -119,7 +139,36 @@ const memberId = userId.optional().meta({
   description: 'The member that the request is for. It defaults to the user in a player token.',
 })
 
-export const leaveRequest = z.strictObject({ user_id: memberId }).meta({ id: 'LeaveRequest' })
+export const leaveRequest = z
+  .strictObject({
+    user_id: memberId,
+    removed_by: userId.optional().meta({
+      description: 'The host who removes the member from a lobby. It defaults to the user in a player token.',
+    }),
+  })
+  .meta({ id: 'LeaveRequest' })
+
+export const startMatchRequest = z.strictObject({ user_id: memberId }).meta({ id: 'StartMatchRequest' })
+
+export const moveRequest = z
+  .strictObject({
+    move: stateValue,
+    state_version: integer(0).meta({
+      description:
+        'The version that the player had when the move was first sent. The move applies to the current state.',
+    }),
+    update_id: updateId,
+    user_id: memberId,
+  })
+  .meta({ id: 'MoveRequest' })
+
+export const backfillRequest = z
+  .strictObject({
+    open: z
+      .boolean('must be true or false')
+      .meta({ description: 'Whether new players can take the free seats.' }),
+  })
+  .meta({ id: 'BackfillRequest' })
 
 export const unreachableRequest = z
   .strictObject({

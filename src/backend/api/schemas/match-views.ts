@@ -1,12 +1,22 @@
 import { SerializedJson } from '../../../base/serialized-json.ts'
-import { currentEpoch, currentRegion, hasStarted, type Match } from '../../matches/match.ts'
+import { currentEpoch, currentRegion, type Match } from '../../matches/match.ts'
+import {
+  currentMembers,
+  departedUserIds,
+  findHost,
+  findMember,
+  groupByTeam,
+  isCurrentMember,
+  participants,
+} from '../../matches/roster.ts'
+import type { ViewState } from '../../matches/rules/rules-engine.ts'
 import type { TicketState } from '../../matches/ticket.ts'
 import { joinToken } from '../../matches/hosting/tokens.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
-/** Returns a player's view of their ticket. The view includes the match after the match has started. */
-export function ticketView({ ticket, match, status }: TicketState, hasJoinToken = true) {
+/** Returns a player's view of their ticket. The view includes the match once the player is in it. */
+export function ticketView({ ticket, match, status }: TicketState, viewState: ViewState, hasSecrets = true) {
   return {
     number: ticket.number,
     version: ticket.version,
@@ -15,45 +25,67 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
     ...(ticket.request?.party && { party_size: ticket.request.party.size }),
     ...(ticket.isFromBackend && { from_backend: true }),
     ...(match &&
-      hasStarted(match) && { match: memberMatchView(match, hasJoinToken ? ticket.userId : undefined) }),
+      status === 'matched' && {
+        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewState),
+      }),
   }
 }
 
-/** Returns a player's view of a match. In game-server mode, the view has a join token instead of the state. */
-export function memberMatchView(match: Match, userId: string | undefined) {
-  const { hosting, status, left } = match
-  if (!hosting) return { ...matchSummary(match), ...stateView(match) }
-  const epoch = currentEpoch(match)
-  const isWaitingForCapacity = hosting.wait && hosting.wait.rounds > 0 && hosting.wait.step !== 'starting'
-  const canJoin = status === 'running' && userId !== undefined && !left.includes(userId)
+/** Returns a player's view of a match. Without a player, the view has neither a join token nor a state that rules hide. */
+export function memberMatchView(match: Match, userId: string | undefined, viewState: ViewState) {
+  const { hosting, status } = match
+  const canJoin = hosting && status === 'running' && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
-    epoch,
-    ...(status === 'placing' && { waiting_for: isWaitingForCapacity ? 'capacity' : 'server' }),
-    ...(status === 'running' &&
-      hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
-    ...(canJoin && { join_token: joinToken(hosting.secret, epoch, userId) }),
+    ...hostingView(match),
+    ...stateView(match, viewState(match, userId)),
+    ...(canJoin && { join_token: joinToken(hosting.secret, currentEpoch(match), userId) }),
+    ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
   }
 }
 
-/** Returns the view for game servers and operators. The view has the state and the epochs, but no tokens. */
-export function fullMatchView(match: Match) {
-  return { ...publicMatchView(match), ...stateView(match), webhook: match.webhook }
+/** Returns the view for the match's current game server, which needs the join tokens of players who join later. */
+export function serverMatchView(match: Match) {
+  const members = currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
+    user_id: userId,
+    team,
+    skill,
+    data: new SerializedJson(dataJson),
+    join_token: match.hosting && joinToken(match.hosting.secret, currentEpoch(match), userId),
+  }))
+  return { ...fullMatchView(match), members }
 }
 
-/** Returns the view for unauthenticated callers. The view omits tokens and any state that a game server saved. */
-export function publicMatchView(match: Match) {
+/** Returns the view for the studio's backend and for operators. The view has the state and the epochs, but no tokens. */
+export function fullMatchView(match: Match) {
+  return { ...publicMatchView(match, () => match.stateJson), webhook: match.webhook }
+}
+
+/** Returns the view for unauthenticated callers. The view omits tokens, and has only a state that every member can see. */
+export function publicMatchView(match: Match, viewState: ViewState) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated, number }) => ({
     epoch: number,
     region,
     began_at: new Date(beganAtMs).toISOString(),
     allocated: isAllocated,
   }))
-  return { ...memberMatchView(match, undefined), ...(epochs && { epochs }) }
+  return { ...memberMatchView(match, undefined, viewState), ...(epochs && { epochs }) }
 }
 
-export function stateView({ stateVersion, stateJson }: Match) {
-  return { state_version: stateVersion, state: new SerializedJson(stateJson) }
+export function stateView({ stateVersion }: Match, stateJson: string | undefined) {
+  return stateJson !== undefined && { state_version: stateVersion, state: new SerializedJson(stateJson) }
+}
+
+function hostingView(match: Match) {
+  const { hosting, status } = match
+  if (!hosting) return undefined
+  const isWaitingForCapacity = hosting.wait && hosting.wait.rounds > 0 && hosting.wait.step !== 'starting'
+  return {
+    epoch: currentEpoch(match),
+    ...(status === 'placing' && { waiting_for: isWaitingForCapacity ? 'capacity' : 'server' }),
+    ...(status === 'running' &&
+      hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
+  }
 }
 
 /** Returns the fields that every caller can see. */
@@ -63,8 +95,7 @@ export function matchSummary(match: Match) {
     version,
     status,
     queue,
-    teams,
-    left,
+    lobby,
     startedAtMs,
     endedAtMs,
     endReason,
@@ -76,8 +107,11 @@ export function matchSummary(match: Match) {
     status,
     queue,
     region: currentRegion(match),
-    teams: teams.map((team) => team.map(({ userId }) => userId)),
-    left,
+    teams: groupByTeam(match, participants(match)).map((team) => team.map(({ userId }) => userId)),
+    left: departedUserIds(match),
+    private: lobby !== undefined,
+    ...(lobby && { code: lobby.code, host: findHost(match)?.userId, start_error: lobby.startError }),
+    backfill: match.backfill ?? false,
     ...(startedAtMs !== undefined && { started_at: new Date(startedAtMs).toISOString() }),
     ...(endedAtMs !== undefined && { ended_at: new Date(endedAtMs).toISOString() }),
     ...(status === 'ended' && { end_reason: endReason, result: new SerializedJson(resultJson) }),

@@ -6,27 +6,51 @@ import { regionName, timestamp, userId } from './session.ts'
 const stateFields = {
   state_version: z.int().min(0).meta({ description: 'The number of times that the state has changed.' }),
   state: z.unknown().meta({
-    description: 'Any JSON value, initially `null`. In game-server mode, players do not receive the state.',
+    description:
+      'Any JSON value, initially `null`. With rules, a player receives only their view of it. In game-server mode, and after leaving, players receive no state.',
   }),
 }
 
 const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost']).meta({
   description:
-    '`finished`: a member, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`. `server_lost`: no game server could take over.',
+    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. `server_lost`: no game server could take over.',
+})
+
+const member = z.object({
+  user_id: userId,
+  skill: z.int(),
+  data: z.unknown().meta({ description: 'The `data` of the member’s ticket, or `null`.' }),
 })
 
 export const matchResponse = z
   .strictObject({
     match_id: z.string().meta({ format: 'uuid' }),
     version: z.int().meta({ description: 'Increases with every change to the match.' }),
-    status: z.enum(['placing', 'running', 'ended', 'void']).meta({
+    status: z.enum(['lobby', 'placing', 'running', 'ended', 'void']).meta({
       description:
-        '`placing`: the match is waiting for a game server. `void`: the match never started, so players cannot see it.',
+        '`lobby`: the host has not started the match. `placing`: the match is waiting for a game server. `void`: the match never started, so players cannot see it.',
     }),
     queue: z.string(),
     region: z.string().meta({ example: 'eu' }),
-    teams: z.array(z.array(userId)),
-    left: z.array(userId).meta({ description: 'The members who have left the match.' }),
+    teams: z.array(z.array(userId)).meta({ description: 'Includes the members who left after the start.' }),
+    left: z.array(userId).meta({ description: 'The members who left after the start.' }),
+    removed: z.literal(true).optional().meta({
+      description:
+        'Present if the host, the rules or the game server removed the player who receives this match.',
+    }),
+    private: z.boolean().meta({ description: 'True if the match began as a lobby.' }),
+    code: z.string().optional().meta({ description: 'The code of a private match.', example: 'K7Q2-9XMA' }),
+    host: userId.optional().meta({ description: 'The longest-standing member of a private match.' }),
+    start_error: z.enum(['no_capacity', 'rejected', 'allocation_failed', 'member_left']).optional().meta({
+      description: 'Why the match became a lobby again after its last start.',
+    }),
+    backfill: z
+      .boolean()
+      .meta({ description: 'True if new players can take the free seats of the running match.' }),
+    members: z
+      .array(member.extend({ team: z.int(), join_token: z.string() }).strict())
+      .optional()
+      .meta({ description: 'The current members. Sent only to the current game server.' }),
     started_at: timestamp.optional(),
     ended_at: timestamp.optional(),
     waiting_for: z.enum(['server', 'capacity']).optional().meta({
@@ -74,11 +98,6 @@ export const matchListResponse = z
   })
   .meta({ id: 'MatchList' })
 
-const member = z.object({
-  user_id: userId,
-  skill: z.int(),
-  data: z.unknown().meta({ description: 'The `data` of the member’s ticket, or `null`.' }),
-})
 const matchFields = {
   match_id: matchResponse.shape.match_id,
   queue: z.string(),
@@ -105,6 +124,7 @@ export const matchEndedEvent = z
     timestamp,
     data: z.object({
       ...matchFields,
+      private: matchResponse.shape.private,
       started_at: timestamp,
       ended_at: timestamp,
       end_reason: endReason,
@@ -123,7 +143,8 @@ export const ticketResponse = z
       .meta({ description: 'The ticket’s sequence number. A player’s first ticket is number 1.' }),
     version: z.int().meta({ format: 'int64', description: 'Increases with every change to the ticket.' }),
     status: z.enum(['waiting', 'matched', 'canceled', 'timed_out', 'rejected']).meta({
-      description: '`rejected`: the allocator responded with 400 or 422.',
+      description:
+        '`rejected`: the allocator responded with 400 or 422, or the rules failed to start the match.',
     }),
     queue: z
       .string()

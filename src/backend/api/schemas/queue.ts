@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { timestamp } from './session.ts'
 import { MAX_RECENT_MATCHES, type QueueOverview, WINDOW_MINUTES } from '../../matches/queue-report.ts'
+import { QUEUE_MODES } from '../../matches/queue.ts'
 import type { MeshMember } from '../../regions/discovery/mesh-port.ts'
 
 const count = z.int().min(0)
@@ -9,7 +10,7 @@ const server = z.strictObject({ name: z.string(), region: z.string().optional() 
 
 const queue = z.strictObject({
   queue: z.string(),
-  mode: z.enum(['shared_state', 'game_server']),
+  mode: z.enum(QUEUE_MODES),
   matcher: server.nullable().describe('The server that matches the tickets. Null if none is available.'),
   waiting: count.nullable().describe('The size of the queue. Null if the matcher did not respond.'),
   oldest_wait_ms: count.nullable().describe('The age of the oldest waiting ticket, if there is one.'),
@@ -50,9 +51,9 @@ export function queueListView({ queues, matches, unresponsive }: QueueOverview):
     ...(descriptor && { region: descriptor.region }),
   })
   return {
-    queues: queues.map(({ name, hasAllocator, matcher, size, totals }) => ({
+    queues: queues.map(({ name, mode, matcher, size, totals }) => ({
       queue: name,
-      mode: hasAllocator ? 'game_server' : 'shared_state',
+      mode,
       matcher: matcher ? serverView(matcher) : null,
       waiting: size?.waiting ?? null,
       oldest_wait_ms: size?.waiting ? Math.round(size.oldestWaitMs) : null,

@@ -1,14 +1,16 @@
 import {
+  cancelStart,
   closeMatch,
   currentEpoch,
   currentRegion,
   hasStarted,
   type Hosting,
   type Match,
-  remainingMembers,
+  type StartError,
   type Wait,
 } from '../match.ts'
 import type { Allocation } from '../ports.ts'
+import { currentMembers } from '../roster.ts'
 
 /** The number of consecutive failed allocations after which the match is closed. */
 const MAX_FAILURES = 3
@@ -19,7 +21,7 @@ const RECENT_EPOCHS = 5
 const FIRST_BACKOFF_MS = 1_000
 export const MAX_ROUND_BACKOFF_MS = 4_000
 
-export const NEW_WAIT: Wait = { step: 'calling', waitedMs: 0, failures: 0, rounds: 0, tried: [] }
+const NEW_WAIT: Wait = { step: 'calling', waitedMs: 0, failures: 0, rounds: 0, tried: [] }
 
 /** `timer` means that the current step has taken all the time that it may take. */
 export type WaitEvent = Allocation | { readonly kind: 'failed' | 'timer' }
@@ -56,9 +58,15 @@ export function isRunningEpoch(match: Match, epoch: number): boolean {
   return match.status === 'running' && currentEpoch(match) === epoch
 }
 
+/** Begins the wait for a match's first game server. A lobby that starts again continues with its next epoch. */
+export function beginHosting(match: Match, secret: string, nowMs: number): Match {
+  const hosting = match.hosting ?? { secret, epochs: [] }
+  return beginEpoch({ ...match, hosting }, NEW_WAIT, match.regions, nowMs)
+}
+
 /** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
 export function failOver(match: Match, available: readonly string[], nowMs: number): Match {
-  if (remainingMembers(match).length === 0) return closeMatch(match, 'abandoned', nowMs)
+  if (currentMembers(match).length === 0) return closeMatch(match, 'abandoned', nowMs)
   const serversUsed = match.hosting?.epochs.filter(({ isAllocated }) => isAllocated).length ?? 0
   if (serversUsed > MAX_FAILOVERS) return closeMatch(match, 'server_lost', nowMs)
   return beginEpoch(match, NEW_WAIT, available, nowMs)
@@ -66,18 +74,19 @@ export function failOver(match: Match, available: readonly string[], nowMs: numb
 
 /**
  * Moves a match that is waiting for a game server to its next step. The match tries the regions in rounds. If a round
- * ends and any region had no capacity, a running match backs off before the next round, and a new match becomes void.
+ * ends and any region had no capacity, a running match backs off before the next round, and a new match gives up.
  */
 export function advanceWait(match: PlacingMatch, event: WaitEvent, context: WaitContext): Match {
   const { available, limitMs, elapsedMs, jitter, nowMs } = context
   const { step, waitedMs, failures, rounds, tried, retryAfterMs } = match.hosting.wait
   const current = { ...match.hosting.wait, waitedMs: waitedMs + Math.ceil(elapsedMs) }
   const remainingMs = Math.max(0, limitMs - current.waitedMs)
-  const giveUp = () => closeMatch(match, 'server_lost', nowMs)
+  const giveUp = (reason: StartError = 'allocation_failed') =>
+    hasStarted(match) ? closeMatch(match, 'server_lost', nowMs) : cancelStart(match, reason)
 
   if (event.kind === 'ready') return markEpochRunning(match, JSON.stringify(event.server), nowMs)
   if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
-  if (event.kind === 'rejected' && !hasStarted(match)) return { ...giveUp(), isRejected: true }
+  if (event.kind === 'rejected' && !hasStarted(match)) return giveUp('rejected')
   if (step === 'starting') return giveUp()
   if (step === 'backing-off')
     return beginEpoch(match, { ...NEW_WAIT, waitedMs: current.waitedMs, rounds }, available, nowMs)
@@ -94,7 +103,7 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
   if (wait.failures >= MAX_FAILURES || (isUnknown && remainingMs === 0)) return giveUp()
   if (wait.retryAfterMs === undefined || available.some((region) => !wait.tried.includes(region)))
     return beginEpoch(match, wait, available, nowMs)
-  if (!hasStarted(match) || remainingMs === 0) return giveUp()
+  if (!hasStarted(match) || remainingMs === 0) return giveUp('no_capacity')
   const backoffMs = (Math.min(MAX_ROUND_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** rounds) * (1 + jitter)) / 2
   const stepMs = Math.min(remainingMs, Math.ceil(wait.retryAfterMs + backoffMs))
   return withWait(match, { ...wait, step: 'backing-off', stepMs, rounds: rounds + 1 })

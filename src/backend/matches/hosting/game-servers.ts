@@ -8,6 +8,7 @@ import type { MatchRows } from '../match-rows.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match } from '../match.ts'
 import type { AllocationRequest, Allocator, AllocatorOutcome, MatchMetrics } from '../ports.ts'
 import type { Queues } from '../queue.ts'
+import { groupByTeam } from '../roster.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { advanceWait, failOver, isPlacing, isRunningEpoch, isSameStep, type WaitEvent } from './epochs.ts'
 import { FullPools } from './full-pools.ts'
@@ -47,6 +48,12 @@ export class GameServers {
   /** Returns the regions in which the queue can start a match. The list is empty while its allocator is failing everywhere. */
   usableRegions(queue: string): readonly string[] {
     return this.#breakers.filter(queue, this.#deps.regions())
+  }
+
+  /** Like `usableRegions`, but returns all available regions instead of an empty list. */
+  regionsFor(queue: string): readonly string[] {
+    const usable = this.usableRegions(queue)
+    return usable.length > 0 ? usable : this.#deps.regions()
   }
 
   /** Returns true while new matches in the pool are backing off. */
@@ -123,13 +130,11 @@ export class GameServers {
   }
 
   #availableRegions(match: Match): readonly string[] {
-    const { queues, regions } = this.#deps
     // If this server has no allocator for the queue, every allocation attempt would fail and the match would end.
     // Reject the request instead, because during a rollout another server may have the allocator.
-    if (hasStarted(match) && queues.get(match.queue)?.allocator === undefined)
+    if (hasStarted(match) && this.#deps.queues.get(match.queue)?.allocator === undefined)
       throw new MatchRejectedError('match_not_running', noAllocatorMessage(match))
-    const working = this.#breakers.filter(match.queue, regions())
-    return working.length > 0 ? working : regions()
+    return this.regionsFor(match.queue)
   }
 
   async #callAllocator(match: Match, secret: string): Promise<WaitEvent> {
@@ -180,9 +185,9 @@ function allocationRequest(match: Match, secret: string, tokenKey: string): Allo
     queue: match.queue,
     pool: match.pool,
     region: currentRegion(match),
-    teams: match.teams.map((team) =>
+    teams: groupByTeam(match, match.members).map((team) =>
       team
-        .filter(({ userId }) => !match.left.includes(userId))
+        .filter(({ departure }) => !departure)
         .map(({ userId, skill, dataJson = 'null' }) => ({
           user_id: userId,
           skill,

@@ -1,4 +1,4 @@
-import type { Queue } from '../queue.ts'
+import type { Queue, WideningLimit } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
 import { forEach, type Pausable } from './pausable.ts'
 
@@ -56,7 +56,7 @@ export function* toGroups(
   return groups
 }
 
-function toGroup(
+export function toGroup(
   id: number,
   offers: readonly Offer[],
   poolId: number,
@@ -93,7 +93,30 @@ function playerLatencies({ request }: Offer, queue: Queue, regions: readonly str
   return measured.map((ms) => ms ?? fallbackMs)
 }
 
+export function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { widenMs }: Queue): number {
+  return waitedMs >= widenMs ? to : from + ((to - from) * waitedMs) / widenMs
+}
+
+/** A group can always play in its nearest region, even if the latency exceeds the limit. */
+export function acceptableLatencyMs({ latenciesMs }: Group, limitMs: number): number {
+  return Math.max(limitMs, Math.min(...latenciesMs))
+}
+
+/** Sorts the regions by the highest latency of any group, lowest first. */
+export function rankRegions(groups: readonly Group[], regions: readonly string[]): string[] {
+  const worstMs = (region: number) =>
+    Math.max(0, ...groups.map(({ latenciesMs }) => latenciesMs[region] ?? 0))
+  // Break ties by total latency. Otherwise, all regions would tie if one player had the same high latency to every
+  // region.
+  const totalMs = (region: number) =>
+    groups.reduce((sum, { latenciesMs }) => sum + (latenciesMs[region] ?? 0), 0)
+  return regions
+    .map((name, region) => ({ name, region, ms: worstMs(region) }))
+    .sort((a, b) => a.ms - b.ms || totalMs(a.region) - totalMs(b.region))
+    .map(({ name }) => name)
+}
+
 /** Returns the higher of the two latencies for each region. */
-export function highestLatencies(a: readonly number[], b: readonly number[]): readonly number[] {
+function highestLatencies(a: readonly number[], b: readonly number[]): readonly number[] {
   return a.map((ms, region) => Math.max(ms, b[region] ?? 0))
 }

@@ -1,6 +1,6 @@
-import type { Queue, WideningLimit } from '../queue.ts'
+import type { Queue } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
-import { type Group, highestLatencies, toGroups } from './groups.ts'
+import { currentLimit, type Group, rankRegions, toGroups } from './groups.ts'
 import { largestFirst, Lineup } from './lineup.ts'
 import { forEach, type Pausable, sortBy } from './pausable.ts'
 import type { Proposal } from './proposal.ts'
@@ -123,21 +123,9 @@ function searchRegion(entry: Entry, queue: Queue): Lineup {
   return packed.players > nearest.players ? packed : nearest
 }
 
-function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { widenMs }: Queue): number {
-  return waitedMs >= widenMs ? to : from + ((to - from) * waitedMs) / widenMs
-}
-
 function toProposal(lineup: Lineup, regions: readonly string[]): Proposal {
-  const worstMs = lineup.groups.map(({ latenciesMs }) => latenciesMs).reduce(highestLatencies)
-  // Break ties by total latency. Otherwise, all regions would tie if one player had the same high latency to every
-  // region.
-  const totalMs = (region: number) =>
-    lineup.groups.reduce((sum, { latenciesMs }) => sum + (latenciesMs[region] ?? 0), 0)
   return {
     teams: lineup.balancedTeams().map((team) => team.flatMap(({ offers }) => offers)),
-    regions: regions
-      .map((name, region) => ({ name, region, ms: worstMs[region] ?? 0 }))
-      .sort((a, b) => a.ms - b.ms || totalMs(a.region) - totalMs(b.region))
-      .map(({ name }) => name),
+    regions: rankRegions(lineup.groups, regions),
   }
 }

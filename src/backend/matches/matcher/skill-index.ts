@@ -1,4 +1,4 @@
-import type { Group } from './groups.ts'
+import { acceptableLatencyMs, type Group } from './groups.ts'
 
 /** A group's position in the list for one region. */
 export interface Entry {
@@ -26,8 +26,7 @@ export class SkillIndex {
   add(group: Group, latencyLimitMs: number): void {
     const tails = this.#tails.get(group.poolId) ?? []
     this.#tails.set(group.poolId, tails)
-    // A group can always play in its nearest region, even if the latency exceeds the limit.
-    const limitMs = Math.max(latencyLimitMs, Math.min(...group.latenciesMs))
+    const limitMs = acceptableLatencyMs(group, latencyLimitMs)
     const entries: Entry[] = []
     group.latenciesMs.forEach((ms, region) => {
       if (ms > limitMs) return

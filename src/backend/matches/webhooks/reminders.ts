@@ -48,7 +48,8 @@ export function addReminder(
 /** Returns the time of the reminder that must be stored before `next` is written, if any. */
 export function reminderBefore(previous: Match | undefined, next: Match): number | undefined {
   if (next.webhook !== 'pending') return undefined
-  if (isActive(next)) return next.expiresAtMs === previous?.expiresAtMs ? undefined : next.expiresAtMs
+  const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs === next.expiresAtMs
+  if (isActive(next)) return hasReminder ? undefined : next.expiresAtMs
   const { endedAtMs = Infinity } = next
   return endedAtMs < next.expiresAtMs ? endedAtMs + AFTER_END_MS : undefined
 }

@@ -7,6 +7,7 @@ import type { MatchRows } from '../match-rows.ts'
 import { currentRegion, type Match } from '../match.ts'
 import type { MatchMetrics, WebhookClient } from '../ports.ts'
 import type { Queues } from '../queue.ts'
+import { departedUserIds, groupByTeam, participants } from '../roster.ts'
 
 /** The timeout is short, because shutdown waits for the deliveries in flight. */
 const DELIVERY_TIMEOUT_MS = 5_000
@@ -100,19 +101,20 @@ function matchEndedJson(match: Match): string {
       match_id: match.matchId,
       queue: match.queue,
       pool: match.pool,
+      private: match.lobby !== undefined,
       region: currentRegion(match),
       started_at: new Date(startedAtMs).toISOString(),
       ended_at: endedAt,
       end_reason: match.endReason,
       result: new SerializedJson(resultJson),
-      teams: match.teams.map((team) =>
+      teams: groupByTeam(match, participants(match)).map((team) =>
         team.map(({ userId, skill, dataJson = 'null' }) => ({
           user_id: userId,
           skill,
           data: new SerializedJson(dataJson),
         })),
       ),
-      left: match.left,
+      left: departedUserIds(match),
     },
   })
 }

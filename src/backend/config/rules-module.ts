@@ -1,0 +1,28 @@
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { types } from 'node:util'
+import { errorMessage, isError } from '../../base/errors.ts'
+import type { Queue } from '../matches/queue.ts'
+
+/** Loads a queue's rules. The module loads synchronously, so it cannot use top-level `await`. */
+export function loadRules(path: string, report: (message: string) => void): Queue['rules'] {
+  try {
+    const digest = createHash('sha256').update(readFileSync(path)).digest('hex')
+    const { reduce, view } = createRequire(import.meta.url)(path)
+    for (const [name, exported] of Object.entries({ reduce, view }))
+      if (typeof exported !== 'function' || types.isAsyncFunction(exported))
+        throw new TypeError(`it must export a synchronous function named ${name}`)
+    return { reduce, view, digest }
+  } catch (error) {
+    report(
+      `the rules module ${path} cannot be loaded: ${errorMessage(error).split('\n')[0]}${findLine(error, path)}`,
+    )
+    return undefined
+  }
+}
+
+function findLine(error: unknown, path: string): string {
+  const [, line] = /^:(\d+)/.exec((isError(error) && error.stack?.split(path)[1]) || '') ?? []
+  return line === undefined ? '' : ` (line ${line})`
+}

@@ -1,0 +1,115 @@
+import type { RequestContext } from '../../../base/request-context.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { MatchRejectedError } from '../errors.ts'
+import type { GameServers } from '../hosting/game-servers.ts'
+import { type Actor, checkHost, checkReader } from '../match-access.ts'
+import type { Attempt, MatchRows } from '../match-rows.ts'
+import type { MatchStarter } from '../match-starter.ts'
+import { hasStarted, isActive, type Match } from '../match.ts'
+import { rankRegions, toGroup } from '../matcher/groups.ts'
+import type { Queue, Queues } from '../queue.ts'
+import { currentMembers, findHost, toMember } from '../roster.ts'
+import type { RulesEngine } from '../rules/rules-engine.ts'
+import { claimTicket } from '../ticket-commands.ts'
+import { claimStatus, type Offer, type Ticket, ticketState, type TicketState } from '../ticket.ts'
+import { createCode, lobbyMatchId } from './codes.ts'
+import { admit, chargeHost, checkLobby, checkPlayerCount, openLobby } from './lobby.ts'
+
+export interface LobbyServiceDeps {
+  readonly queues: Queues
+  readonly rows: MatchRows
+  readonly starter: Pick<MatchStarter, 'activate'>
+  readonly gameServers: Pick<GameServers, 'allocate' | 'regionsFor'>
+  readonly rules: Pick<RulesEngine, 'join'>
+  readonly runtime: Runtime
+}
+
+/** Seats players in lobbies, and starts lobbies. A lobby ticket follows the same claim protocol as any other ticket. */
+export class LobbyService {
+  readonly #deps: LobbyServiceDeps
+
+  constructor(deps: LobbyServiceDeps) {
+    this.#deps = deps
+  }
+
+  /** Returns the lobby that has the code. Its status and roster can be stale. */
+  async find(code: string, { deadline }: RequestContext): Promise<Match> {
+    const read = (level: 'local' | 'serial') =>
+      this.#deps.rows.read(level, deadline, (attempt) => attempt.readMatch(lobbyMatchId(code)))
+    return checkLobby((await read('local')) ?? (await read('serial')))
+  }
+
+  /** Returns the ticket with a claim on its lobby. Throws if the lobby has no seat for the player. */
+  async claim(attempt: Attempt, ticket: Offer): Promise<Ticket> {
+    const { lobby = 'new' } = ticket.request
+    if (lobby === 'new') {
+      const code = createCode(this.#deps.runtime.newId())
+      return { ...claimTicket(ticket, lobbyMatchId(code), 0), code }
+    }
+    const match = checkLobby(await attempt.readMatch(lobbyMatchId(lobby)))
+    admit(match, ticket)
+    return claimTicket(ticket, match.matchId, match.rosterVersion)
+  }
+
+  /** Seats a waiting lobby ticket, and first claims it again if its claim is void. Throws if there is no seat. */
+  async seat(attempt: Attempt, state: TicketState, queue: Queue): Promise<TicketState> {
+    const { gameServers, rules, runtime } = this.#deps
+    const { ticket, match } = state
+    if (state.status !== 'waiting' || !ticket.request) return state
+    const offer = { ...ticket, request: ticket.request }
+    if (claimStatus(state) === 'void') {
+      await attempt.writeClaim(ticket, await this.claim(attempt, offer))
+      return attempt.restart()
+    }
+    const nowMs = runtime.wallNowMs()
+    if (ticket.code !== undefined) {
+      const lobby = openLobby(ticket.code, offer, queue, gameServers.regionsFor(queue.name), nowMs)
+      return ticketState(ticket, await attempt.writeMatch(undefined, lobby))
+    }
+    // A stale read can return an older roster than the claim expects.
+    if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
+    const member = toMember(offer, ticket.version, admit(match, offer), nowMs)
+    const seated = ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
+    // If the rules did not accept the player, the next attempt finds the match closed.
+    return seated.status === 'matched' ? seated : attempt.restart()
+  }
+
+  /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
+  start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
+    const { queues, rows, starter, gameServers, runtime } = this.#deps
+    return rows.read('serial', deadline, async (attempt) => {
+      const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
+      checkHost(match, actor)
+      if (!isActive(match) && !hasStarted(match))
+        throw new MatchRejectedError('lobby_closed', 'The lobby has ended.')
+      if (match.status !== 'lobby') return match
+      const queue = queues.get(match.queue)
+      if (!queue)
+        throw new MatchRejectedError(
+          'match_not_running',
+          `The queue "${match.queue}" is not in this server's MATCH_QUEUES file.`,
+        )
+      checkPlayerCount(match, queue)
+      const host = actor.kind === 'player' ? findHost(match) : undefined
+      const charged = host
+        ? chargeHost(match, host, await attempt.readTicketRow(host.userId), runtime.wallNowMs())
+        : match
+      const regions = await this.#rankRegions(attempt, match, queue)
+      const started = await attempt.writeMatch(match, starter.activate({ ...charged, regions }, queue))
+      gameServers.allocate(started)
+      return started
+    })
+  }
+
+  /** The latencies come from the members' tickets, which keeps them out of the match row. */
+  async #rankRegions(attempt: Attempt, match: Match, queue: Queue): Promise<string[]> {
+    const regions = this.#deps.gameServers.regionsFor(queue.name)
+    const tickets = await Promise.all(
+      currentMembers(match).map(({ userId }) => attempt.readTicketRow(userId)),
+    )
+    const groups = tickets.flatMap((ticket) =>
+      ticket?.request ? toGroup(0, [{ ...ticket, request: ticket.request }], 0, queue, regions, 0) : [],
+    )
+    return rankRegions(groups, regions)
+  }
+}

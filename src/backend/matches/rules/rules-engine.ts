@@ -1,0 +1,116 @@
+import { errorMessage, isError } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { MatchRejectedError } from '../errors.ts'
+import { closeIfEmpty, hasRules, isActive, leaveMatch, type Match, setBackfill } from '../match.ts'
+import type { Queues } from '../queue.ts'
+import { addMember, isCurrentMember, type Member } from '../roster.ts'
+import { reduce, view } from './reduce.ts'
+import type { MatchEvent, Rules } from './rules.ts'
+
+const TIMER_RETRY_MS = 10_000
+const MAX_REMEMBERED_FAILURES = 1_000
+
+/** Returns the state as JSON, as the player may see it, or undefined if the player may see nothing. */
+export type ViewState = (match: Match, userId: string | undefined) => string | undefined
+
+/**
+ * Sends a match's events to its queue's rules, and decides what happens if the rules fail. `join`, `leave` and `view`
+ * also handle matches without rules.
+ */
+export class RulesEngine {
+  readonly #queues: Queues
+  readonly #log: Logger
+  readonly #loggedFailures = new Set<string>()
+
+  constructor(queues: Queues, log: Logger) {
+    this.#queues = queues
+    this.#log = log
+  }
+
+  /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
+  apply(match: Match, event: MatchEvent, nowMs: number, updateId?: string): Match {
+    const next = this.#run(match, event.type, (rules) => reduce(rules, match, event, nowMs, updateId))
+    return closeIfEmpty(next, nowMs)
+  }
+
+  /**
+   * Seats a whole group or nobody. If the rules do not accept one of the players, backfill stops. Otherwise, the matcher
+   * would propose the same seats in a loop.
+   */
+  join(match: Match, group: readonly Member[]): Match {
+    let next: Match | undefined = group.reduce(addMember, match)
+    for (const { userId, joinedAtMs } of hasRules(match) ? group : [])
+      if (next && isActive(next) && isCurrentMember(next, userId))
+        next = this.#tryApply(next, { type: 'join', userId }, joinedAtMs)
+    return next ?? setBackfill(match, false)
+  }
+
+  /** A player can leave even if the rules fail. */
+  leave(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
+    const left = leaveMatch(match, userId, nowMs, isRemoved)
+    if (left === match) return match
+    const hasEvent = hasRules(left) && isCurrentMember(match, userId)
+    return (hasEvent && this.#tryApply(left, { type: 'leave', userId }, nowMs)) || closeIfEmpty(left, nowMs)
+  }
+
+  /** A timer that fails is postponed in the row, so that no server retries it in a busy loop. */
+  fireTimer(match: Match, nowMs: number): Match {
+    const { status, queue, timerAtMs = Infinity, expiresAtMs } = match
+    if (status !== 'running' || timerAtMs > Math.min(nowMs, expiresAtMs) || !this.#queues.get(queue)?.rules)
+      return match
+    return (
+      this.#tryApply({ ...match, timerAtMs: undefined }, { type: 'timer' }, nowMs) ?? {
+        ...match,
+        version: match.version + 1,
+        timerAtMs: nowMs + TIMER_RETRY_MS,
+      }
+    )
+  }
+
+  readonly view: ViewState = (match, userId) => {
+    if (match.hosting || (userId !== undefined && !isCurrentMember(match, userId))) return undefined
+    if (!hasRules(match)) return match.stateJson
+    return userId === undefined
+      ? undefined
+      : ignoreRejection(() => this.#run(match, 'view', (rules) => view(rules, match, userId)))
+  }
+
+  #tryApply(match: Match, event: MatchEvent, nowMs: number): Match | undefined {
+    return ignoreRejection(() => this.apply(match, event, nowMs))
+  }
+
+  #run<T>(match: Match, step: MatchEvent['type'] | 'view', call: (rules: Rules) => T): T {
+    try {
+      const rules = this.#queues.get(match.queue)?.rules
+      if (!rules) throw new Error(`the queue has no rules in this server's MATCH_QUEUES file`)
+      return call(rules)
+    } catch (error) {
+      // Only a move or a lobby's start has a player who receives the error message.
+      const isReturned = error instanceof MatchRejectedError
+      if (!isReturned || (step !== 'move' && !(step === 'start' && match.lobby)))
+        this.#logFailure(match, step, error)
+      if (isReturned) throw error
+      throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
+    }
+  }
+
+  /** Logs each failure once per state version, so that a player who repeats a move cannot flood the log. */
+  #logFailure({ matchId, queue, stateVersion }: Match, step: string, error: unknown): void {
+    const key = `${matchId} ${stateVersion} ${step}`
+    if (this.#loggedFailures.has(key)) return
+    if (this.#loggedFailures.size >= MAX_REMEMBERED_FAILURES) this.#loggedFailures.clear()
+    this.#loggedFailures.add(key)
+    const stack = isError(error) ? error.stack : undefined
+    this.#log.error('the rules failed', { match_id: matchId, queue, step, error: errorMessage(error), stack })
+  }
+}
+
+/** Returns undefined if the rules fail or return an error. */
+export function ignoreRejection<T>(call: () => T): T | undefined {
+  try {
+    return call()
+  } catch (error) {
+    if (error instanceof MatchRejectedError) return undefined
+    throw error
+  }
+}

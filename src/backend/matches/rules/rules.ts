@@ -1,0 +1,50 @@
+/**
+ * The exports of a rules module. Both functions must be synchronous and must not do I/O. Gamemesh can call them more
+ * than once for the same event, and on any server.
+ */
+export interface Rules<State = unknown, Move = unknown, View = unknown> {
+  /** Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`. */
+  reduce(state: State, event: MatchEvent<Move>, context: RulesContext): RulesOutcome<State>
+  /** Returns the part of the state that a player may see. Players receive nothing else. */
+  view(state: State, userId: string): View
+}
+
+/** A player can send any JSON value as a `move`, so validate it. */
+export type MatchEvent<Move = unknown> =
+  | { readonly type: 'start' | 'timer' }
+  | { readonly type: 'join' | 'leave'; readonly userId: string }
+  | { readonly type: 'move'; readonly userId: string; readonly move: Move }
+
+export interface RulesContext {
+  /** The current members, in the order in which they joined. */
+  readonly players: readonly RulesPlayer[]
+  readonly nowMs: number
+  /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move. */
+  readonly random: () => number
+}
+
+export interface RulesPlayer {
+  readonly userId: string
+  readonly team: number
+  readonly skill: number
+  /** The `data` of the player's ticket, or `null`. */
+  readonly data: unknown
+}
+
+export type RulesOutcome<State = unknown> =
+  | {
+      /** Rejects the move. The player receives this message. */
+      readonly error: string
+    }
+  | {
+      /** Up to 16 KiB of JSON. */
+      readonly state: State
+      /** When the next `timer` event is due. Omit it to keep a pending timer, or return `null` to cancel the timer. */
+      readonly timerAtMs?: number | null | undefined
+      /** Ends the match. Every member receives the result. */
+      readonly result?: unknown
+      /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */
+      readonly remove?: readonly string[] | undefined
+      /** Whether new players can take the free seats. */
+      readonly backfill?: boolean | undefined
+    }

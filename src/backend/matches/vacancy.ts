@@ -1,0 +1,45 @@
+import { z } from 'zod'
+import { fnv1a } from '../../base/rng.ts'
+import { acceptsBackfill, currentRegion, type Match } from './match.ts'
+import { MAX_MATCH_PLAYERS } from './queue.ts'
+import { currentMembers, freeSeats, MAX_MEMBERS } from './roster.ts'
+
+/** The free seats of a running match, as they are offered to the matcher. */
+export const vacancySchema = z.object({
+  matchId: z.string(),
+  version: z.int(),
+  rosterVersion: z.int(),
+  queue: z.string(),
+  pool: z.string(),
+  /** The latency limit applies to the first of these regions that is available. */
+  regions: z.array(z.string()).readonly(),
+  /** One number for each team. */
+  freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)).max(MAX_MATCH_PLAYERS),
+  lowestSkill: z.int(),
+  highestSkill: z.int(),
+  /** Hashes of the user IDs of the members who left. The IDs themselves might not fit in a mesh message. */
+  departed: z.array(z.int()).max(MAX_MEMBERS),
+})
+
+export type Vacancy = z.infer<typeof vacancySchema>
+
+/** Returns undefined unless the match has a seat to offer. */
+export function toVacancy(match: Match | undefined): Vacancy | undefined {
+  if (!match || !acceptsBackfill(match) || match.members.length >= MAX_MEMBERS) return undefined
+  const free = freeSeats(match)
+  if (free.every((seats) => seats === 0)) return undefined
+  const { matchId, version, rosterVersion, queue, pool, members } = match
+  const skills = currentMembers(match).map(({ skill }) => skill)
+  return {
+    matchId,
+    version,
+    rosterVersion,
+    queue,
+    pool,
+    regions: match.hosting ? [currentRegion(match)] : match.regions,
+    freeSeats: free,
+    lowestSkill: Math.min(...skills),
+    highestSkill: Math.max(...skills),
+    departed: members.flatMap(({ userId, departure }) => (departure ? fnv1a(userId) : [])),
+  }
+}
