@@ -8,6 +8,7 @@ import type {
   MatchTable,
   VersionedRow,
 } from '../../../src/backend/matches/ports.ts'
+import { departedUserIds } from '../../../src/backend/matches/roster.ts'
 import type { Ticket } from '../../../src/backend/matches/ticket.ts'
 import { parseReminder } from '../../../src/backend/matches/webhooks/reminders.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
@@ -172,9 +173,10 @@ function withFields(request: SimRequest, fields: object): SimRequest {
 const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !value.closed
 /**
  * Detects a write that voids a claim during a poll, a cancellation or an erasure. The matcher also writes void rows,
- * but the matcher's rows have teams.
+ * but the matcher's rows have members.
  */
-const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.teams.length === 0
+const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.members.length === 0
+const hasDeparture = ({ members }: Match) => members.some(({ departure }) => departure)
 const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
 const PUT_STATE = /^PUT .*\/state$/
 const POST_END = /^POST .*\/end$/
@@ -193,7 +195,7 @@ const TICKET_BUGS = [
   ),
   matchBug('a cancel does not void a placing match', () =>
     onWrite<Match>('matches', ({ value, isInsert }) =>
-      !isInsert && value.status === 'void' && value.left.length > 0 ? Promise.resolve(true) : undefined,
+      !isInsert && value.status === 'void' && hasDeparture(value) ? Promise.resolve(true) : undefined,
     ),
   ),
   matchBug('an abandoned claim is never voided', () =>
@@ -223,9 +225,8 @@ const TICKET_BUGS = [
   }),
   matchBug('a party is split across teams', () =>
     onWrite<Match>('matches', ({ value, isInsert, send }) => {
-      const members = value.teams.flat()
-      const teams = value.teams.map((_team, team) => members.filter((_member, index) => index % 2 === team))
-      return isInsert ? send({ ...value, teams }) : undefined
+      const members = value.members.map((member, index) => ({ ...member, team: index % 2 }))
+      return isInsert ? send({ ...value, members }) : undefined
     }),
   ),
 ]
@@ -243,7 +244,7 @@ const EPOCH_BUGS = [
         value.status === 'running' &&
         value.hosting !== undefined &&
         value.stateVersion === 0 &&
-        value.left.length === 0,
+        !hasDeparture(value),
     ),
   ),
   matchBug('a new epoch gets the state from before the fence', () => {
@@ -412,8 +413,8 @@ const UPDATE_BUGS = [
   matchBug('a leave is acknowledged although its write conflicted', () => {
     const leavers = new Set<string>()
     return onWrite<Match>('matches', ({ value, send }) => {
-      const key = `${value.matchId} ${value.left.join()}`
-      if (value.left.length === 0 || leavers.has(key)) return undefined
+      const key = `${value.matchId} ${departedUserIds(value).join()}`
+      if (!hasDeparture(value) || leavers.has(key)) return undefined
       leavers.add(key)
       return send().then(() => true)
     })

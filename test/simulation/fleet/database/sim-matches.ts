@@ -231,13 +231,17 @@ function ticketStatementName(row: VersionedRow): StatementName {
   return matchId === undefined ? 'create ticket' : 'claim ticket'
 }
 
+function countDepartures({ members = [] }: Partial<Match>): number {
+  return members.filter(({ departure }) => departure).length
+}
+
 function matchStatementName(row: VersionedRow, previous: VersionedRow | undefined): StatementName {
   const next: Match = Object(tryParseJson(row.data))
   if (next.status === 'void') return 'void match'
   if (!previous) return 'insert match'
   const before: Match = Object(tryParseJson(previous.data))
   if (next.webhook !== before.webhook) return 'mark delivered'
-  if (next.left?.length !== before.left?.length) return 'leave match'
+  if (countDepartures(next) !== countDepartures(before)) return 'leave match'
   if (next.stateVersion !== before.stateVersion) return 'write state'
   if (next.status === 'ended') return 'end match'
   if (next.status !== 'placing') return 'run epoch'

@@ -1,11 +1,12 @@
-import {
-  hasStarted,
-  isActive,
-  isMember,
-  type Match,
-  remainingMembers,
-} from '../../../../src/backend/matches/match.ts'
+import { hasStarted, isActive, type Match } from '../../../../src/backend/matches/match.ts'
 import { type AllocationRequest, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
+import {
+  currentMembers,
+  departedUserIds,
+  findMember,
+  groupByTeam,
+  isCurrentMember,
+} from '../../../../src/backend/matches/roster.ts'
 import type { Ticket, TicketStatus } from '../../../../src/backend/matches/ticket.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
@@ -187,15 +188,15 @@ export class MatchHistory {
   }
 
   sawCooldown(userId: string): void {
-    const matches = [...this.matches.values()].filter((match) => isMember(match, userId))
+    const matches = [...this.matches.values()].filter((match) => findMember(match, userId))
     const counted = matches.filter((match) => hasStarted(match) || match.isRejected)
-    if (counted.length < MATCH_BURST && !matches.some(({ left }) => left[0] === userId))
+    if (counted.length < MATCH_BURST && !matches.some((match) => departedUserIds(match)[0] === userId))
       this.fail('a player got a cooldown for no reason', userId)
   }
 
   leaveAcknowledged(matchId: string, userId: string): void {
     const match = this.matches.get(matchId)
-    if (match?.status !== 'ended' && !match?.left.includes(userId))
+    if (match?.status !== 'ended' && (!match || isCurrentMember(match, userId)))
       this.fail('an acknowledged leave was lost', `${matchId}: ${userId}`)
   }
 
@@ -208,7 +209,7 @@ export class MatchHistory {
         `${matchId}: ${result}`,
       )
     if (!isAcknowledged) this.count('result superseded')
-    else if (match && remainingMembers(match).length === 0) this.count('result after the last member left')
+    else if (match && currentMembers(match).length === 0) this.count('result after the last member left')
   }
 
   /** Records whether an update was acknowledged or rejected, as seen by its caller. */
@@ -249,7 +250,7 @@ export class MatchHistory {
     const previous = this.matches.get(matchId)
     this.matches.set(matchId, match)
     if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
-    if (previous && match.left.length > previous.left.length) this.count('member left')
+    if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
     if (hasStarted(match) && !(previous && hasStarted(previous))) this.#checkStart(match)
     if (endReason && !previous?.endReason) {
@@ -261,11 +262,12 @@ export class MatchHistory {
     }
   }
 
-  #checkStart({ matchId, teams, hosting }: Match): void {
+  #checkStart(match: Match): void {
+    const { matchId, members, hosting } = match
     const { scheduler } = this.#world
     this.count(hosting ? 'game-server match' : 'shared-state match')
     // Claiming a ticket increments its version, so the matcher saw the previous version.
-    const offered = teams.map((team) =>
+    const offered = groupByTeam(match, members).map((team) =>
       team.flatMap(
         ({ userId, ticketVersion }) => this.#ticketVersions.get(`${userId} ${ticketVersion - 1}`) ?? [],
       ),
@@ -284,7 +286,7 @@ export class MatchHistory {
         this.checkConstant('a match mixes queues or pools', matchId, [request?.queue, request?.pool])
         const partyMembers = team.filter((other) => other.request?.party?.key === request?.party?.key)
         if (request?.party && partyMembers.length !== request.party.size) this.fail('a party was split', id)
-        if (ongoing.some((other) => remainingMembers(other).includes(userId)))
+        if (ongoing.some((other) => isCurrentMember(other, userId)))
           this.fail('a player is in two matches', `${userId}: ${matchId}`)
       }
   }
