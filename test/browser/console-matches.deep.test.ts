@@ -121,3 +121,31 @@ it('[MATCH-113] a shared-state match can be ended but not failed over, also in R
   expect(await pageWidth(page)).toBeLessThanOrEqual(375)
   await page.close()
 })
+
+it("[MATCH-112, MATCH-113] shows a lobby's code, host and failed start, and an operator ends the lobby", async () => {
+  const { id, code } = await cluster.openLobby('full', 'kim', 'lea')
+  await cluster.send('POST', `matches/${id}/start`, { user_id: 'kim' })
+  const page = await open('#players/lea', await createToken())
+  for (const text of ['no game server was free', 'In a lobby', 'private · lobby', 'kim (host)', code])
+    await page.getByText(text).waitFor()
+  expect(await pageWidth(page)).toBeLessThanOrEqual(375)
+
+  await cluster.send('POST', `matches/${id}/leave`, { user_id: 'lea' })
+  await page.getByRole('heading', { name: 'Last match' }).waitFor()
+  await page.getByText('No players').waitFor()
+  await confirm(page, 'End lobby')
+  await page.getByText('This match has no result.').waitFor()
+  await page.close()
+})
+
+it('[MATCH-112, MATCH-113] shows a queue with rules and open backfill, and requests a token to end the match', async () => {
+  const { id } = await cluster.openLobby('cards', 'max', 'ned')
+  await cluster.send('POST', `matches/${id}/start`, { user_id: 'max' })
+  const page = await open('#matches')
+  await waitForRow(page, /^cards .* rules main/)
+  await page.getByRole('link', { name: id.slice(-8) }).click()
+  await page.getByText('Backfill').waitFor()
+  await confirm(page, 'End match')
+  await page.getByLabel('Operator token').waitFor()
+  await page.close()
+})

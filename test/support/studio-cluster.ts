@@ -1,16 +1,22 @@
 import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { MatchCluster } from './match-cluster.ts'
 
+const RULES = 'export const reduce = () => ({ state: 0, backfill: true }), view = () => null'
+
 export type StudioCluster = Awaited<ReturnType<typeof startStudioCluster>>
 
 /**
  * Starts a loopback server without authentication, and a studio's allocator and webhook receiver. The allocator fails the
- * first epoch of every match. The queue `scarce` has no capacity for a failover, and its webhook always fails.
+ * first epoch of every match. The queue `scarce` has no capacity for a failover, and its webhook always fails. The queue
+ * `full` never has capacity, and `cards` has rules that open backfill.
  */
 export async function startStudioCluster() {
   const serverTokens = new Map<string, string>()
@@ -18,7 +24,7 @@ export async function startStudioCluster() {
     const body = (await json(request).catch(() => ({}))) as AllocationRequest
     if (request.url === '/allocate') {
       serverTokens.set(body.match_id, body.server_token)
-      const isFull = body.queue === 'scarce' && body.epoch > 2
+      const isFull = body.queue === 'full' || (body.queue === 'scarce' && body.epoch > 2)
       response.statusCode = body.epoch === 1 ? 500 : isFull ? 429 : 200
     } else if (request.url === '/broken') response.statusCode = 500
     response.setHeader('content-type', 'application/json').end('{"server":{}}')
@@ -33,6 +39,8 @@ export async function startStudioCluster() {
     allocator_timeout_seconds: 10,
     allocation_wait_seconds: 600,
   }
+  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
+  writeFileSync(join(folder, 'rules.mjs'), RULES)
   const cluster = new MatchCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
   const { url } = await cluster.addServer(
     {},
@@ -40,6 +48,8 @@ export async function startStudioCluster() {
       arena: hosted,
       ranked: { ...hosted, webhook: `${studioUrl}/results` },
       scarce: { ...hosted, webhook: `${studioUrl}/broken` },
+      full: hosted,
+      cards: { teams: 4, team_size: 1, min_players: 2, rules: join(folder, 'rules.mjs') },
       duel: { teams: 2, team_size: 1 },
       blitz: { teams: 2, team_size: 1, timeout_seconds: 1 },
     },
@@ -69,12 +79,18 @@ export async function startStudioCluster() {
         return ticket.match?.match_id
       })
     },
+    async openLobby(queue: string, host: string, guest: string): Promise<{ id: string; code: string }> {
+      const { match } = await send('PUT', `players/${host}/ticket`, { queue, lobby: 'new' })
+      await send('PUT', `players/${guest}/ticket`, { lobby: match.code })
+      return { id: match.match_id, code: match.code }
+    },
     /** Ends a match as its game server. */
     finish: (matchId: string, result: unknown) =>
       send('POST', `matches/${matchId}/end`, { result }, serverTokens.get(matchId)),
     async close(): Promise<void> {
       await cluster[Symbol.asyncDispose]()
       studio.close()
+      rmSync(folder, { recursive: true })
     },
   }
 }

@@ -10,7 +10,13 @@ import { LoadError, Table } from './table.tsx'
 export type Match = z.infer<typeof matchResponse>
 
 const labels = strings.matches
-const STATUS_CLASSES = { placing: 'warning', running: 'good', ended: 'quiet', void: 'quiet' }
+const STATUS_CLASSES = {
+  lobby: undefined,
+  placing: 'warning',
+  running: 'good',
+  ended: 'quiet',
+  void: 'quiet',
+}
 
 export function MatchStatus({
   match,
@@ -26,34 +32,41 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
   const path = `game/matches/${encodeURIComponent(id)}`
   const { data: match, error } = usePolling<Match>(path)
   if (!match) return <LoadError error={error} />
-  const { status, teams, left, webhook } = match
+  const { status, teams, left, webhook, code, host, start_error: startError } = match
   const hasEnded = status === 'ended'
+  const isActive = !hasEnded && status !== 'void'
   return (
     <section class="panel stack">
       <div>
         <h2>
           {title} <span class="number session-id">{match.match_id}</span>
         </h2>
-        {match.queue} · {match.region} · <MatchStatus match={match} />
+        {match.queue} · {match.region} · {match.private && `${labels.private} · `}
+        <MatchStatus match={match} />
       </div>
       <LoadError error={error} />
+      {status === 'lobby' && startError && <p class="warning">{labels.startError[startError]}</p>}
       <dl class="match-fields">
         {teams.map((team, index) => (
           <div key={index}>
             <dt class="quiet">{labels.team(index + 1)}</dt>
+            {team.length === 0 && <dd class="quiet">{labels.emptyTeam}</dd>}
             {team.map((userId) => (
               <dd key={userId}>
                 <a href={playerUrl(userId)}>
                   <bdi>{userId}</bdi>
                 </a>{' '}
                 {left.includes(userId) && <span class="quiet">{labels.left}</span>}
+                {userId === host && <span class="quiet">{labels.host}</span>}
               </dd>
             ))}
           </div>
         ))}
       </dl>
       <dl class="match-fields">
-        <Field name={labels.started} value={formatDateTime(match.started_at)} />
+        {code && <Field name={labels.code} value={code} />}
+        {match.started_at && <Field name={labels.started} value={formatDateTime(match.started_at)} />}
+        {isActive && match.backfill && <Field name={labels.backfill} value={labels.backfillOpen} />}
         {hasEnded && <Field name={labels.ended} value={formatDateTime(match.ended_at)} />}
         {hasEnded && webhook && <Field name={labels.webhook} value={labels.webhookState[webhook]} />}
       </dl>
@@ -68,9 +81,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
           )}
         </div>
       )}
-      {(status === 'running' || status === 'placing') && !isReadOnly.value && (
-        <Actions path={path} match={match} />
-      )}
+      {isActive && !isReadOnly.value && <Actions path={path} match={match} />}
     </section>
   )
 }
@@ -109,10 +120,12 @@ function Epochs({ match: { epochs, epoch: current, status } }: { readonly match:
   )
 }
 
-function Actions({ path, match: { status, epoch } }: { readonly path: string; readonly match: Match }) {
+function Actions({ path, match }: { readonly path: string; readonly match: Match }) {
+  const { status, epoch } = match
+  const isLobby = status === 'lobby'
   const post = (action: string, body: object) => {
-    // Even if authentication is off, only an operator can override a game server.
-    if (epoch !== undefined) requireToken()
+    // Even if authentication is off, only a running shared-state match can be ended without a token.
+    if (isLobby || !('state' in match)) requireToken()
     return callApi('POST', `${path}/${action}`, body)
   }
   return (
@@ -123,8 +136,14 @@ function Actions({ path, match: { status, epoch } }: { readonly path: string; re
           {labels.failOver}
         </Action>
       )}
-      <Action kind="danger" confirmation={labels.confirmEnd} act={() => post('end', {})}>
-        {labels.end}
+      {/* A start closes the prompt, so that a confirmation for a lobby cannot end a running match. */}
+      <Action
+        key={String(isLobby)}
+        kind="danger"
+        confirmation={isLobby ? labels.confirmEndLobby : labels.confirmEnd}
+        act={() => post('end', {})}
+      >
+        {isLobby ? labels.endLobby : labels.end}
       </Action>
     </div>
   )

@@ -25,7 +25,7 @@ interface Profile {
 interface Ticket {
   readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
   readonly queue?: string
-  readonly match?: { readonly match_id: string; readonly status: string; readonly left: readonly string[] }
+  readonly match?: Pick<Match, 'match_id' | 'status' | 'teams' | 'left'>
 }
 
 export function Player({ argument: userId, query }: Route) {
@@ -105,8 +105,9 @@ async function loadPlayer(userId: string) {
   return { active, profile, ticket }
 }
 
-function isPlaying(userId: string, { status, left }: NonNullable<Ticket['match']>): boolean {
-  return status !== 'ended' && !left.includes(userId)
+/** A player who left a lobby is in neither `teams` nor `left`. */
+function isPlaying(userId: string, { status, teams, left }: NonNullable<Ticket['match']>): boolean {
+  return status !== 'ended' && teams.flat().includes(userId) && !left.includes(userId)
 }
 
 function playerStats(
@@ -117,7 +118,7 @@ function playerStats(
   const queue = ticket?.queue ?? ''
   const activity =
     ticket?.match && isPlaying(userId, ticket.match)
-      ? { value: labels.inMatch, note: queue }
+      ? { value: ticket.match.status === 'lobby' ? labels.inLobby : labels.inMatch, note: queue }
       : ticket?.status === 'waiting' || (ticket?.status === 'matched' && !ticket.match)
         ? { value: labels.inQueue, note: queue }
         : { value: '-' }

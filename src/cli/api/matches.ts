@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { matchResponse } from '../../backend/api/schemas/match.ts'
 import { queueList } from '../../backend/api/schemas/queue.ts'
+import { lobbyMatchId, parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { type Command, UsageError } from '../flags.ts'
 import { alignColumns, formatTime } from '../table.ts'
@@ -57,17 +58,19 @@ function describeStatus(match: Pick<Match, 'status' | 'waiting_for' | 'end_reaso
   return detail === undefined ? match.status : `${match.status} (${detail})`
 }
 
-/** Defines a command that takes a match ID, and prints the match that `run` returns. */
+/** Defines a command that takes a match ID or a lobby code, and prints the match that `run` returns. */
 function matchCommand(
   name: string,
   description: string,
   run: (target: Target, path: string) => Promise<Match>,
 ) {
-  const command = { name, description, args: 'MATCH_ID', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
-  return subcommand(command, async ({ flags, args: [id = ''] }) => {
+  const command = { name, description, args: 'MATCH_ID|CODE', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
+  return subcommand(command, async ({ flags, args: [input = ''] }) => {
+    const code = parseCode(input)
+    const id = code === undefined ? input : lobbyMatchId(code)
     if (!z.guid().safeParse(id).success)
       throw new UsageError(
-        `${quote(id)} is not a match ID; to find a player's matches, run "matches list --user USER_ID"`,
+        `${quote(id)} is not a match ID or a lobby code; to find a player's matches, run "matches list --user USER_ID"`,
       )
     const match = await run(await findTarget(flags), `/game/matches/${id}`)
     printResult(flags.json, match, describeMatch(match))
@@ -82,6 +85,10 @@ function describeMatch(match: Match): string[] {
     ['Queue:', match.queue],
     ['Status:', describeStatus(match)],
     ['Region:', match.region],
+    ...optional('Private:', match.code && `code ${match.code}`),
+    ...optional('Host:', match.host),
+    ...optional('Start error:', match.status === 'lobby' ? match.start_error : undefined),
+    ...optional('Backfill:', match.backfill && match.status !== 'ended' ? 'open' : undefined),
     ...match.teams.flatMap((team, index) => team.map((userId) => [`Team ${index + 1}:`, userId])),
     ...match.left.map((userId) => ['Left:', userId]),
     ...optional('Started:', match.started_at && formatTime(match.started_at)),
@@ -101,7 +108,7 @@ const show = matchCommand('matches show', "Shows a match's members, epochs and r
 
 const end = matchCommand(
   'matches end',
-  'Ends a match without a result. Ending it again has no effect.',
+  'Ends a match or a lobby without a result. Ending it again has no effect.',
   (target, path) => callApi(target, { method: 'POST', path: `${path}/end`, body: {} }, matchView),
 )
 

@@ -83,3 +83,27 @@ it('[MATCH-110, MATCH-111] explains an invalid ID, an unknown match and a match 
   expect(await run('end', crypto.randomUUID())).toMatchObject(failure(3, 'was not found'))
   expect(await run('failover', id)).toMatchObject(failure(1, 'has no game server'))
 })
+
+it('[MATCH-110, MATCH-111] finds a lobby by its code, shows why its start failed, and ends it', async () => {
+  const { id, code } = await cluster.openLobby('full', 'jan', 'kim')
+  await cluster.send('POST', `matches/${id}/start`, { user_id: 'jan' })
+  const shown = await showUntil(code.toLowerCase(), 'Start error')
+  expect(shown.split('\n', 7).map((line) => line.split(/: +/)[1])).toEqual([
+    id,
+    'full',
+    'lobby',
+    'main',
+    `code ${code}`,
+    'jan',
+    'no_capacity',
+  ])
+  expect(await run('failover', code)).toMatchObject(failure(1, 'its status is lobby'))
+  expect((await run('end', code)).stdout).toMatch(/Status: +ended/)
+})
+
+it('[MATCH-110, MATCH-111] shows that backfill is open, and ends a match with rules', async () => {
+  const { id } = await cluster.openLobby('cards', 'lea', 'max')
+  await cluster.send('POST', `matches/${id}/start`, { user_id: 'lea' })
+  expect((await run('show', id)).stdout).toMatch(/Status: +running\n.*Backfill: +open\n/s)
+  expect((await run('end', id)).stdout).toMatch(/Status: +ended(?!.*Backfill)/s)
+})

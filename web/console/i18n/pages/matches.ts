@@ -8,7 +8,7 @@ export interface MatchesMessages {
   readonly incomplete: (servers: string) => string
   readonly queuesTitle: string
   readonly queueColumns: readonly string[]
-  readonly mode: Readonly<Record<'shared_state' | 'game_server', string>>
+  readonly mode: Readonly<Record<'shared_state' | 'rules' | 'game_server', string>>
   readonly duration: (ms: number) => string
   readonly windowHint: (minutes: number) => string
   readonly match: string
@@ -16,13 +16,22 @@ export interface MatchesMessages {
   readonly recentTitle: string
   readonly noMatches: string
   readonly matchColumns: readonly string[]
-  readonly status: Readonly<Record<'placing' | 'running' | 'ended' | 'void', string>>
+  readonly status: Readonly<Record<'lobby' | 'placing' | 'running' | 'ended' | 'void', string>>
   readonly waitingForCapacity: string
   readonly endReason: Readonly<Record<'finished' | 'abandoned' | 'expired' | 'server_lost', string>>
   readonly team: (number: number) => string
   readonly left: string
   readonly epochColumns: readonly string[]
   readonly epochOutcome: Readonly<Record<'pending' | 'allocated' | 'replaced' | 'failed', string>>
+  readonly private: string
+  readonly code: string
+  readonly host: string
+  readonly emptyTeam: string
+  readonly backfill: string
+  readonly backfillOpen: string
+  readonly startError: Readonly<
+    Record<'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left', string>
+  >
   readonly started: string
   readonly ended: string
   readonly result: string
@@ -33,6 +42,8 @@ export interface MatchesMessages {
   readonly confirmFailOver: string
   readonly end: string
   readonly confirmEnd: string
+  readonly endLobby: string
+  readonly confirmEndLobby: string
 }
 
 export const MATCHES_EN: MatchesMessages = {
@@ -58,7 +69,7 @@ export const MATCHES_EN: MatchesMessages = {
     'Mode',
     'Matcher',
   ],
-  mode: { shared_state: 'shared state', game_server: 'game server' },
+  mode: { shared_state: 'shared state', rules: 'rules', game_server: 'game server' },
   duration: (ms) => formatDuration(ms, 'ms', 's'),
   windowHint: (minutes) =>
     `Matched tickets, wait times, timeouts and failed starts cover the last ${minutes} minutes.`,
@@ -67,7 +78,13 @@ export const MATCHES_EN: MatchesMessages = {
   recentTitle: 'Recent matches',
   noMatches: 'No matches have started yet.',
   matchColumns: ['Match', 'Queue', 'Status', 'Region', 'Players', 'Started'],
-  status: { placing: 'waiting for a game server', running: 'running', ended: 'ended', void: 'never started' },
+  status: {
+    lobby: 'lobby',
+    placing: 'waiting for a game server',
+    running: 'running',
+    ended: 'ended',
+    void: 'never started',
+  },
   waitingForCapacity: 'waiting for capacity: no game server is free',
   endReason: {
     finished: 'finished',
@@ -84,6 +101,18 @@ export const MATCHES_EN: MatchesMessages = {
     replaced: 'replaced',
     failed: 'allocation failed',
   },
+  private: 'private',
+  code: 'Code',
+  host: '(host)',
+  emptyTeam: 'No players',
+  backfill: 'Backfill',
+  backfillOpen: 'open',
+  startError: {
+    no_capacity: 'The last start failed because no game server was free.',
+    rejected: 'The allocator rejected the last start.',
+    allocation_failed: 'The last start failed because no game server could be allocated.',
+    member_left: 'The last start was canceled because a player left.',
+  },
   started: 'Started',
   ended: 'Ended',
   result: 'Result',
@@ -94,6 +123,8 @@ export const MATCHES_EN: MatchesMessages = {
   confirmFailOver: 'Move this match to a new game server? Progress since the last save will be lost.',
   end: 'End match',
   confirmEnd: 'End this match for all players? It will have no result.',
+  endLobby: 'End lobby',
+  confirmEndLobby: 'End this lobby for all players? Its code will stop working.',
 }
 
 export const MATCHES_RU: MatchesMessages = {
@@ -119,7 +150,7 @@ export const MATCHES_RU: MatchesMessages = {
     'Режим',
     'Сервер подбора',
   ],
-  mode: { shared_state: 'общее состояние', game_server: 'игровой сервер' },
+  mode: { shared_state: 'общее состояние', rules: 'правила', game_server: 'игровой сервер' },
   duration: (ms) => formatDuration(ms, 'мс', 'с'),
   windowHint: (minutes) =>
     `Подобранные заявки, время ожидания, тайм-ауты и сбои запуска указаны за последние ${minutes} мин.`,
@@ -128,7 +159,13 @@ export const MATCHES_RU: MatchesMessages = {
   recentTitle: 'Последние матчи',
   noMatches: 'Матчей пока не было.',
   matchColumns: ['Матч', 'Очередь', 'Статус', 'Регион', 'Игроки', 'Начало'],
-  status: { placing: 'ожидает игровой сервер', running: 'идёт', ended: 'завершён', void: 'не состоялся' },
+  status: {
+    lobby: 'лобби',
+    placing: 'ожидает игровой сервер',
+    running: 'идёт',
+    ended: 'завершён',
+    void: 'не состоялся',
+  },
   waitingForCapacity: 'ожидает: нет свободных игровых серверов',
   endReason: {
     finished: 'завершён',
@@ -145,6 +182,18 @@ export const MATCHES_RU: MatchesMessages = {
     replaced: 'заменён',
     failed: 'не удалось выделить',
   },
+  private: 'приватный',
+  code: 'Код',
+  host: '(хост)',
+  emptyTeam: 'Нет игроков',
+  backfill: 'Добор игроков',
+  backfillOpen: 'открыт',
+  startError: {
+    no_capacity: 'Последний запуск не удался: не было свободных игровых серверов.',
+    rejected: 'Аллокатор отклонил последний запуск.',
+    allocation_failed: 'Последний запуск не удался: не получилось выделить игровой сервер.',
+    member_left: 'Последний запуск отменён: один из игроков вышел.',
+  },
   started: 'Начало',
   ended: 'Окончание',
   result: 'Результат',
@@ -156,4 +205,6 @@ export const MATCHES_RU: MatchesMessages = {
     'Перенести матч на новый игровой сервер? Прогресс после последнего сохранения будет потерян.',
   end: 'Завершить матч',
   confirmEnd: 'Завершить матч для всех игроков? У него не будет результата.',
+  endLobby: 'Закрыть лобби',
+  confirmEndLobby: 'Закрыть лобби для всех игроков? Его код перестанет действовать.',
 }

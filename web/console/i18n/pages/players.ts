@@ -4,6 +4,7 @@ export interface PlayersMessages {
   readonly score: string
   readonly matchmaking: string
   readonly inQueue: string
+  readonly inLobby: string
   readonly inMatch: string
   readonly currentMatch: string
   readonly lastMatch: string
@@ -30,6 +31,7 @@ export const PLAYERS_EN: PlayersMessages = {
   score: 'Score',
   matchmaking: 'Matchmaking',
   inQueue: 'In queue',
+  inLobby: 'In a lobby',
   inMatch: 'In a match',
   currentMatch: 'Current match',
   lastMatch: 'Last match',
@@ -56,6 +58,7 @@ export const PLAYERS_RU: PlayersMessages = {
   score: 'Очки',
   matchmaking: 'Подбор матча',
   inQueue: 'В очереди',
+  inLobby: 'В лобби',
   inMatch: 'В матче',
   currentMatch: 'Текущий матч',
   lastMatch: 'Последний матч',
