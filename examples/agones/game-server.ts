@@ -22,10 +22,10 @@ let winner: number | undefined
 try {
   // A real game loads its map here, and restores `allocation.state` after a failover.
   const game = createServer((req, res) => {
-    const userId = match.authenticate(req.headers.authorization?.replace('Bearer ', ''))
-    const team = allocation.teams.findIndex((members) => members.some(({ user_id }) => user_id === userId))
-    if (team >= 0) winner ??= team
-    res.writeHead(team >= 0 ? 204 : 401).end()
+    void match.authenticate(req.headers.authorization?.replace('Bearer ', '')).then((member) => {
+      winner ??= member?.team
+      res.writeHead(member ? 204 : 401).end()
+    })
   })
   await once(game.listen(PORT), 'listening')
   await match.ready({ url: `http://${status.address}:${status.ports[0]?.port}` })

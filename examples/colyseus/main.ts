@@ -12,7 +12,7 @@ const webhook = new Webhook(secret)
 const app = express()
 
 // The signature covers the exact bytes of the body, so do not parse it with express.json().
-app.post('/allocate', express.raw({ type: 'application/json' }), async (req, res) => {
+app.post('/allocate', express.raw({ type: 'application/json', limit: '1mb' }), async (req, res) => {
   let allocation: Allocation
   try {
     allocation = webhook.verify(req.body, req.headers as Record<string, string>) as Allocation

@@ -7,6 +7,7 @@ const WINNING_SCORE = 10
 /** Gamemesh accepts one save per second. */
 const SAVE_INTERVAL_MS = 1_000
 const EMPTY_TIMEOUT_MS = 30_000
+const ABSENCE_TIMEOUT_MS = 15_000
 
 const RaceState = schema({ scores: t.map('number') }, 'RaceState')
 export type RaceState = SchemaType<typeof RaceState>
@@ -20,6 +21,8 @@ export class RaceRoom extends Room<{ state: RaceState }> {
   #match!: HostedMatch
   #emptyTimer?: Delayed
   #hasUnsavedChanges = false
+  /** How long each disconnected member has been absent. */
+  readonly #absencesMs = new Map<string, number>()
 
   override messages = {
     click: ({ auth: { userId } }: Client) => {
@@ -40,12 +43,14 @@ export class RaceRoom extends Room<{ state: RaceState }> {
     void this.#run()
   }
 
-  override onAuth(_client: Client, options: { joinToken?: unknown }) {
-    const userId = this.#match.authenticate(options.joinToken)
-    return userId !== undefined && { userId }
+  override async onAuth(_client: Client, options: { joinToken?: unknown }) {
+    const member = await this.#match.authenticate(options.joinToken)
+    return member !== undefined && { userId: member.user_id }
   }
 
-  override onJoin() {
+  override onJoin({ auth: { userId } }: Client) {
+    if (!this.state.scores.has(userId)) this.state.scores.set(userId, 0)
+    this.#absencesMs.delete(userId)
     this.#emptyTimer?.clear()
   }
 
@@ -58,6 +63,8 @@ export class RaceRoom extends Room<{ state: RaceState }> {
       do {
         await sleep(SAVE_INTERVAL_MS)
         await this.#saveOrSendHeartbeat()
+        await this.#match.openBackfill()
+        await this.#updateRoster()
       } while (this.#winner() === undefined)
       // End the match before disconnecting the players, or they would report this server as unreachable.
       await this.#match.end({ winner: this.#winner(), scores: Object.fromEntries(this.state.scores) })
@@ -72,6 +79,21 @@ export class RaceRoom extends Room<{ state: RaceState }> {
     if (!this.#hasUnsavedChanges) return this.#match.heartbeat()
     this.#hasUnsavedChanges = false
     return this.#match.save({ scores: Object.fromEntries(this.state.scores) })
+  }
+
+  /** Disconnects the players who have left the match, and frees the seats of the members who stay disconnected. */
+  async #updateRoster() {
+    const absent = new Set(this.#match.members.map(({ user_id }) => user_id))
+    const departed = this.clients.filter(({ auth }) => !absent.has(auth.userId))
+    for (const client of departed) client.leave()
+    // If nobody is connected, this server may be unreachable, so no player is to blame.
+    if (this.clients.length === 0) return
+    for (const { auth } of this.clients) absent.delete(auth.userId)
+    for (const userId of absent) {
+      const absenceMs = (this.#absencesMs.get(userId) ?? 0) + SAVE_INTERVAL_MS
+      this.#absencesMs.set(userId, absenceMs)
+      if (absenceMs >= ABSENCE_TIMEOUT_MS) await this.#match.remove(userId)
+    }
   }
 
   #closeIfEmpty() {

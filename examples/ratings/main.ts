@@ -8,9 +8,16 @@ import { createServer, loadConfig } from '../../src/backend/index.ts'
 
 /** A new player's `mu` is 25, which becomes the skill 1500. */
 const SKILL_PER_MU = 60
+/** The `team_size` in queues.json. */
+const TEAM_SIZE = 1
 
 type Player = { mu: number; sigma: number; matches: number }
-type EndedMatch = { teams: { user_id: string }[][]; result: { winner?: unknown } | null }
+type EndedMatch = {
+  private: boolean
+  teams: { user_id: string }[][]
+  left: string[]
+  result: { winner?: unknown } | null
+}
 
 const config = loadConfig(process.env)
 const webhook = new Webhook(process.env['MATCH_WEBHOOK_SECRET']?.split(',')[0] ?? '')
@@ -27,14 +34,24 @@ const findPlayer = (userId: string) => (selectPlayer.get(userId) ?? { ...rating(
 const skillOf = ({ mu }: Player) => Math.max(0, Math.round(mu * SKILL_PER_MU))
 
 /** `winner` is the index of a team, or null for a draw. Any other result leaves the ratings unchanged. */
-function updateRatings({ teams, result }: EndedMatch): void {
-  const rank = teams.map((_, index) => (index === result?.winner ? 1 : 2))
-  if (!rank.includes(1) && result?.winner !== null) return
-  const before = teams.map((team) => team.map(({ user_id }) => findPlayer(user_id)))
+function updateRatings({ private: isPrivate, teams, left, result }: EndedMatch): void {
+  // Friends choose their opponents in a private match, so they could trade wins.
+  if (isPrivate) return
+  // A team lists its players in the order in which they joined. Replacements join midway, so they are not rated.
+  const sides = teams.flatMap((team, index) => {
+    const userIds = team.slice(0, TEAM_SIZE).map(({ user_id }) => user_id)
+    const replaced = left.filter((userId) => team.length > TEAM_SIZE && userIds.includes(userId))
+    return userIds.length > 0 ? { userIds, replaced, rank: index === result?.winner ? 1 : 2 } : []
+  })
+  const rank = sides.map((side) => side.rank)
+  if (sides.length < 2 || (!rank.includes(1) && result?.winner !== null)) return
+  const before = sides.map(({ userIds }) => userIds.map(findPlayer))
   const after = rate(before, { rank }).flat()
-  for (const [index, { user_id }] of teams.flat().entries()) {
-    const { mu, sigma } = after[index] as Player
-    savePlayer.run(user_id, mu, sigma, findPlayer(user_id).matches + 1)
+  const replaced = sides.flatMap((side) => side.replaced)
+  for (const [index, userId] of sides.flatMap(({ userIds }) => userIds).entries()) {
+    const [player, { mu, sigma }] = [findPlayer(userId), after[index] as Player]
+    // A player who was replaced shares the team's loss, but not its win.
+    if (mu <= player.mu || !replaced.includes(userId)) savePlayer.run(userId, mu, sigma, player.matches + 1)
   }
 }
 

@@ -16,6 +16,7 @@ import { ExamplePrograms, type Program } from './example-programs.ts'
 
 const run = promisify(execFile)
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
+const INTRUDER_ERRORS = ['onAuth failed', 'onAuth failed', 'invalid method "create"']
 const example = new ExamplePrograms('colyseus')
 const store = { STORAGE: 'embedded', DATA_DIR: join(example.folder, 'data') }
 const cluster = new MatchCluster({ ...store, MATCH_WEBHOOK_SECRET })
@@ -69,22 +70,29 @@ async function joinedWith(players: readonly Program[], aliceScore: number, bobSc
   return { ...match, pid: Number(pid) }
 }
 
-/** Tries to join with a forged token, to join with no token, and to create a room. Returns the errors. */
-async function intrude(server: { url: string; room_id: string }): Promise<unknown> {
+/** Tries to join with an invalid token, to join with no token, and to create a room. Returns the errors. */
+async function intrude(
+  server: { url: string; room_id: string },
+  joinToken = 'x'.repeat(43),
+): Promise<unknown> {
   const script = `
     import { Client } from '@colyseus/sdk'
-    const [url, roomId] = process.argv.slice(1)
+    const [url, roomId, joinToken] = process.argv.slice(1)
     const client = new Client(url)
     const results = await Promise.allSettled([
-      client.joinById(roomId, { joinToken: 'x'.repeat(43) }),
+      client.joinById(roomId, { joinToken }),
       client.joinById(roomId),
       client.create('race', { teams: [] }),
     ])
     console.log(JSON.stringify(results.map(({ reason }) => reason?.message)))
     process.exit()`
-  const { stdout } = await run(process.execPath, ['-e', script, '--', server.url, server.room_id], {
-    cwd: example.cwd,
-  })
+  const { stdout } = await run(
+    process.execPath,
+    ['-e', script, '--', server.url, server.room_id, joinToken],
+    {
+      cwd: example.cwd,
+    },
+  )
   return JSON.parse(stdout)
 }
 
@@ -116,11 +124,11 @@ it('[MATCH-66] a match continues with the same score after its Colyseus process 
   const [alice, bob] = [startPlayer('alice'), startPlayer('bob')]
   const first = await joinedWith([alice, bob], 0, 0)
   const path = `/game/matches/${first.match_id}`
-  expect(await intrude(first.server)).toEqual(['onAuth failed', 'onAuth failed', 'invalid method "create"'])
   await eventually(
     'the idle room sends a heartbeat',
     () => droppedPaths.includes(`${path}/heartbeat`) || undefined,
   )
+  expect(await intrude(first.server)).toEqual(INTRUDER_ERRORS)
   click(alice, 4)
   click(bob, 7)
   await eventually('the score is saved', async () => {
@@ -147,4 +155,22 @@ it('[MATCH-66] a match continues with the same score after its Colyseus process 
     expect(JSON.parse(result)).toEqual({ winner: 'alice', scores: { alice: 10, bob: 7 } })
   }
   await exits(third.pid)
+})
+
+it('[MATCH-66, LOBBY-7] a replacement takes the seat of a player who disconnects, whose token stops working', async () => {
+  const [cat, dan] = [startPlayer('cat'), startPlayer('dan')]
+  for (const player of [cat, dan]) await player.prints(/Joined/)
+  const { match } = await sendWithRetries('GET', `${url}/game/players/dan/ticket`)
+  click(cat, 3)
+  await dan.kill()
+
+  const eve = startPlayer('eve')
+  const [, scores = ''] = await eve.prints(/Joined .*\n(.*)\n/)
+  expect(scores.split(', ').sort()).toEqual(['cat 3', 'dan 0', 'eve 0'])
+  const { body } = await operator.get(`/game/matches/${match.match_id}`)
+  expect(body).toMatchObject({ epoch: match.epoch, left: ['dan'], backfill: true })
+  expect(await intrude(match.server, match.join_token)).toEqual(INTRUDER_ERRORS)
+
+  click(eve, 10)
+  await cat.prints(/The match ended \(finished\): {"winner":"eve"/)
 })

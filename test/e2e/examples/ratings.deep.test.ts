@@ -22,6 +22,7 @@ const LATENCY_MS = 100
 /** The ratings after one match between two new players. */
 const WINNER = { skill: 1658, matches: 1 }
 const LOSER = { skill: 1342, matches: 1 }
+const UNRATED = { skill: 1500, matches: 0 }
 
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
 const example = new ExamplePrograms('ratings')
@@ -116,7 +117,17 @@ async function mapConcurrently<T, R>(items: readonly T[], map: (item: T) => Prom
 }
 
 function sendResult(id: string, players: readonly string[], result: unknown, secret = MATCH_WEBHOOK_SECRET) {
-  const data = { teams: players.map((userId) => [{ user_id: userId }]), result }
+  return sendEnded(
+    id,
+    players.map((userId) => [userId]),
+    { result },
+    secret,
+  )
+}
+
+function sendEnded(id: string, userIds: readonly string[][], fields: object, secret = MATCH_WEBHOOK_SECRET) {
+  const teams = userIds.map((team) => team.map((userId) => ({ user_id: userId })))
+  const data = { private: false, teams, left: [], ...fields }
   return postSigned(`${urlOf(0)}/webhooks/results`, secret, id, { type: 'match.ended', data })
 }
 
@@ -153,6 +164,27 @@ it.each([
   expect(await sendResult(randomUUID(), players, result)).toBe(204)
   expect(await ratingsOf({ teams: [players] })).toEqual(players.map(() => ({ skill: 1500, matches })))
 })
+
+it.each([
+  ['a private match', [['a'], ['b']], { private: true }, [UNRATED, UNRATED]],
+  ['an empty team', [['a'], [], ['b']], {}, [WINNER, LOSER]],
+  ['a win by an empty team', [[], ['a'], ['b']], {}, [UNRATED, UNRATED]],
+  ['a team without opponents', [['a'], []], {}, [UNRATED]],
+  ['a replacement who loses', [['a'], ['b', 'c']], { left: ['b'] }, [WINNER, LOSER, UNRATED]],
+  ['a replacement who wins', [['a', 'c'], ['b']], { left: ['a'] }, [UNRATED, UNRATED, LOSER]],
+  ['a result that arrives after everyone left', [['a'], ['b']], { left: ['a', 'b'] }, [WINNER, LOSER]],
+])(
+  '[MATCH-100] handles %s',
+  async (_case, names, fields: { private?: boolean; left?: string[] }, expected) => {
+    const id = randomUUID()
+    const toIds = (team: string[] = []) => team.map((name) => name + id)
+    const teams = names.map(toIds)
+    expect(await sendEnded(id, teams, { ...fields, left: toIds(fields.left), result: { winner: 0 } })).toBe(
+      204,
+    )
+    expect(await ratingsOf({ teams })).toEqual(expected)
+  },
+)
 
 it(`[MATCH-101] all ${MATCHES} matches that end while servers are being killed are rated, each of them once`, async () => {
   const matches = await mapConcurrently(Array.from({ length: MATCHES }, newPlayers), startMatch)
