@@ -23,7 +23,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,
-  uuid: /^src\/(backend\/(sessions|players|storage\/embedded)|platform)\//,
+  uuid: /^src\/(backend\/(sessions|players|matches\/lobbies|storage\/embedded)|platform)\//,
   zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live|matches)\/|mesh-node\/|cli\/api\/|lab\/simulator\/placement\/scenario\.ts$)/,
   'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }

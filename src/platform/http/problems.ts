@@ -100,7 +100,11 @@ export const PROBLEM_KINDS = {
     title: 'Application hook failed',
     detail: 'The error was logged with this request_id.',
   },
-  rules_failed: { status: 500, title: 'Rules failed' },
+  rules_failed: {
+    status: 500,
+    title: 'Rules failed',
+    detail: 'The rules of this game failed, and nothing was changed.',
+  },
   store_unavailable: {
     status: 503,
     title: 'Session store unavailable',
