@@ -32,8 +32,8 @@ x-server: &server
   # Enough for the default MAX_WEBSOCKETS; see docs/performance.md. Node limits its heap to about half of this.
   mem_limit: 2g
   networks: [default, store]
-  # MATCH_QUEUES is a path on the host, such as ./queues.json. Without it, the servers use the image's `duel` queue,
-  # unless they are public.
+  # MATCH_QUEUES is a path on the host, such as ./queues.json. For rules, it is the folder that contains queues.json
+  # and the modules. Without it, the servers use the image's example queues, unless they are public.
   volumes:
     - ${MATCH_QUEUES:-/dev/null}:/etc/gamemesh/queues.json:ro
   # A DOMAIN makes the servers public: they require PLAYER_KEY and advertise their URL behind Caddy. Players cannot

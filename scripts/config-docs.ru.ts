@@ -26,8 +26,8 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   INSTANCE_ID: { description: 'Идентификатор сервера, если в регионе их несколько' },
   MATCH_QUEUES: {
     description:
-      'Путь к JSON-файлу с очередями подбора игроков (см. docs/matches.md). На всех серверах файл должен быть одинаковым',
-    whenUnset: 'подбор игроков выключен; `npm start` и Compose без `DOMAIN` создают очередь `duel`',
+      'Путь к JSON-файлу с очередями подбора игроков или к папке с `queues.json` и модулями правил (см. docs/matches.md). На всех серверах файл должен быть одинаковым',
+    whenUnset: 'подбор игроков выключен; `npm start` и Compose без `DOMAIN` создают очереди `duel` и `cards`',
   },
   PLACEMENT_POLICY: {
     description:

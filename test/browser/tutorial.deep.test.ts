@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -27,7 +27,8 @@ function runInBackground(command: string, cwd: string): AsyncDisposable {
   const closed = once(child, 'close')
   return {
     async [Symbol.asyncDispose]() {
-      if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGINT')
+      if (child.pid !== undefined && (child.exitCode ?? child.signalCode) === null)
+        process.kill(-child.pid, 'SIGINT')
       await closed
     },
   }
@@ -37,7 +38,7 @@ const expectText = (pages: readonly Page[], text: string) =>
   Promise.all(pages.map((page) => page.getByText(text, { exact: true }).waitFor()))
 const take = (page: Page, count: number) => page.getByRole('button', { name: `Take ${count}` }).click()
 
-it('[DOC-20] the commands and code in docs/tutorial.md build a game that survives a killed region', async () => {
+it('[DOC-20] the commands and code in docs/tutorial.md build a game that survives a killed region, and then add rules and a lobby', async () => {
   await using cleanup = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tutorial-'))
   cleanup.defer(() => rmSync(folder, { recursive: true, force: true }))
@@ -62,11 +63,15 @@ it('[DOC-20] the commands and code in docs/tutorial.md build a game that survive
       return regions.length === count || undefined
     })
 
-  cleanup.use(runInBackground(`${nextBlock('Terminal 1')} -- --port ${port}`, clone))
+  const startGamemesh = () =>
+    cleanup.use(runInBackground(`${nextBlock('Terminal 1')} -- --port ${port}`, clone))
+
+  const gamemesh = startGamemesh()
   await waitForRegions(2)
   await runIn('Terminal 2')
   appendTo('index.html')
-  appendTo('main.js')
+  const connectingCode = nextBlock('main.js')
+  writeFileSync(join(game, 'main.js'), `${connectingCode}\n`)
   cleanup.use(runInBackground(`${nextBlock('Terminal 2')} --port ${gamePort}`, game))
   await eventually('Vite serves the page', async () => (await fetch(gameUrl)).ok || undefined)
 
@@ -110,5 +115,27 @@ it('[DOC-20] the commands and code in docs/tutorial.md build a game that survive
   await waitForRegions(2)
   for (const tab of tabs) await tab.reload()
   await expectText(tabs, '•'.repeat(12))
+
+  appendTo('rules.mjs')
+  appendTo('queues.json')
+  for (const tab of tabs) await tab.close()
+  await gamemesh[Symbol.asyncDispose]()
+  startGamemesh()
+  writeFileSync(join(game, 'main.js'), `${connectingCode}\n${nextBlock('main.js')}\n`)
+  await waitForRegions(2)
+  const [host, guest] = [await window.newPage(), await window.newPage()]
+  await host.goto(gameUrl)
+  const invitation = await host.getByText('Invite a friend').innerText()
+  await guest.goto(invitation.replace('Invite a friend: ', ''))
+  await expectText([guest], 'Waiting for your opponent…')
+  await take(guest, 1)
+  await expectText([guest], 'It is not your turn.')
+  for (const tab of [host, guest, host, guest]) {
+    await expectText([tab], 'Your turn.')
+    await take(tab, 3)
+    await tab.getByText('Your turn.', { exact: true }).waitFor({ state: 'detached' })
+  }
+  await expectText([guest], 'You win!')
+  await expectText([host], 'You lose.')
   expect(blocks).toEqual([])
 })
