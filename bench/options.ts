@@ -9,6 +9,7 @@ const SCENARIO_NAMES = [
   'kill-25',
   'kill-75',
   'freeze-75',
+  'kill-embedded',
   'long-stall',
   'statements',
   'round-trips',

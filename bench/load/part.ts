@@ -6,6 +6,7 @@ import { drawChart } from './chart.ts'
 import { abandonedSessions, leaderboard, manyServers, roundTrips, statements } from './costs.ts'
 import { longStall, regionLoss, stall, surge } from './faults.ts'
 import { fullCassandra, fullEmbedded } from './full-server.ts'
+import { massMove } from './mass-move.ts'
 import type { Check, Outcome, Scenario } from './scenario.ts'
 
 const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
@@ -14,6 +15,7 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'kill-25': regionLoss('killed', 0.25),
   'kill-75': regionLoss('killed', 0.75),
   'freeze-75': regionLoss('frozen', 0.75),
+  'kill-embedded': massMove,
   'long-stall': longStall,
   statements,
   'round-trips': roundTrips,

@@ -2,7 +2,7 @@ import { startCassandraStore } from '../cassandra-store.ts'
 import type { Part } from '../part.ts'
 import { Cluster, type Env } from '../server-cluster.ts'
 import { createReport, type Row } from './report.ts'
-import { measureBusyQueue, measureFullRound, measureQuietQueue } from './rounds.ts'
+import { measureBackfillRound, measureBusyQueue, measureFullRound, measureQuietQueue } from './rounds.ts'
 import {
   measureLatency,
   measureMatcherLoss,
@@ -26,6 +26,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   }
 
   add(measureFullRound(rounds))
+  add(measureBackfillRound(rounds))
   add(measureBusyQueue())
   add(measureQuietQueue())
   await withCluster(EMBEDDED, async (cluster) => add(await measureStartsWithoutQueues(cluster)))

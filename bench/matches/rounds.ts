@@ -1,33 +1,69 @@
 import type { Offer } from '../../src/backend/matches/ticket.ts'
-import { queueWith, runRound } from '../../test/backend/matches/matcher/support.ts'
+import { queueWith, runBackfill, runRound, vacancy } from '../../test/backend/matches/matcher/support.ts'
 import { mean, median, percentile } from '../statistics.ts'
 import { Population, REGIONS } from './population.ts'
 import type { Row } from './report.ts'
 
 const QUEUE = queueWith({ teams: 2, teamSize: 5 })
+const ROUND = { regions: REGIONS, nowMs: 0 }
 const TICKETS = 100_000
+const OPEN_MATCHES = 5_000
 const ROUND_INTERVAL_MS = 100
 const IDLE_ROUND_INTERVAL_MS = 1_000
 
 export function measureFullRound(repeats: number): Row {
-  const population = new Population()
-  const offers: Offer[] = []
-  while (offers.length < TICKETS)
-    offers.push(...population.nextGroup(-population.random.below(QUEUE.widenMs), QUEUE.timeoutMs))
+  const offers = createBacklog()
   let matchedPercent = 0
-  const samples = Array.from({ length: repeats }, () => {
-    const before = process.cpuUsage()
-    const proposals = runRound(offers, QUEUE, { regions: REGIONS, nowMs: 0 })
-    const { user, system } = process.cpuUsage(before)
-    matchedPercent = (100 * proposals.flatMap(({ teams }) => teams.flat()).length) / offers.length
-    return (user + system) / 1000
-  })
+  const samples = Array.from({ length: repeats }, () =>
+    measureCpuMs(() => {
+      const proposals = runRound(offers, QUEUE, ROUND)
+      matchedPercent = (100 * proposals.flatMap(({ teams }) => teams.flat()).length) / offers.length
+    }),
+  )
   const cpuMs = median(samples)
   return {
     scenario: 'One round over 100,000 tickets, 5v5 with parties',
     result: `${cpuMs.toFixed(0)} ms of CPU, ${matchedPercent.toFixed(1)}% matched`,
     values: { cpuMs, matchedPercent },
     target: { description: 'Under 1 s, at least 98% matched', isMet: cpuMs < 1_000 && matchedPercent >= 98 },
+  }
+}
+
+/** Every fifth match is too strong for any ticket, so the round cannot stop early. */
+export function measureBackfillRound(repeats: number): Row {
+  const offers = createBacklog()
+  const vacancies = Array.from({ length: OPEN_MATCHES }, (_, index) => {
+    const skill = index % 5 === 0 ? 9_000 : (offers[index]?.request.skill ?? 0)
+    const regions = [REGIONS[index % REGIONS.length] ?? '']
+    return vacancy(`match-${index}`, {
+      regions,
+      freeSeats: [index % 3, 1],
+      lowestSkill: skill,
+      highestSkill: skill + 50,
+    })
+  })
+  let seated = 0
+  const ratios = Array.from({ length: repeats }, () => {
+    const withoutMs = measureCpuMs(() => runRound(offers, QUEUE, ROUND))
+    const withMs = measureCpuMs(() => {
+      const claimed = new Set(
+        runBackfill(offers, vacancies, QUEUE, ROUND).flatMap(({ groups }) => groups.flat()),
+      )
+      seated = claimed.size
+      runRound(
+        offers.filter((offer) => !claimed.has(offer)),
+        QUEUE,
+        ROUND,
+      )
+    })
+    return withMs / withoutMs
+  })
+  const ratio = median(ratios)
+  return {
+    scenario: 'The same round with 5,000 open matches',
+    result: `${ratio.toFixed(2)} times the CPU, ${seated} players seated`,
+    values: { ratio, seated },
+    target: { description: 'At most 2 times', isMet: ratio <= 2 },
   }
 }
 
@@ -54,6 +90,21 @@ export function measureQuietQueue(): Row {
     values: { timeoutPercent },
     target: { description: 'Under 10%', isMet: timeoutPercent < 10 },
   }
+}
+
+function createBacklog(): Offer[] {
+  const population = new Population()
+  const offers: Offer[] = []
+  while (offers.length < TICKETS)
+    offers.push(...population.nextGroup(-population.random.below(QUEUE.widenMs), QUEUE.timeoutMs))
+  return offers
+}
+
+function measureCpuMs(work: () => unknown): number {
+  const before = process.cpuUsage()
+  work()
+  const { user, system } = process.cpuUsage(before)
+  return (user + system) / 1000
 }
 
 /** Runs rounds in virtual time, on the matchmaker's schedule, until `tickets` tickets have matched or timed out. */

@@ -9,6 +9,7 @@ export class Client {
   readonly #site: Site
   readonly #api: Api
   #score = 0
+  #match: { readonly matchId: string; readonly userId: string } | undefined
 
   constructor(site: Site, url: string) {
     this.#site = site
@@ -54,6 +55,17 @@ export class Client {
     await this.#time('lookup', 200, 'active', () => this.#api.lookup(sessionId))
     await this.#time('heartbeat', 200, 'active', () => this.#api.heartbeat(sessionId))
     await this.#time('score', 200, undefined, () => this.#api.score(userId, ++this.#score))
+    const { matchId, userId: playerId } = (this.#match ??= await this.#startMatch())
+    const move = { user_id: playerId, move: 1, state_version: 0 }
+    await this.#time('move', 200, 'running', () => this.#api.postToMatch(matchId, 'moves', move))
+  }
+
+  /** Starts a one-player match with rules, in which no move is contended. */
+  async #startMatch() {
+    const userId = randomUUID()
+    const matchId = (await this.#api.createLobby(userId, 'solo')).body.match?.match_id ?? ''
+    await this.#api.postToMatch(matchId, 'start', { user_id: userId })
+    return { matchId, userId }
   }
 
   async #exit(sessionId: string): Promise<void> {
@@ -63,12 +75,12 @@ export class Client {
   async #time(
     operation: Sample['operation'],
     httpStatus: number,
-    sessionStatus: string | undefined,
+    expectedStatus: string | undefined,
     send: () => Promise<ApiResponse>,
   ): Promise<ApiResponse['body']> {
     const startMs = performance.now()
     const { status, body } = await send()
-    if (status !== httpStatus || body.status !== sessionStatus)
+    if (status !== httpStatus || body.status !== expectedStatus)
       throw new Error(`${operation} in ${this.#site} returned ${status} ${JSON.stringify(body)}`)
     this.samples.push({ operation, site: this.#site, ms: performance.now() - startMs })
     return body

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { SECRET_RULES, writeQueueFile } from '../../test/support/match-cluster.ts'
 import { SITES } from '../../test/support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../test/support/sites/network.ts'
 import { Players } from '../../test/support/sites/players.ts'
@@ -11,6 +12,8 @@ const TTL_SECONDS = 30
 const CLIENTS_PER_SITE = 2
 const WARM_UP_ROUNDS = 25
 
+export const QUEUES = { solo: { teams: 1, team_size: 1, rules: SECRET_RULES } }
+
 export const SITE_SETTINGS = {
   CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
   SESSION_TTL_SECONDS: String(TTL_SECONDS),
@@ -21,7 +24,7 @@ export const sites: Part = async ({ rounds }) => {
   console.log('\nStarting three sites, each with a Cassandra data center.')
   const rig = await Rig.start()
   try {
-    await rig.startServers(SITE_SETTINGS)
+    await rig.startServers({ ...SITE_SETTINGS, MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES) })
     await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
 
     console.log('Measuring with realistic delays.')

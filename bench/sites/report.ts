@@ -13,6 +13,7 @@ export const TARGETS = {
   lookup: 1.5,
   heartbeat: 1.5,
   score: 1.5,
+  move: 2.5,
 } as const
 const OPERATIONS = Object.keys(TARGETS) as (keyof typeof TARGETS)[]
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { createReport, type Sample } from '../../bench/sites/report.ts'
 
-const ON_TARGET = { start: 800, exit: 640, resume: 480, lookup: 320, heartbeat: 320, score: 320 }
+const ON_TARGET = { start: 800, exit: 640, resume: 480, lookup: 320, heartbeat: 320, score: 320, move: 640 }
 
 function samples(times: Partial<Record<Sample['operation'], number>>): Sample[] {
   return Object.entries(times).map(([operation, ms]) => ({ operation, site: 'eu', ms }) as Sample)

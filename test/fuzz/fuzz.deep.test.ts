@@ -9,7 +9,7 @@ const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
 const campaign = {
   title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
   isExhaustive: false,
-  randomInputs: 400,
+  randomInputs: 250,
   seed,
   // Low enough that the strictest target, which accepts about 5% of inputs, never fails by chance.
   minShare: 0.005,

@@ -6,6 +6,7 @@ import type { Offer } from '../../src/backend/matches/ticket.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { bearer, JSON_HEADERS, type LogLine } from '../backend/api/fixture.ts'
 import { matchServer, OPERATOR } from '../backend/api/match-fixture.ts'
+import { vacancy } from '../backend/matches/matcher/support.ts'
 import type { Suite, Target } from './harness.ts'
 import { toJson, toQuery } from './mutations.ts'
 import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
@@ -41,6 +42,10 @@ async function startServer() {
     bodyOf(await request(`PUT ${ticketPath(userId)}`, toJson({ queue, pool })))
   const readTicket = async (userId: string) =>
     ticketResponse.parse(bodyOf(await request(`GET ${ticketPath(userId)}`)))
+  async function readMatch(userId: string): Promise<UnusedMatch> {
+    const path = `/game/matches/${(await readTicket(userId)).match?.match_id}`
+    return { userId, path, view: bodyOf(await request(`GET ${path}`)) }
+  }
 
   return {
     ...server,
@@ -52,8 +57,16 @@ async function startServer() {
     async newMatch(userId: string, queue: string): Promise<UnusedMatch> {
       for (const id of [userId, `${userId}-opponent`]) await enter(id, queue, userId)
       await advance(MATCH_DELAY_MS)
-      const path = `/game/matches/${(await readTicket(userId)).match?.match_id}`
-      return { userId, path, view: bodyOf(await request(`GET ${path}`)) }
+      return readMatch(userId)
+    },
+    /** Returns a lobby in the queue `trios` that has a host and `guests` other members. */
+    async newLobby(userId: string, guests: number): Promise<UnusedMatch> {
+      const { match } = bodyOf(
+        await request(`PUT ${ticketPath(userId)}`, toJson({ queue: 'trios', lobby: 'new' })),
+      )
+      for (let guest = 0; guest < guests; guest++)
+        await request(`PUT ${ticketPath(`${userId}-${guest}`)}`, toJson({ lobby: match.code }))
+      return readMatch(userId)
     },
     check() {
       const isBug = (line: LogLine) => line.level === 'error' || ENGINE_ERROR.test(JSON.stringify(line))
@@ -68,7 +81,7 @@ type Server = Awaited<ReturnType<typeof startServer>>
 
 const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
 
-/** Sends a body to an unused match. `verify` checks an accepted body, and a rejected body must change nothing. */
+/** Sends a body to an unused match in the queue, or to a full lobby. `verify` checks an accepted body, and a rejected body must change nothing. */
 function matchWrite(
   [method, action]: [string, string],
   queue: string,
@@ -76,7 +89,9 @@ function matchWrite(
   verify: (stored: Exact, sent: Exact) => void,
 ): Target<Server> {
   return async (server, mutate, id) => {
-    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, queue))
+    const { userId, path, view } = (server.unusedMatch ??= await (queue === 'lobby'
+      ? server.newLobby(id, 5)
+      : server.newMatch(id, queue)))
     const body = toJson(mutate(createSample(userId)))
     const isApplied = isAccepted(await server.request(`${method} ${path}/${action}`, body))
     const stored = bodyOf(await server.request(`GET ${path}`))
@@ -105,7 +120,7 @@ function hostRequest(action: string, createSample: (match: Exact) => object): Ta
 
 const targets: Record<string, Target<Server>> = {
   async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
-    const sample: Required<z.input<typeof ticketRequest>> = {
+    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'team'>> = {
       queue: 'trios',
       number: 1,
       skill: 1500,
@@ -123,6 +138,21 @@ const targets: Record<string, Target<Server>> = {
     // A request with a number must be recognized as a retry.
     assert.equal(isAccepted(await request(`PUT ${ticketPath(id)}`, body)), 'number' in sent)
     return true
+  },
+  async 'a ticket for a lobby'(server, mutate, id) {
+    const { path, view } = (server.unusedMatch ??= await server.newLobby(`${id}-host`, 0))
+    const body = toJson(
+      mutate({ queue: 'trios', lobby: view.code, team: 1, number: 1, data: { hero: 'mage' } }),
+    )
+    const isCreated = isAccepted(await server.request(`PUT ${ticketPath(id)}`, body))
+    const stored = bodyOf(await server.request(`GET ${path}`))
+    const sent = isCreated ? parseExactly(body) : {}
+    if (sent.lobby === undefined || sent.lobby === 'new') assert.deepEqual(stored, view)
+    else {
+      server.unusedMatch = undefined
+      assert.ok(matchResponse.parse(stored).teams[sent.team ?? 1]?.includes(id))
+    }
+    return isCreated
   },
   async 'DELETE /game/players/:player_id/ticket'({ request, enter, readTicket }, mutate, id) {
     await enter(id, 'duel', id)
@@ -147,6 +177,24 @@ const targets: Record<string, Target<Server>> = {
     'duel',
     (id) => ({ user_id: id }),
     (stored, sent) => assert.deepEqual(stored.left, [sent.user_id]),
+  ),
+  'POST /game/matches/:match_id/start': matchWrite(
+    ['POST', 'start'],
+    'lobby',
+    (id) => ({ user_id: id }),
+    (stored) => assert.equal(stored.status, 'running'),
+  ),
+  'POST /game/matches/:match_id/moves': matchWrite(
+    ['POST', 'moves'],
+    'secrets',
+    (id) => ({ move: { card: ['7♣'] }, state_version: 1, update_id: 'one', user_id: id }),
+    (stored, sent) => assert.deepEqual(stored.state.events, ['start', `move ${sent.user_id}`]),
+  ),
+  'PUT /game/matches/:match_id/backfill': matchWrite(
+    ['PUT', 'backfill'],
+    'duel',
+    () => ({ open: true }),
+    (stored, sent) => assert.equal(stored.backfill, sent.open),
   ),
   'POST /game/matches/:match_id/unreachable': matchWrite(
     ['POST', 'unreachable'],
@@ -179,6 +227,17 @@ const targets: Record<string, Target<Server>> = {
     await advance(MATCH_DELAY_MS)
     bodyOf(await request(`GET ${ticketPath(id)}`))
     return (await readTicket(`${id}-opponent`)).status === 'matched'
+  },
+  async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
+    // The match does not exist, so no offer may seat the ticket.
+    const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, departed: [1] })
+    meshEvents().onMessage(toJson(mutate([{ offer, isWithdrawn: false }])))
+    const { version } = await enter(id, 'duel', id)
+    await advance(MATCH_DELAY_MS)
+    const ticket = await readTicket(id)
+    assert.equal(ticket.status, 'waiting')
+    assert.ok(isAccepted(await request(`DELETE ${ticketPath(id)}`)))
+    return ticket.version > version
   },
 }
 

@@ -8,6 +8,8 @@ type Env = Readonly<Record<string, string>>
 
 export const DUEL_QUEUES = { duel: { teams: 2, team_size: 1, timeout_seconds: 3_600 } }
 
+export const SECRET_RULES = join(import.meta.dirname, 'secret-rules.ts')
+
 export interface ServerProcess {
   readonly url: string
   /** Sends SIGKILL and waits for the process to exit. */

@@ -16,10 +16,9 @@ import {
 } from './match-access.ts'
 import type { MatchRows } from './match-rows.ts'
 import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
-import { hasStarted, isActive, type Match } from './match.ts'
+import { hasStarted, isActive, type Match, type Member } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queues } from './queue.ts'
-import type { Member } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
 

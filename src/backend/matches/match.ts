@@ -1,11 +1,6 @@
 import type { TraceContext } from '../../base/tracer-port.ts'
 import type { Queue } from './queue.ts'
-import { currentMembers, type Departure, findMember, type Member, updateMember } from './roster.ts'
 
-/** After the last member has left, the game server has this long to send the result. */
-const RESULT_GRACE_MS = 30_000
-/** The first member who leaves a match this soon after its start is penalized. */
-const EARLY_LEAVE_MS = 30_000
 /** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
 const MAX_UPDATE_IDS = 100
 
@@ -58,6 +53,36 @@ export interface Match {
   readonly hosting?: Hosting
   /** The trace context of one of the tickets. */
   readonly trace?: TraceContext | undefined
+}
+
+/** One successful claim. A player who leaves and rejoins is listed once for each claim. */
+export interface Member {
+  readonly userId: string
+  readonly team: number
+  readonly skill: number
+  readonly dataJson?: string | undefined
+  /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim counts. */
+  readonly ticketVersion: number
+  readonly queuedAtMs: number
+  readonly joinedAtMs: number
+  readonly previousMatchId?: string | undefined
+  readonly departure?: Departure
+  /** Set once the member has started a lobby. It replaces the value in the player's history. */
+  readonly refilledAtMs?: number
+  /** When the member made the most recent moves, in a match with rules. */
+  readonly moveTimesMs?: readonly number[]
+}
+
+export interface Departure {
+  /** The number of members who left earlier. */
+  readonly order: number
+  readonly atMs: number
+  /** True if the member left a lobby, and therefore never played. */
+  readonly isFromLobby?: true
+  /** True if the member abandoned a match that had just begun, which leads to a cooldown. */
+  readonly isEarly?: true
+  /** True if someone else removed the member, who then cannot rejoin. */
+  readonly isRemoved?: true
 }
 
 export interface Lobby {
@@ -132,7 +157,11 @@ export function hasRules({ rulesSecret }: Match): boolean {
 }
 
 export function acceptsBackfill(match: Match): boolean {
-  return match.backfill === true && match.status === 'running' && currentMembers(match).length > 0
+  return match.backfill === true && match.status === 'running' && !isEmpty(match)
+}
+
+export function isEmpty({ members }: Match): boolean {
+  return members.every(({ departure }) => departure)
 }
 
 export function currentEpoch({ hosting }: Match): number {
@@ -223,43 +252,5 @@ export function cancelStart(match: Match, startError: StartError): Match {
 
 export function expireMatch(match: Match, nowMs: number): Match {
   if (nowMs < match.expiresAtMs) return match
-  return closeMatch(match, currentMembers(match).length > 0 ? 'expired' : 'abandoned', match.expiresAtMs)
-}
-
-/** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
-export function leaveMatch(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
-  const member = findMember(match, userId)
-  if (!member || !isActive(match)) return match
-  // A player must not escape a removal by leaving first.
-  if (member.departure)
-    return isRemoved && !member.departure.isRemoved
-      ? updateMember(match, member, { departure: { ...member.departure, isRemoved } })
-      : match
-  const isFromLobby = match.lobby !== undefined && !hasStarted(match)
-  const departure: Departure = {
-    order: match.members.length - currentMembers(match).length,
-    atMs: nowMs,
-    ...(isFromLobby ? { isFromLobby } : isEarlyLeave(match, nowMs) && { isEarly: true }),
-    ...(isRemoved && { isRemoved }),
-  }
-  const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
-  return match.status === 'placing' && !hasStarted(match) ? cancelStart(left, 'member_left') : left
-}
-
-/** Ends a match that has no members left. A running game server first gets time to send the result. */
-export function closeIfEmpty(match: Match, nowMs: number): Match {
-  if (currentMembers(match).length > 0) return match
-  if (!match.hosting || match.status !== 'running') return closeMatch(match, 'abandoned', nowMs)
-  return {
-    ...match,
-    version: match.version + 1,
-    expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS),
-  }
-}
-
-/** A member is excused if someone else has already left, or if the match has lost its game server. */
-function isEarlyLeave({ members, status, startedAtMs }: Match, nowMs: number): boolean {
-  if (startedAtMs === undefined) return true
-  const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)
-  return isFirst && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
+  return closeMatch(match, isEmpty(match) ? 'abandoned' : 'expired', match.expiresAtMs)
 }

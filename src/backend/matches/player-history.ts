@@ -1,5 +1,5 @@
 import { hasStarted } from './match.ts'
-import { claimedMember, type TicketState } from './ticket.ts'
+import { claimedMember, type PlayerHistory, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
 const MATCH_BURST = 5
@@ -8,15 +8,6 @@ const FIRST_PENALTY_MS = 5_000
 const MAX_PENALTY_MS = 300_000
 /** The penalty resets once a player has gone this long without one. */
 const PENALTY_MEMORY_MS = 3_600_000
-
-/** What a ticket remembers of its player's earlier tickets. */
-export interface PlayerHistory {
-  /** The last match that started. Each match links to its members' previous matches. */
-  readonly lastMatchId?: string | undefined
-  /** When the player can again be matched `MATCH_BURST` times in a row. */
-  readonly refilledAtMs: number
-  readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined
-}
 
 /**
  * Adds the match that claimed the player's ticket. A void match counts only if it was rejected, or if the player

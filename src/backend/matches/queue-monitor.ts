@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { currentEpoch, currentRegion, hasStarted, type Match } from './match.ts'
+import { currentEpoch, currentRegion, hasStarted, type Match, type Member } from './match.ts'
 import type { MatchListener, MatchMetrics, QueueSize } from './ports.ts'
 import {
   NO_TOTALS,
@@ -12,7 +12,7 @@ import {
   WINDOW_MINUTES,
 } from './queue-report.ts'
 import { queueMode, type Queues } from './queue.ts'
-import { type Member, participants } from './roster.ts'
+import { participants } from './roster.ts'
 import type { Offer, Ticket } from './ticket.ts'
 
 export interface QueueMonitorDeps {

@@ -1,38 +1,21 @@
-import type { Match } from './match.ts'
+import {
+  cancelStart,
+  closeMatch,
+  type Departure,
+  hasStarted,
+  isActive,
+  isEmpty,
+  type Match,
+  type Member,
+} from './match.ts'
 import type { Offer } from './ticket.ts'
 
 /** Members who left stay listed, so that their claims stay decided. This limit bounds the size of the row. */
 export const MAX_MEMBERS = 400
-
-/** One successful claim. A player who leaves and rejoins is listed once for each claim. */
-export interface Member {
-  readonly userId: string
-  readonly team: number
-  readonly skill: number
-  readonly dataJson?: string | undefined
-  /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim counts. */
-  readonly ticketVersion: number
-  readonly queuedAtMs: number
-  readonly joinedAtMs: number
-  readonly previousMatchId?: string | undefined
-  readonly departure?: Departure
-  /** Set once the member has started a lobby. It replaces the value in the player's history. */
-  readonly refilledAtMs?: number
-  /** When the member made the most recent moves, in a match with rules. */
-  readonly moveTimesMs?: readonly number[]
-}
-
-export interface Departure {
-  /** The number of members who left earlier. */
-  readonly order: number
-  readonly atMs: number
-  /** True if the member left a lobby, and therefore never played. */
-  readonly isFromLobby?: true
-  /** True if the member abandoned a match that had just begun, which leads to a cooldown. */
-  readonly isEarly?: true
-  /** True if someone else removed the member, who then cannot rejoin. */
-  readonly isRemoved?: true
-}
+/** After the last member has left, the game server has this long to send the result. */
+const RESULT_GRACE_MS = 30_000
+/** The first member who leaves a match this soon after its start is penalized. */
+const EARLY_LEAVE_MS = 30_000
 
 export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {
   const { userId, request, createdAtMs, history } = offer
@@ -124,4 +107,42 @@ export function updateMember(match: Match, member: Member, changes: Partial<Memb
 /** Voids every claim on the match that has not been seated yet. */
 export function voidPendingClaims(match: Match): Match {
   return { ...match, version: match.version + 1, rosterVersion: match.rosterVersion + 1 }
+}
+
+/** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
+export function leaveMatch(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
+  const member = findMember(match, userId)
+  if (!member || !isActive(match)) return match
+  // A player must not escape a removal by leaving first.
+  if (member.departure)
+    return isRemoved && !member.departure.isRemoved
+      ? updateMember(match, member, { departure: { ...member.departure, isRemoved } })
+      : match
+  const isFromLobby = match.lobby !== undefined && !hasStarted(match)
+  const departure: Departure = {
+    order: match.members.length - currentMembers(match).length,
+    atMs: nowMs,
+    ...(isFromLobby ? { isFromLobby } : isEarlyLeave(match, nowMs) && { isEarly: true }),
+    ...(isRemoved && { isRemoved }),
+  }
+  const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
+  return match.status === 'placing' && !hasStarted(match) ? cancelStart(left, 'member_left') : left
+}
+
+/** Ends a match that has no members left. A running game server first gets time to send the result. */
+export function closeIfEmpty(match: Match, nowMs: number): Match {
+  if (!isEmpty(match)) return match
+  if (!match.hosting || match.status !== 'running') return closeMatch(match, 'abandoned', nowMs)
+  return {
+    ...match,
+    version: match.version + 1,
+    expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS),
+  }
+}
+
+/** A member is excused if someone else has already left, or if the match has lost its game server. */
+function isEarlyLeave({ members, status, startedAtMs }: Match, nowMs: number): boolean {
+  if (startedAtMs === undefined) return true
+  const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)
+  return isFirst && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
 }

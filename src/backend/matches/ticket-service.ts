@@ -4,10 +4,10 @@ import { MatchRejectedError } from './errors.ts'
 import type { GameServers } from './hosting/game-servers.ts'
 import type { LobbyService } from './lobbies/lobby-service.ts'
 import type { Attempt, MatchRows } from './match-rows.ts'
-import { leaveMatch, type Match, voidMatch } from './match.ts'
+import { type Match, voidMatch } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
-import { voidPendingClaims } from './roster.ts'
+import { leaveMatch, voidPendingClaims } from './roster.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
 import {
   cancelTicket,

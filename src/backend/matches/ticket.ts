@@ -1,8 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import { isActive, isVisible, type Match } from './match.ts'
-import type { PlayerHistory } from './player-history.ts'
-import type { Member } from './roster.ts'
+import { isActive, isVisible, type Match, type Member } from './match.ts'
 
 /** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
@@ -44,6 +42,15 @@ export interface TicketRequest {
   readonly lobby?: string | undefined
   /** The requested team in the lobby. */
   readonly team?: number | undefined
+}
+
+/** What a ticket remembers of its player's earlier tickets. */
+export interface PlayerHistory {
+  /** The last match that started. Each match links to its members' previous matches. */
+  readonly lastMatchId?: string | undefined
+  /** When the player can again be matched several times in a row. */
+  readonly refilledAtMs: number
+  readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined
 }
 
 /** A party is identified by a hash. A member list would leave an erased user's ID in the other members' tickets. */

@@ -14,11 +14,11 @@ export const vacancySchema = z.object({
   /** The latency limit applies to the first of these regions that is available. */
   regions: z.array(z.string()).readonly(),
   /** One number for each team. */
-  freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)).max(MAX_MATCH_PLAYERS),
+  freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)),
   lowestSkill: z.int(),
   highestSkill: z.int(),
   /** Hashes of the user IDs of the members who left. The IDs themselves might not fit in a mesh message. */
-  departed: z.array(z.int()).max(MAX_MEMBERS),
+  departed: z.array(z.int()),
 })
 
 export type Vacancy = z.infer<typeof vacancySchema>

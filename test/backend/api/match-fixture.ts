@@ -1,11 +1,13 @@
 import { createSigner } from 'fast-jwt'
 import supertest from 'supertest'
+import type { Rules } from '../../../src/backend/index.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import type { MeshEvents } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import { parseRegistryRows } from '../../../src/backend/regions/discovery/server-registry.ts'
 import type { MatchmakingPorts } from '../../../src/backend/wiring/matchmaking.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { memoryMatchPorts, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
+import * as secretRules from '../../support/secret-rules.ts'
 import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
 import { newMain } from '../composed-main.ts'
 import { bearer, JSON_HEADERS } from './fixture.ts'
@@ -22,11 +24,12 @@ export const GAME_SERVER = clusterCredentials().issue('game-server', 'arena')
 const QUEUES = testQueues(
   {},
   { name: 'trios', teamSize: 3, minPlayers: 6 },
-  { name: 'ranked', ticketsBy: 'operator' },
+  { name: 'ranked', ticketsBy: 'operator', allowsLobbies: false },
+  { name: 'secrets', rules: { ...(secretRules as Rules), digest: '' } },
   { name: 'hosted', allocator: 'https://allocator.example' },
 )
 
-/** A running main server on virtual time, with the queues `duel`, `trios`, `ranked` and `hosted`. */
+/** A running main server on virtual time, with the queues `duel`, `trios`, `ranked`, `secrets` and `hosted`. */
 export function matchServer(
   cluster: 'protected' | 'open' = 'protected',
   ports: Partial<MatchmakingPorts> = {},

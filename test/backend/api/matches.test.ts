@@ -135,7 +135,7 @@ describe('access to matches', () => {
     ['a member', 'duel', 'protected', ALICE, [200, 200, 200, 400, 200]],
     ['a member', 'hosted', 'protected', ALICE, [200, 403, 403, 200, 200]],
     ['another member', 'hosted', 'protected', BOB, [200, 403, 403, 403, 403]],
-    ['another player', 'duel', 'protected', MALLORY, [404, 404, 404, 403, 403]],
+    ['another player', 'duel', 'protected', MALLORY, [404, 404, 404, 403, 404]],
     ['a game server', 'duel', 'protected', GAME_SERVER, [200, 403, 403, 400, 200]],
     ['a game server', 'duel', 'open', GAME_SERVER, [200, 403, 403, 400, 200]],
     ['an operator', 'hosted', 'protected', OPERATOR, [200, 200, 200, 200, 200]],

@@ -34,6 +34,9 @@ describe('the MATCH_QUEUES file', () => {
       widenMs: 30_000,
       timeoutMs: 120_000,
       ticketsBy: 'player',
+      allowsLobbies: true,
+      backfill: false,
+      rules: undefined,
       allocator: undefined,
       allocatorTimeoutMs: 5_000,
       allocationWaitMs: 120_000,
@@ -65,6 +68,7 @@ describe('the MATCH_QUEUES file', () => {
       widenMs: 0,
       timeoutMs: 3_600_000,
       ticketsBy: 'operator',
+      allowsLobbies: false,
       allocator: royale.allocator,
       allocatorTimeoutMs: 500,
       maxDurationMs: 86_400_000,
@@ -104,6 +108,9 @@ describe('the MATCH_QUEUES file', () => {
     ['allocator', 'https://alloc.example/{regoin}'],
     ['allocator_timeout_seconds', 11],
     ['max_minutes', 1441],
+    ['lobbies', 'no'],
+    ['backfill', 1],
+    ['rules', ''],
   ])('[MATCH-20] cannot set %s to %j', (key, value) => {
     const errors = errorsFor(environmentWith({ duel: { ...DUEL, [key]: value } }))
     expect(errors).toEqual([expect.stringContaining(key)])
@@ -114,8 +121,15 @@ describe('the MATCH_QUEUES file', () => {
     expect(errorsFor(environmentWith(many)).join()).toContain('too many queues')
     expect(errorsFor(environmentWith([])).join()).toContain('must contain an object')
     expect(errorsFor(environmentWith('{\n"a": 1,\n}')).join()).toContain('not valid JSON (line 3 column 1)')
-    expect(errorsFor({ MATCH_QUEUES: directory }).join()).toContain('must be a file')
+    expect(errorsFor({ MATCH_QUEUES: import.meta.dirname }).join()).toContain('must be a file')
     expect(errorsFor({ MATCH_QUEUES: join(directory, 'missing') }).join()).toContain('cannot be read')
+  })
+
+  it('[RULES-6] cannot give a queue both rules and an allocator', () => {
+    const rules = join(import.meta.dirname, '../../support/secret-rules.ts')
+    expect(errorsFor(environmentWith({ duel: { ...DUEL, rules, allocator: 'https://a.example' } }))).toEqual([
+      expect.stringContaining('rules and allocator cannot both be set'),
+    ])
   })
 
   it("[MATCH-20] keeps an allocator's API key out of the printed configuration and out of errors", () => {

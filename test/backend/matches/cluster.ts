@@ -50,6 +50,7 @@ export function createCluster(
   const memory = memoryMatchStore()
   const allocations: AllocationRequest[] = []
   const deliveries: { url: string; id: string; body: string }[] = []
+  const errors: unknown[] = []
   /** Tests replace these members to inject faults. */
   const faults = {
     store: { ...memory } satisfies MatchStore,
@@ -75,6 +76,7 @@ export function createCluster(
         queues,
         store: faults.store,
         metrics: metrics[self],
+        log: { ...silentLogger, error: (_message, fields) => void errors.push(fields) },
         webhooks: {
           send(url, id, body, deadline) {
             deliveries.push({ url, id, body })
@@ -113,7 +115,7 @@ export function createCluster(
   const regional = createServer('regional')
   main.start()
   regional.start()
-  const { tickets, matches } = regional.appDeps
+  const { tickets, matches, lobbies } = regional.appDeps
   const context = (): RequestContext => ({
     requestId: 'test',
     deadline: runtime.deadline(5_000),
@@ -137,6 +139,11 @@ export function createCluster(
       matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
     end: (actor: Actor, result: unknown) => matches.end(matchId, actor, JSON.stringify(result), context()),
     leave: (userId: string) => matches.leave(matchId, userId, context()),
+    remove: (hostId: string, userId: string) => matches.leave(matchId, userId, context(), player(hostId)),
+    start: (userId: string) => lobbies.start(matchId, player(userId), context()),
+    backfill: (actor: Actor) => matches.setBackfill(matchId, actor, true, context()),
+    move: (userId: string, move: unknown, updateId?: string, stateVersion = 0) =>
+      matches.move(matchId, { userId, moveJson: JSON.stringify(move), stateVersion, updateId }, context()),
     ready: (actor: ReturnType<typeof host>, server: unknown) =>
       matches.ready(matchId, actor, JSON.stringify(server), context()),
     /** Goes to the main server, which does not receive the reports. */
@@ -167,6 +174,8 @@ export function createCluster(
     faults,
     allocations,
     deliveries,
+    /** The fields of each error in the log. */
+    errors,
     matchOf,
     history: (userId: string) => matches.listByPlayer(userId, context()),
     runtime,
@@ -183,6 +192,13 @@ export function createCluster(
       for (const userId of userIds) await put(userId)
       await advance(500)
       return matchOf((await get(userIds[0] ?? '')).ticket.matchId ?? '')
+    },
+    /** Creates a lobby, lets the guests join it, and returns the operations on that match. */
+    lobby: async (hostId: string, ...guestIds: string[]) => {
+      const { matchId = '', code = '' } = (await put(hostId, undefined, { lobby: 'new' })).ticket
+      const join = (userId: string) => put(userId, undefined, { lobby: code })
+      for (const userId of guestIds) await join(userId)
+      return { ...matchOf(matchId), code, join }
     },
     /** Returns the request that the allocator received for an epoch. */
     allocation: (epoch: number): AllocationRequest => {

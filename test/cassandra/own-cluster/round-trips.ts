@@ -1,18 +1,24 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { measureRoundTrips } from '../../../bench/sites/part.ts'
+import { measureRoundTrips, QUEUES } from '../../../bench/sites/part.ts'
 import { TARGETS } from '../../../bench/sites/report.ts'
+import { writeQueueFile } from '../../support/match-cluster.ts'
 import { uniformRoundTrips } from '../../support/sites/network.ts'
 import { rig } from './shared-rig.ts'
 
 export function roundTripTests(): void {
-  beforeAll(() => rig.startServers({ CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM' }))
+  beforeAll(() =>
+    rig.startServers({
+      CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
+      MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES),
+    }),
+  )
 
   afterAll(async () => {
     rig.network.roundTrips = uniformRoundTrips(0)
     await rig.stopServers()
   })
 
-  it('[LOAD-21] a start or an exit takes two round trips between sites, and a score, lookup or heartbeat takes one', async () => {
+  it('[LOAD-21, RULES-1] a start, an exit or a move takes two round trips between sites, and a score, lookup or heartbeat takes one', async () => {
     const roundTrips = await measureRoundTrips(rig)
     const missed = Object.entries(TARGETS).filter(([name, target]) => (roundTrips[name] ?? Infinity) > target)
     expect(missed.map(([name]) => `${name}: ${roundTrips[name]}`)).toEqual([])

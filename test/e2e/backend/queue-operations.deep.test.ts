@@ -106,7 +106,7 @@ it('[MATCH-80] a trace links a sampled ticket to the matcher and to each allocat
 
 it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and doctor reports that server', async () => {
   const doctor = () => runGamemesh(['doctor'], { folder, environment: STORE }).finished
-  expect((await doctor()).stdout).toMatch(/^ok +all servers have the same queue file$/m)
+  expect((await doctor()).stdout).toMatch(/^ok +all servers have the same queue file and rules$/m)
   const matchId = await play(mainUrl, 'listed', 'e'.repeat(32))
   const [noFile, otherFile] = await Promise.all([
     cluster.addServer({ REGION: 'us', MAIN_SERVER_URL: mainUrl, MATCH_QUEUES: '' }),
@@ -122,7 +122,9 @@ it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and docto
 
   const { stdout, status } = await doctor()
   const [, groups = ''] =
-    /^error +the servers' queue files differ.*?: (.*)\n +set MATCH_QUEUES/m.exec(stdout) ?? []
+    /^error +the servers' queue files or rules modules differ.*?: (.*)\n +deploy the same MATCH_QUEUES/m.exec(
+      stdout,
+    ) ?? []
   const regions = groups.split('; ').map((group) => new Set(group.match(/^no file|\w+(?= at )/g)))
   expect(new Set(regions)).toEqual(
     new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['no file', 'us'])]),

@@ -3,7 +3,12 @@ const TIMEOUT_MS = 60_000
 export interface ApiResponse {
   readonly ok: boolean
   readonly status: number
-  readonly body: { readonly session_id?: string; readonly status?: string | number; readonly code?: string }
+  readonly body: {
+    readonly session_id?: string
+    readonly status?: string | number
+    readonly code?: string
+    readonly match?: { readonly match_id: string }
+  }
 }
 
 /** The HTTP API of one server, for a client at the same site. */
@@ -22,6 +27,10 @@ export function createApi(url: string) {
     lookup: (sessionId: string) => send('GET', `/sessions/${sessionId}`),
     heartbeat: (sessionId: string) => send('POST', `/sessions/${sessionId}/heartbeat`),
     score: (userId: string, score: number) => send('PUT', `/players/${userId}`, { score }),
+    createLobby: (userId: string, queue: string) =>
+      send('PUT', `/players/${userId}/ticket`, { queue, lobby: 'new' }),
+    postToMatch: (matchId: string, action: string, body: object) =>
+      send('POST', `/matches/${matchId}/${action}`, body),
   }
 }
 

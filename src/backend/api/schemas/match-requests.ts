@@ -160,7 +160,7 @@ export const moveRequest = z
     update_id: updateId,
     user_id: memberId,
   })
-  .meta({ id: 'MoveRequest' })
+  .meta({ id: 'MatchMoveRequest' })
 
 export const backfillRequest = z
   .strictObject({

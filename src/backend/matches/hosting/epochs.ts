@@ -5,12 +5,12 @@ import {
   currentRegion,
   hasStarted,
   type Hosting,
+  isEmpty,
   type Match,
   type StartError,
   type Wait,
 } from '../match.ts'
 import type { Allocation } from '../ports.ts'
-import { currentMembers } from '../roster.ts'
 
 /** The number of consecutive failed allocations after which the match is closed. */
 const MAX_FAILURES = 3
@@ -66,7 +66,7 @@ export function beginHosting(match: Match, secret: string, nowMs: number): Match
 
 /** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
 export function failOver(match: Match, available: readonly string[], nowMs: number): Match {
-  if (currentMembers(match).length === 0) return closeMatch(match, 'abandoned', nowMs)
+  if (isEmpty(match)) return closeMatch(match, 'abandoned', nowMs)
   const serversUsed = match.hosting?.epochs.filter(({ isAllocated }) => isAllocated).length ?? 0
   if (serversUsed > MAX_FAILOVERS) return closeMatch(match, 'server_lost', nowMs)
   return beginEpoch(match, NEW_WAIT, available, nowMs)

@@ -1,8 +1,8 @@
 import { CooldownError, MatchRejectedError } from '../errors.ts'
-import { acceptsBackfill, draftMatch, type Match } from '../match.ts'
+import { acceptsBackfill, draftMatch, type Match, type Member } from '../match.ts'
 import { burstWaitMs, countMatch } from '../player-history.ts'
 import type { Queue } from '../queue.ts'
-import { currentMembers, findMember, findTeam, type Member, toMember, updateMember } from '../roster.ts'
+import { currentMembers, findMember, findTeam, toMember, updateMember } from '../roster.ts'
 import type { Offer, Ticket } from '../ticket.ts'
 import { lobbyMatchId } from './codes.ts'
 

@@ -9,8 +9,8 @@ import {
   UPDATES_PER_SECOND,
   versionTooOld,
 } from '../match-state.ts'
-import { hasRules, isActive, type Match } from '../match.ts'
-import { currentMembers, findMember, type Member, updateMember } from '../roster.ts'
+import { hasRules, isActive, type Match, type Member } from '../match.ts'
+import { currentMembers, findMember, updateMember } from '../roster.ts'
 import type { RulesEngine } from './rules-engine.ts'
 
 const ID_LENGTH = 16

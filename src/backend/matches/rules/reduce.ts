@@ -2,9 +2,9 @@ import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { MatchRejectedError } from '../errors.ts'
-import { closeMatch, leaveMatch, type Match, withState } from '../match.ts'
+import { closeMatch, type Match, withState } from '../match.ts'
 import { MAX_STATE_BYTES } from '../queue.ts'
-import { currentMembers } from '../roster.ts'
+import { currentMembers, leaveMatch } from '../roster.ts'
 import type { MatchEvent, Rules, RulesContext } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */

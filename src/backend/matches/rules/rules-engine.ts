@@ -1,9 +1,9 @@
 import { errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { MatchRejectedError } from '../errors.ts'
-import { closeIfEmpty, hasRules, isActive, leaveMatch, type Match, setBackfill } from '../match.ts'
+import { hasRules, isActive, type Match, type Member, setBackfill } from '../match.ts'
 import type { Queues } from '../queue.ts'
-import { addMember, isCurrentMember, type Member } from '../roster.ts'
+import { addMember, closeIfEmpty, isCurrentMember, leaveMatch } from '../roster.ts'
 import { reduce, view } from './reduce.ts'
 import type { MatchEvent, Rules } from './rules.ts'
 

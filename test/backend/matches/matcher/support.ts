@@ -1,7 +1,10 @@
-import type { Proposal } from '../../../../src/backend/matches/matcher/proposal.ts'
+import { backfillRound } from '../../../../src/backend/matches/matcher/backfill.ts'
+import type { Pausable } from '../../../../src/backend/matches/matcher/pausable.ts'
+import type { Fill, Proposal } from '../../../../src/backend/matches/matcher/proposal.ts'
 import { matchRound } from '../../../../src/backend/matches/matcher/round.ts'
 import type { Queue } from '../../../../src/backend/matches/queue.ts'
 import { type Offer, type TicketRequest, toParty } from '../../../../src/backend/matches/ticket.ts'
+import type { Vacancy } from '../../../../src/backend/matches/vacancy.ts'
 import { DUEL } from '../../../support/memory-matches.ts'
 
 export const NOW_MS = 1_800_000_000_000
@@ -32,12 +35,39 @@ export function party(members: Readonly<Record<string, OfferOptions>>): Offer[] 
   return Object.entries(members).map(([userId, options]) => offer(userId, { ...options, ...shared }))
 }
 
+/** A match in eu that has one free seat, unless `fields` overrides that. */
+export function vacancy(matchId: string, fields: Partial<Vacancy> = {}): Vacancy {
+  const seats = { freeSeats: [0, 1], lowestSkill: 1500, highestSkill: 1500, departed: [] }
+  return {
+    matchId,
+    version: 1,
+    rosterVersion: 1,
+    queue: 'duel',
+    pool: '',
+    regions: ['eu'],
+    ...seats,
+    ...fields,
+  }
+}
+
+export function runBackfill(
+  offers: readonly Offer[],
+  vacancies: readonly Vacancy[],
+  queue: Queue,
+  { regions = ['eu', 'us'] as readonly string[], nowMs = NOW_MS, maxPlayers = Infinity } = {},
+): Fill[] {
+  return finish(backfillRound(offers, vacancies, queue, regions, nowMs, maxPlayers))
+}
+
 export function runRound(
   offers: readonly Offer[],
   queue: Queue,
   { regions = ['eu', 'us'] as readonly string[], nowMs = NOW_MS, maxPlayers = Infinity } = {},
 ): Proposal[] {
-  const round = matchRound(offers, queue, regions, nowMs, maxPlayers)
+  return finish(matchRound(offers, queue, regions, nowMs, maxPlayers))
+}
+
+function finish<T>(round: Pausable<T>): T {
   while (true) {
     const step = round.next()
     if (step.done) return step.value

@@ -1,0 +1,67 @@
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from '@jest/globals'
+import { MatchCluster, writeQueueFile } from '../../support/match-cluster.ts'
+import { eventually, runGamemesh } from '../gamemesh-process.ts'
+
+const SOLO = { teams: 1, team_size: 1 }
+const VIEW = 'export const view = (state) => state\n'
+
+it('[RULES-6] a server does not start if a rules module cannot be loaded, and names each file and reason', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
+  const modules = {
+    missing: [undefined, 'no such file'],
+    syntax: [`${VIEW}export const reduce = (`, 'Unexpected end of input'],
+    throws: [`${VIEW}throw new Error('no deck')`, 'no deck (line 2)'],
+    incomplete: [VIEW, 'synchronous function named reduce'],
+    async: [`${VIEW}export async function reduce() {}`, 'synchronous function named reduce'],
+    awaits: [`${VIEW}await 1`, 'top-level await'],
+  }
+  for (const [name, [source]] of Object.entries(modules))
+    if (source) writeFileSync(join(folder.path, `${name}.mjs`), source)
+  writeQueueFile(
+    folder.path,
+    Object.fromEntries(Object.keys(modules).map((name) => [name, { ...SOLO, rules: `./${name}.mjs` }])),
+  )
+  const environment = { STORAGE: 'embedded', MATCH_QUEUES: folder.path }
+  const { status, stderr } = await runGamemesh(['serve'], { folder: folder.path, environment }).finished
+  expect(status).toBe(2)
+  for (const [name, [, reason = '']] of Object.entries(modules))
+    expect(stderr.split('\n').find((line) => line.includes(join(folder.path, `${name}.mjs`)))).toContain(
+      reason,
+    )
+})
+
+it('[RULES-6] two servers each run their own version of a module, and doctor reports it', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
+  await using cluster = new MatchCluster()
+  const rules = join(folder.path, 'rules.mjs')
+  const addServer = (version: string, env = {}) => {
+    writeFileSync(rules, `${VIEW}export const reduce = (state) => ({ state: (state ?? '') + '${version}' })`)
+    return cluster.addServer(env, { solo: { ...SOLO, rules } })
+  }
+  const main = await addServer('a')
+  const eu = await addServer('b', { REGION: 'eu', MAIN_SERVER_URL: main.url })
+  const send = async (method: string, url: string, body: object) =>
+    (
+      await fetch(url, {
+        method,
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(body),
+      })
+    ).json()
+  const { match } = await send('PUT', `${main.url}/game/players/ann/ticket`, { queue: 'solo', lobby: 'new' })
+  const path = `/game/matches/${match.match_id}`
+  await send('POST', `${main.url}${path}/start`, { user_id: 'ann' })
+  const { state } = await send('POST', `${eu.url}${path}/moves`, {
+    user_id: 'ann',
+    move: 1,
+    state_version: 1,
+  })
+  expect(state).toBe('ab')
+  await eventually(
+    'doctor reports the modules',
+    async () => /rules modules differ/.exec((await cluster.run(['doctor'])).stdout) ?? undefined,
+  )
+})
