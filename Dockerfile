@@ -9,6 +9,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY scripts/build-web.js ./scripts/
 COPY src ./src
 COPY web ./web
+COPY examples/cards ./examples/cards
 COPY examples/tic-tac-toe ./examples/tic-tac-toe
 # Skips the prebuild script, which would install the dependencies again.
 RUN npm run build --ignore-scripts
@@ -29,6 +30,7 @@ RUN printf '#!/bin/sh\nexec node %s /app/dist/cli/main.js "$@"\n' \
   > /usr/local/bin/gamemesh && chmod 755 /usr/local/bin/gamemesh
 COPY package.json LICENSE ./
 COPY examples/queues.json ./examples/
+COPY examples/cards/rules.js ./examples/cards/
 COPY --from=dependencies /app/node_modules ./node_modules
 COPY --from=build /app/dist ./dist
 # Help and error messages refer to these pages.

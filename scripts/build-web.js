@@ -6,7 +6,7 @@ import { build } from 'vite'
 
 const root = join(import.meta.dirname, '..')
 
-for (const mode of ['replay', 'render', 'pages', 'example'])
+for (const mode of ['replay', 'render', 'pages', 'cards', 'tic-tac-toe'])
   await build({ configFile: join(root, 'web', 'vite.config.ts'), mode, logLevel: 'warn' })
 const folder = join(root, 'dist', 'web')
 for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {

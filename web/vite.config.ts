@@ -2,7 +2,14 @@ import { join } from 'node:path'
 import { defineConfig, type UserConfig } from 'vite'
 
 const inFolder = (name: string) => join(import.meta.dirname, name)
-const EXAMPLE = inFolder('../examples/tic-tac-toe')
+
+/** Builds an example game, which Gamemesh serves alongside the console. */
+const exampleBuild = (name: string): UserConfig['build'] => ({
+  outDir: inFolder('../dist/web'),
+  modulePreload: { polyfill: false },
+  rolldownOptions: { input: inFolder(`../examples/${name}/${name}.html`) },
+})
+const EXAMPLES = ['cards', 'tic-tac-toe']
 
 /** `scripts/build-web.js` runs these builds in this order. */
 const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
@@ -31,16 +38,11 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
       },
     },
   },
-  /** The example game, which Gamemesh serves alongside the console. */
-  example: {
-    outDir: inFolder('../dist/web'),
-    modulePreload: { polyfill: false },
-    rolldownOptions: { input: join(EXAMPLE, 'tic-tac-toe.html') },
-  },
+  ...Object.fromEntries(EXAMPLES.map((name) => [name, exampleBuild(name)])),
 }
 
 export default defineConfig(({ mode }) => ({
-  root: mode === 'example' ? EXAMPLE : import.meta.dirname,
+  root: EXAMPLES.includes(mode) ? inFolder(`../examples/${mode}`) : import.meta.dirname,
   resolve: { alias: { '@gamemesh/client': inFolder('../src/client/index.ts') } },
   base: './',
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },

@@ -213,6 +213,7 @@ describe('docker-compose.yml', () => {
       expect(serverEnvironment(services[name])['MATCH_QUEUES']).toBe('./mine.json')
     }
     expect(read('Dockerfile')).toContain('COPY examples/queues.json ./examples/')
+    expect(read('Dockerfile')).toContain('COPY examples/cards/rules.js ./examples/cards/')
   })
 
   it('[MATCH-21] gives public servers only the queues in MATCH_QUEUES', () => {

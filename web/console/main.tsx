@@ -75,6 +75,7 @@ function App() {
       )}
       <footer>
         <a href="tic-tac-toe">{strings.gameLink}</a>
+        <a href="cards">{strings.cardsLink}</a>
         <a href="docs">{strings.apiLink}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>

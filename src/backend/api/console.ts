@@ -14,7 +14,12 @@ import { validate } from './validate.ts'
 
 export const CONSOLE_PATH = '/api/console'
 
-const PAGES = { '/': 'console.html', '/lab': 'lab.html', '/tic-tac-toe': 'tic-tac-toe.html' }
+const PAGES = {
+  '/': 'console.html',
+  '/lab': 'lab.html',
+  '/cards': 'cards.html',
+  '/tic-tac-toe': 'tic-tac-toe.html',
+}
 
 export interface ConsoleRouterDeps {
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>

@@ -34,7 +34,7 @@ export const HIGHEST_FIRST_PORT = 65_535 - REGIONS.length
 const DEFAULT_HOST = '127.0.0.1'
 /** The interval is short, so that the main server quickly discovers a restarted server. */
 const REGISTER_INTERVAL_SECONDS = '2'
-/** Defines a `duel` queue, so that matchmaking works without any setup. */
+/** Defines the `duel` and `cards` queues, so that matchmaking works without any setup. */
 const DEFAULT_QUEUES = join(import.meta.dirname, '../../../examples/queues.json')
 
 /**

@@ -23,7 +23,7 @@ describe('the servers of "gamemesh up"', () => {
     expect(us?.publicUrl).toBe('http://127.0.0.1:8082')
   })
 
-  it('[MATCH-21] all have a shared-state duel queue, unless MATCH_QUEUES is set', () => {
+  it('[MATCH-21] all have a shared-state duel queue and a cards queue with rules, unless MATCH_QUEUES is set', () => {
     const queues = localServers({}, {}).servers.map(
       ({ environment }) => loadConfig(environment).getSecrets().queues,
     )
@@ -31,6 +31,7 @@ describe('the servers of "gamemesh up"', () => {
     const latencyMs = [60, 10_000]
     const duel = expect.objectContaining({ teams: 2, teamSize: 1, latencyMs, allocator: undefined })
     expect(queues.map((byName) => byName?.get('duel'))).toEqual([duel, duel, duel])
+    for (const byName of queues) expect(byName?.get('cards')?.rules).toBeDefined()
     const { servers } = localServers({ MATCH_QUEUES: 'mine.json' }, {})
     expect(servers.map(({ environment }) => environment['MATCH_QUEUES'])).toEqual(Array(3).fill('mine.json'))
   })

@@ -122,6 +122,7 @@ describe('bin/gamemesh.js', () => {
     for (const file of ['tsconfig.json', 'tsconfig.build.json']) put(file, '{}')
     const source = put('src/cli/main.ts', '')
     put('web/page.tsx', '')
+    put('examples/cards/game.ts', '')
     put('examples/tic-tac-toe/game.ts', '')
     put('dist/cli/main.js', 'console.log("dist")')
     const builtMark = put('dist/.built', '')

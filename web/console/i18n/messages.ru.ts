@@ -54,5 +54,6 @@ export const RUSSIAN: Messages = {
   confirm: 'Да',
   cancel: 'Отмена',
   gameLink: 'Сыграть в крестики-нолики',
+  cardsLink: 'Сыграть в карты',
   apiLink: 'API',
 }

@@ -48,6 +48,7 @@ export interface Messages {
   readonly confirm: string
   readonly cancel: string
   readonly gameLink: string
+  readonly cardsLink: string
   readonly apiLink: string
 }
 
@@ -96,5 +97,6 @@ export const ENGLISH: Messages = {
   confirm: 'Yes',
   cancel: 'Cancel',
   gameLink: 'Play tic-tac-toe',
+  cardsLink: 'Play cards',
   apiLink: 'API',
 }

@@ -1,0 +1,148 @@
+import { connect, type Match } from '@gamemesh/client'
+import type { Move, view } from './rules.js'
+
+type View = ReturnType<typeof view>
+type Game = Match<View, unknown, Move>
+
+const ANIMALS = ['Otter', 'Fox', 'Panda', 'Koala', 'Tiger', 'Moose', 'Lynx', 'Whale', 'Raven', 'Gecko']
+const pick = (count: number) => Math.floor(Math.random() * count)
+// Each tab has its own sessionStorage, so two tabs are two players, and a reload keeps the player.
+const me: string = (sessionStorage['guest'] ??= `${ANIMALS[pick(10)]} ${10 + pick(90)}-${pick(1e12)}`)
+const nameOf = (userId: string) => (userId === me ? 'You' : userId.replace(/-\d+$/, ''))
+
+const element = (id: string) => document.getElementById(id) as HTMLElement
+const suitDialog = element('suits') as HTMLDialogElement
+const showError = (error: Error & { code?: string }) =>
+  error.code === 'match_ended' || (element('detail').textContent = error.message)
+const setHash = (hash = '') => history.replaceState(null, '', location.pathname + location.search + hash)
+let search = new AbortController()
+
+function show(screen: 'home' | 'searching' | 'lobby' | 'game' | 'result', status: string, detail = '') {
+  document.body.dataset['screen'] = screen
+  element('status').textContent = status
+  element('detail').textContent = detail
+}
+
+function create<Tag extends 'li' | 'button' | 'span'>(tag: Tag, properties: object, data: object = {}) {
+  const created = Object.assign(document.createElement(tag), properties)
+  Object.assign(created.dataset, data)
+  return created
+}
+
+function createCard(tag: 'button' | 'span', card: string, properties: object) {
+  const [rank, suit] = card.split(' of ')
+  return create(tag, { className: 'card', ariaLabel: card, ...properties }, { rank, suit })
+}
+
+function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: (card: string) => unknown) {
+  const seats = opponents.map(({ userId, cards, isOpen = false }) => {
+    const textContent = isOpen ? 'Open seat' : nameOf(userId)
+    const seat = create('li', { textContent, ariaCurrent: String(!!play && userId === turn) }, { isOpen })
+    seat.append(create('span', { textContent: cards, role: 'img', ariaLabel: `Cards: ${cards}` }, { cards }))
+    return seat
+  })
+  const cards = hand.map((card) =>
+    createCard('button', card, { disabled: !play || !playable.includes(card), onclick: () => play?.(card) }),
+  )
+  element('opponents').replaceChildren(...seats)
+  element('hand').replaceChildren(...cards)
+  // A new element plays the animation, so keep the old one until the card changes.
+  const topCard = createCard('span', top, { role: 'img', ariaLabel: `Top card: ${top}` })
+  if (!topCard.isEqualNode(element('pile').firstChild)) element('pile').replaceChildren(topCard)
+  element('suit').dataset['suit'] = suit
+  element('suit').ariaLabel = `Suit to follow: ${suit}`
+  element('draw').toggleAttribute('disabled', !play || turn !== me)
+  if (!play || turn !== me) suitDialog.close('')
+}
+
+function showResult([status, table]: [string, View | null]) {
+  if (table) showTable(table)
+  show(table ? 'result' : 'home', status)
+}
+
+function run(match: Game) {
+  const move = (next: Move) => match.move(next).catch(showError)
+  const play = (card: string) => {
+    if (!card.startsWith('8')) return move({ card })
+    suitDialog.returnValue = ''
+    suitDialog.onclose = () => suitDialog.returnValue && move({ card, suit: suitDialog.returnValue })
+    return suitDialog.showModal()
+  }
+  const url = new URL(`#${match.code}`, location.href).href
+  const copyLink = () => navigator.clipboard.writeText(url).then(() => 'The invite link is copied.')
+  const share = async () => (navigator.share ? navigator.share({ url }).then(() => '') : copyLink())
+  element('invite').onclick = async () => (element('detail').textContent = await share().catch(() => url))
+  element('invite').hidden = !match.code
+  Object.assign(element('code'), { href: url, textContent: match.code })
+  element('draw').onclick = () => move('draw')
+  element('start').onclick = () => match.start().catch(showError)
+  element('leave').onclick = () => match.leave().catch(showError)
+  setHash(match.code && `#${match.code}`)
+  const timer = setInterval(() => {
+    element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - Date.now()))
+  }, 100)
+
+  match.on('roster', ({ teams, host = '' }) => {
+    if (match.status !== 'lobby') return
+    const players = teams.flat()
+    const rows = players.map((id) => create('li', { textContent: nameOf(id) }, { isHost: id === host }))
+    element('players').replaceChildren(...rows)
+    element('start').hidden = host !== me
+    element('start').toggleAttribute('disabled', players.length < 2)
+    show(
+      'lobby',
+      host === me ? 'Invite your friends' : `Waiting for ${nameOf(host)}`,
+      'Two to four can play.',
+    )
+  })
+  match.on('change', ({ state }) => {
+    if (!state) return
+    const { turn, last } = state
+    const status = turn === me ? 'Your turn' : turn ? `${nameOf(turn)}’s turn` : 'Waiting for a new player…'
+    show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
+    showTable(state, play)
+  })
+  match.on('ended', ({ reason, result }) => {
+    clearInterval(timer)
+    setHash()
+    const { winner } = (result ?? {}) as { winner?: string }
+    const cause = { left: 'You left the game.', removed: 'You missed too many turns.' }[reason as string]
+    const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
+    sessionStorage['result'] = JSON.stringify([status ?? 'The game expired.', winner && match.state])
+    showResult(JSON.parse(sessionStorage['result']))
+  })
+}
+
+// The hash says what the player wants, so a reload resumes it: #new, #quick, or the code of an invite link.
+function route() {
+  search.abort()
+  if (session.match) return
+  const target = location.hash.slice(1)
+  if (!target && sessionStorage['result']) return showResult(JSON.parse(sessionStorage['result']))
+  if (!target) return show('home', 'Be the first to run out of cards', 'Match the suit or the rank.')
+  sessionStorage.removeItem('result')
+  show('searching', target === 'quick' ? 'Looking for players…' : 'Finding your seat…')
+  const { signal } = (search = new AbortController())
+  const fail = (error: Error) => {
+    if (signal.aborted) return
+    setHash()
+    show('home', 'You could not join', error.message)
+  }
+  if (target === 'quick') session.play('cards', { signal }).catch(fail)
+  else if (target === 'new') session.createLobby('cards', { signal }).catch(fail)
+  else session.joinLobby(target, { signal }).catch(fail)
+}
+
+addEventListener('error', ({ error }) => showError(error))
+const mesh = await connect(new URL('.', location.href).href)
+const region = new URLSearchParams(location.search).get('region')
+const session = await mesh.start(me, region ? { region } : {})
+const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
+session.on('state', ({ now }) =>
+  now === 'live' ? showRegion() : (element('connection').textContent = 'Reconnecting…'),
+)
+session.on('moved', showRegion)
+session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
+session.on('match', (match) => run(match as Game))
+addEventListener('hashchange', route)
+route()

@@ -1,0 +1,46 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { readProjectFile } from '../tidy/project-files.ts'
+
+/** The turns of this player time out at once. No other turn times out, however slow the machine is. */
+export const SLEEPER = 'Dee'
+export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true } as const
+
+const importUrl = (path: string) => JSON.stringify(new URL(`../../${path}`, import.meta.url).href)
+/**
+ * Wraps the example's rules. Only the timers and the source of randomness differ, so every run deals the same cards.
+ * The seed was chosen for a short game in which an 8 is played.
+ */
+const RULES = `
+import * as rules from ${importUrl('examples/cards/rules.js')}
+import { createHash } from 'node:crypto'
+
+export const { view } = rules
+export function reduce(state, event, context) {
+  let count = 0
+  const seed = JSON.stringify(['seed 65', state?.deck, state?.pile])
+  const random = () => createHash('sha256').update(seed + count++).digest().readUInt32BE() / 2 ** 32
+  const outcome = rules.reduce(state, event, { ...context, random })
+  if (outcome.error) return outcome
+  return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }
+}
+`
+
+/** Writes a queue file for a repeatable card game, and returns its path. */
+export function writeCardsQueue(folder: string): string {
+  const { cards } = JSON.parse(readProjectFile('examples/queues.json'))
+  writeFileSync(join(folder, 'rules.mjs'), RULES)
+  writeFileSync(join(folder, 'queues.json'), JSON.stringify({ cards: { ...cards, rules: './rules.mjs' } }))
+  return join(folder, 'queues.json')
+}
+
+export async function openAs(page: Page, name: string, url: string): Promise<Page> {
+  await page.addInitScript(`sessionStorage.guest = '${name}'`)
+  await page.goto(url)
+  return page
+}
+
+export const status = (page: Page, text: string | RegExp) =>
+  page.getByRole('status').getByText(text).waitFor()
+export const click = (page: Page, name: string) => page.getByRole('button', { name }).click()
