@@ -41,6 +41,8 @@ export interface TicketAttempt {
   readonly queue: string
   readonly pool: string
   readonly skill: number
+  /** `new` or a code if the ticket creates or joins a lobby, and undefined otherwise. */
+  readonly lobby: string | undefined
   /** Null if the caller sent no data. */
   readonly data: unknown
   /** Aborts when the request times out or the client disconnects. */
@@ -80,11 +82,12 @@ export function guardStarts(beforeStart: BeforeStart, region: string): StartGuar
 export function guardTickets(beforeTicket: BeforeTicket): TicketGuard {
   return (userId, request, context) =>
     runHook('beforeTicket', context, async (signal) => {
-      const { queue, pool } = request
+      const { queue, pool, lobby } = request
       const attempt = {
         userId,
         queue,
         pool,
+        lobby,
         skill: request.skill,
         data: JSON.parse(request.dataJson ?? 'null'),
         signal,

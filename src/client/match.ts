@@ -79,6 +79,7 @@ export interface MatchSnapshot extends StateSnapshot {
 
 export interface MatchDeps {
   readonly userId: string
+  readonly ticketVersion: number
   readonly request: Servers['request']
   /** Aborts when the session's client stops. */
   readonly stopped: AbortSignal
@@ -89,6 +90,7 @@ export interface MatchDeps {
 }
 
 const MAX_STATE_LENGTH = 16 * 1024
+const MAX_MOVE_LENGTH = 2 * 1024
 const MAX_STATE_DEPTH = 31
 const MAX_QUEUED_WRITES = 100
 /** The delay before the game retries a game server. */
@@ -100,7 +102,7 @@ const MAX_REPORT_INTERVAL_MS = 30_000
 /** When an update is retried, only these errors guarantee that none of its earlier attempts was applied. */
 const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden']
 
-/** A player who leaves a lobby is not listed at all. */
+/** A player who left a lobby is in neither `left` nor `teams`. */
 export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
   return left.includes(userId) || !teams.flat().includes(userId)
 }
@@ -233,14 +235,15 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
    */
   async move(move: Move): Promise<void> {
     const body = {
-      move: checkJson(move, 'move', MAX_STATE_LENGTH, MAX_STATE_DEPTH),
+      move: checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH),
       user_id: this.#deps.userId,
     }
     const send = () =>
       this.#writeOnce('POST', 'moves', { ...body, state_version: this.#state.state_version ?? 0 })
     await this.#enqueue(async () => {
       // A conflict means only that this client's state was very old. The response has updated it.
-      const conflict = (await send()) && (await send())
+      if (!(await send())) return
+      const conflict = await send()
       if (conflict) throw conflict
     })
   }
@@ -276,7 +279,8 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
 
   /** Leaves the match or the lobby. The match ends when its last member leaves. */
   async leave(): Promise<void> {
-    await this.#enqueue(() => this.#send('POST', 'leave', { body: { user_id: this.#deps.userId } }))
+    const body = { user_id: this.#deps.userId, ticket_version: this.#deps.ticketVersion }
+    await this.#enqueue(() => this.#send('POST', 'leave', { body }))
   }
 
   /**
@@ -410,7 +414,7 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
     const { left, host, start_error: startError, epoch } = this.#snapshot
     const teams = this.teams.map((team) => team.filter((userId) => !left.includes(userId)))
     // The epoch distinguishes two starts that failed for the same reason.
-    const key = JSON.stringify([teams, startError, startError && epoch])
+    const key = JSON.stringify([teams, host, startError, startError && epoch])
     if (key !== this.#rosterKey)
       this.#events.emit('roster', (this.#current.roster = { teams, host, startError }))
     this.#rosterKey = key

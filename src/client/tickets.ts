@@ -43,7 +43,7 @@ export interface Ticket {
   readonly match?: MatchSnapshot
 }
 
-interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
+interface TicketsDeps extends Omit<MatchDeps, 'ticketVersion' | 'subscribe' | 'release'> {
   readonly budget: RetryBudget
   confirmLatencies(): Promise<void>
   latencies(): Record<string, number>
@@ -243,7 +243,8 @@ export class Tickets {
         if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
         const mustKeep = this.#isOpen && (this.#isPlaying || this.#ticket?.from_backend)
         if (mustKeep && !isFor(this.#ticket, target)) throw error
-        // Deleting the old ticket is safe at this point, because the server has validated the new request.
+        // Deleting the old ticket is safe at this point, because the server has validated the new request. A lobby can
+        // still turn out to be full or closed.
         if (error.code === 'ticket_open' && !mustKeep) await this.#delete(number - 1)
         last = this.#ticket
       }
@@ -273,7 +274,7 @@ export class Tickets {
     }
   }
 
-  #replaceMatch({ number, match: snapshot }: Ticket): void {
+  #replaceMatch({ number, version: ticketVersion, match: snapshot }: Ticket): void {
     const { userId, request, stopped } = this.#deps
     // The feed can skip from a running match straight to the next ticket, so fetch the previous match to learn how it
     // ended.
@@ -288,7 +289,8 @@ export class Tickets {
       this.#forget(number)
     }
     const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
-    const match = (this.#match = snapshot && new Match(snapshot, { ...this.#deps, subscribe, release }))
+    const match = (this.#match =
+      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, subscribe, release }))
     // Expose a finished match only if this tab has not yet seen it end, for example because the page was reloading.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.currentMatch = match

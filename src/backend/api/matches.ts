@@ -111,7 +111,6 @@ export function matchesRouter(
     .route('/game/matches/:match_id/moves')
     .post(logQuietly, allowMember, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const body = parseBody(moveRequest, req.body)
-      checkSize('move', body.move)
       const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
       const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
       const match = await matches.move(matchId(req, res), move, res.locals.context)
@@ -171,18 +170,17 @@ export function matchesRouter(
     .post(allowReader, noQuery, matchBytes, ...shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const body = parseBody(leaveRequest, req.body)
-      const senderId = memberId(
-        caller,
-        body.removed_by ?? (caller.kind === 'player' ? undefined : body.user_id),
+      const { userId, sender } = parseLeave(req, caller, body)
+      res.locals.userId = userId
+      const remover = sender.kind === 'player' && sender.userId === userId ? undefined : sender
+      const match = await matches.leave(
+        matchId(req, res),
+        { userId, remover, ticketVersion: body.ticket_version },
+        context,
       )
-      const userId = (res.locals.userId = body.user_id ?? senderId)
-      const hasServerToken = getServerToken(req) !== undefined
-      const actor: Actor = hasServerToken ? toServer(req) : { kind: 'player', userId: senderId }
-      const remover = hasServerToken || senderId !== userId ? actor : undefined
-      const match = await matches.leave(matchId(req, res), userId, context, remover)
       sendJson(
         res,
-        !hasServerToken && actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, actor),
+        sender.kind === 'player' && actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, sender),
       )
     })
     .all(methodNotAllowed)
@@ -245,6 +243,18 @@ function memberId(caller: Caller, requested: string | undefined): string {
   if (userId === undefined) throw invalidField('user_id', 'is required without a player token')
   checkUser(caller, userId)
   return userId
+}
+
+/** Returns the member who leaves, and who requests it: that member, the lobby's host or the game server. */
+function parseLeave(
+  req: Request,
+  caller: Caller,
+  body: z.output<typeof leaveRequest>,
+): { userId: string; sender: Actor } {
+  if (getServerToken(req) !== undefined)
+    return { userId: memberId(caller, body.user_id), sender: toServer(req) }
+  const senderId = memberId(caller, body.removed_by ?? (caller.kind === 'player' ? undefined : body.user_id))
+  return { userId: body.user_id ?? senderId, sender: { kind: 'player', userId: senderId } }
 }
 
 function toView(match: Match, actor: Actor, viewState: ViewState) {

@@ -114,8 +114,8 @@ export const requireWebSocket: RequestHandler = (req, _res, next) => {
   next()
 }
 
-/** Adds the fields that help a client recover from a failed start. */
-export const startProblemDetails: ExtendProblem = (error) => {
+/** Adds the fields that help a client recover from a rejected session start. */
+export const sessionProblemDetails: ExtendProblem = (error) => {
   if (error instanceof ActiveSessionExistsError)
     return { session_id: error.session.sessionId, region: error.session.region }
   if (error instanceof RegionNotFoundError)
@@ -126,7 +126,7 @@ export const startProblemDetails: ExtendProblem = (error) => {
 /** Adds the fields that help a client recover from any error. */
 export function problemDetails(viewState: ViewState): ExtendProblem {
   return (error) => {
-    if (!(error instanceof MatchRejectedError)) return startProblemDetails(error)
+    if (!(error instanceof MatchRejectedError)) return sessionProblemDetails(error)
     const { ticket, match, userId } = error.current
     return {
       detail: error.message.slice(0, MAX_DETAIL_LENGTH),

@@ -11,7 +11,7 @@ import {
   requestRecorder,
 } from '../../platform/http/middleware/request-log.ts'
 import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
-import { startProblemDetails } from './middleware.ts'
+import { sessionProblemDetails } from './middleware.ts'
 import {
   encodeBatchResponse,
   type BatchedStart,
@@ -57,7 +57,7 @@ export function batchHandler(deps: StartBatchDeps, start: Start): RequestHandler
       checkJsonObject(body)
       outcome = await start({ headers, body }, locals)
     } catch (error) {
-      const { document, ...problem } = handleError(error, locals, isDisconnected(), startProblemDetails)
+      const { document, ...problem } = handleError(error, locals, isDisconnected(), sessionProblemDetails)
       outcome = {
         status: document.status,
         headers: { 'content-type': PROBLEM_TYPE, ...problem.headers },

@@ -24,5 +24,6 @@ export function loadRules(path: string, report: (message: string) => void): Queu
 
 function findLine(error: unknown, path: string): string {
   const [, line] = /^:(\d+)/.exec((isError(error) && error.stack?.split(path)[1]) || '') ?? []
-  return line === undefined ? '' : ` (line ${line})`
+  if (line !== undefined) return ` (line ${line})`
+  return error instanceof SyntaxError ? '; to find the line, run "node --check" on the file' : ''
 }

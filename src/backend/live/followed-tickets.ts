@@ -35,6 +35,8 @@ const TICK_MS = 500
 /** The poll interval for a player who is in a queue or a match, unless a game server runs that match and it offers no seats. */
 const ACTIVE_POLL_MS = 2_000
 const IDLE_POLL_MS = 30_000
+/** A match's free seats are offered on every poll, but not on every move. */
+const VACANCY_INTERVAL_MS = 1_500
 /**
  * The interval between serial reads. Other polls use local reads, which can miss a write from another site until the
  * store is repaired. A serial read sees every write.
@@ -68,6 +70,7 @@ interface Followed {
   /** The ticket and match versions from the latest change event. The field is reset when a poll starts. */
   notified?: TicketPosition | undefined
   offer?: Offer | Vacancy | undefined
+  offeredAtMs: number
   nextPollAtMs: number
   nextSerialPollAtMs: number
   /** The longest delay after a failed poll. */
@@ -165,6 +168,7 @@ export class FollowedTickets implements TicketLeases {
       feeds: new Map(),
       leaseEndsAtMs: 0,
       changedAtMs: 0,
+      offeredAtMs: 0,
       nextPollAtMs: nowMs + SECOND_POLL_MS,
       nextSerialPollAtMs: 0,
       retryMs: ACTIVE_POLL_MS,
@@ -287,9 +291,12 @@ export class FollowedTickets implements TicketLeases {
         followed.nextPollAtMs,
         nowMs + this.#pollDelayMs(state, offer !== undefined),
       )
-    if (followed.offer && !(offer && offerKey(offer) === offerKey(followed.offer)))
-      offers.add({ offer: followed.offer, isWithdrawn: true })
-    if (offer) offers.add({ offer, isWithdrawn: false })
+    const isSameOffer = offer && followed.offer && offerKey(offer) === offerKey(followed.offer)
+    if (followed.offer && !isSameOffer) offers.add({ offer: followed.offer, isWithdrawn: true })
+    if (offer && !(isSameOffer && isVacancy(offer) && nowMs < followed.offeredAtMs + VACANCY_INTERVAL_MS)) {
+      offers.add({ offer, isWithdrawn: false })
+      followed.offeredAtMs = nowMs
+    }
     followed.offer = offer
     this.#sendState(followed)
   }
@@ -298,7 +305,7 @@ export class FollowedTickets implements TicketLeases {
     const { runtime } = this.#deps
     if (!isPlaying(state) || state.match.status !== 'running') return ACTIVE_POLL_MS
     if (state.match.hosting && !hasOffer) return IDLE_POLL_MS
-    const timerInMs = (state.match.timerAtMs ?? Infinity) - runtime.wallNowMs() + runtime.clockUncertaintyMs()
+    const timerInMs = (state.match.timerAtMs ?? Infinity) - runtime.wallNowMs()
     // If a timer is long overdue, this server lacks the rules to fire it.
     return timerInMs > -ACTIVE_POLL_MS ? Math.min(timerInMs, ACTIVE_POLL_MS) : ACTIVE_POLL_MS
   }
@@ -342,7 +349,7 @@ function toOffer(state: TicketState): Offer | Vacancy | undefined {
     : undefined
 }
 
-/** Changes whenever the ticket makes progress. The moves in a match are no progress for a claim that is still pending. */
+/** Changes whenever the ticket makes progress. Moves do not reset the timeout of a pending claim. */
 function progressOf(state: TicketState | undefined): string {
   const claim = state && claimStatus(state)
   return `${state?.ticket.version} ${claim === 'succeeded' ? state?.match?.version : claim}`

@@ -109,7 +109,10 @@ export class Attempt {
     this.#deadline = deadline
   }
 
-  /** Reads a ticket and its match. If the match's row decides that the ticket is closed, or the ticket is unclaimed and has timed out, closes it first. */
+  /**
+   * Reads a ticket and its match. First closes the ticket if its match's row says so, or if it is unclaimed and has
+   * timed out.
+   */
   async readTicket(userId: string): Promise<TicketState | undefined> {
     const ticket = await this.readTicketRow(userId)
     if (!ticket) return undefined
@@ -131,8 +134,12 @@ export class Attempt {
   /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
   async readMatch(matchId: string): Promise<Match | undefined> {
     const match = await this.#readRow<Match>('matches', matchId)
-    const nowMs = this.#expiryNowMs()
-    return match && this.writeMatch(match, expireMatch(this.#deps.rules.fireTimer(match, nowMs), nowMs))
+    const { rules, runtime } = this.#deps
+    // Timers use the same time as moves do. After a clock jump, `#expiryNowMs` would stall them for minutes.
+    return (
+      match &&
+      this.writeMatch(match, expireMatch(rules.fireTimer(match, runtime.wallNowMs()), this.#expiryNowMs()))
+    )
   }
 
   async writeTicket(previous: Ticket | undefined, next: Ticket): Promise<TicketState> {

@@ -16,15 +16,26 @@ import {
 } from './match-access.ts'
 import type { MatchRows } from './match-rows.ts'
 import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
-import { hasStarted, isActive, type Match, type Member } from './match.ts'
+import { hasStarted, isActive, type Match } from './match.ts'
+import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
 import type { MatchReadLevel } from './ports.ts'
 import type { Queues } from './queue.ts'
+import { findMember } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
+import { claimedMember } from './ticket.ts'
 
 export const MAX_HISTORY_LENGTH = 20
 
 type Server = Extract<Actor, { kind: 'server' }>
+
+export interface Leave {
+  readonly userId: string
+  /** The lobby's host or the game server, unless the member is leaving voluntarily. */
+  readonly remover?: Actor | undefined
+  /** Identifies the member's seat, so that a delayed request cannot affect a player who has rejoined. */
+  readonly ticketVersion?: number | undefined
+}
 
 export interface MatchServiceDeps {
   readonly queues: Queues
@@ -51,26 +62,24 @@ export class MatchService {
   /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
   async listByPlayer(userId: string, { deadline }: RequestContext): Promise<Match[]> {
     const state = await this.#deps.rows.read('serial', deadline, (attempt) => attempt.readTicket(userId))
-    const current =
-      state?.status === 'matched' && state.match && hasStarted(state.match) ? state.match : undefined
-    const isPlayedIn = (member: Member) => member.userId === userId && !member.departure?.isFromLobby
-    const matches = new Map(current?.members.some(isPlayedIn) ? [[current.matchId, current]] : [])
-    // A player who rejoined a match has several links in it. Each older link belongs to an older ticket.
-    let link: Pick<Member, 'previousMatchId' | 'ticketVersion'> | undefined = state && {
-      previousMatchId: state.ticket.history?.lastMatchId,
-      ticketVersion: state.ticket.version,
+    if (!state) return []
+    const { ticket, match: current } = state
+    const matches = new Map<string, Match>()
+    if (current && hasPlayed(current, claimedMember(ticket, current))) matches.set(current.matchId, current)
+    let link: HistoryLink | undefined = {
+      previousMatchId: ticket.history?.lastMatchId,
+      ticketVersion: ticket.version,
     }
     for (
       let count = matches.size;
       link?.previousMatchId !== undefined && count < MAX_HISTORY_LENGTH;
       count++
     ) {
-      const { previousMatchId: matchId, ticketVersion: newer }: NonNullable<typeof link> = link
-      const local = await this.#read(matchId, 'local', deadline)
+      const local: Match | undefined = await this.#read(link.previousMatchId, 'local', deadline)
       const match: Match | undefined =
-        local && !isActive(local) ? local : await this.#read(matchId, 'serial', deadline)
-      if (match) matches.set(matchId, match)
-      link = match?.members.findLast((member) => isPlayedIn(member) && member.ticketVersion < newer)
+        local && !isActive(local) ? local : await this.#read(link.previousMatchId, 'serial', deadline)
+      if (match) matches.set(match.matchId, match)
+      link = match && olderLink(match, userId, link)
     }
     return [...matches.values()]
   }
@@ -97,11 +106,16 @@ export class MatchService {
   }
 
   setBackfill(matchId: string, actor: Actor, isOpen: boolean, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, actor, deadline, (match) => updateBackfill(match, actor, isOpen))
+    return this.#change(matchId, actor, deadline, (match) =>
+      updateBackfill(match, actor, isOpen, this.#deps.runtime.wallNowMs()),
+    )
   }
 
-  /** Takes a member out of the match. `remover` is the lobby's host or the game server, unless the member is leaving. */
-  leave(matchId: string, userId: string, { deadline }: RequestContext, remover?: Actor): Promise<Match> {
+  leave(
+    matchId: string,
+    { userId, remover, ticketVersion }: Leave,
+    { deadline }: RequestContext,
+  ): Promise<Match> {
     const { rules, runtime } = this.#deps
     const actor = remover ?? { kind: 'player', userId }
     return this.#change(matchId, actor, deadline, (match) => {
@@ -111,6 +125,8 @@ export class MatchService {
         if (hasStarted(match))
           throw new MatchRejectedError('forbidden', 'The host can remove members only before the start.')
       }
+      if (ticketVersion !== undefined && ticketVersion !== findMember(match, userId)?.ticketVersion)
+        return match
       return rules.leave(match, userId, runtime.wallNowMs(), remover !== undefined)
     })
   }

@@ -103,7 +103,7 @@ export class MatchStarter {
       ...(draft.lobby && { lobby: { ...draft.lobby, startError: undefined } }),
     }
     if (queue.allocator !== undefined) return beginHosting(match, createSecret(), nowMs)
-    // A lobby keeps the epochs of its failed starts, even if its queue no longer has an allocator.
+    // A lobby can have the epochs of failed starts from when its queue had an allocator.
     const { hosting: _, ...running } = { ...match, status: 'running', startedAtMs: nowMs } as const
     return queue.rules
       ? rules.apply({ ...running, rulesSecret: createSecret() }, { type: 'start' }, nowMs)

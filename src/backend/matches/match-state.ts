@@ -32,7 +32,7 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
   checkRate(match, nowMs)
   return {
     ...withState(match, update.stateJson, update.updateId ?? ''),
-    updateTimesMs: [...match.updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND),
+    updateTimesMs: withUpdateTime(match, nowMs),
   }
 }
 
@@ -49,13 +49,17 @@ export function finishMatch(match: Match, actor: Actor, resultJson: string, nowM
   return closeMatch(match, 'finished', nowMs, resultJson)
 }
 
-export function updateBackfill(match: Match, actor: Actor, isOpen: boolean): Match {
+export function updateBackfill(match: Match, actor: Actor, isOpen: boolean, nowMs: number): Match {
   checkWriter(match, actor)
   checkEpoch(match, actor)
   checkStarted(match)
   checkNotLeft(match, actor)
   if (!isActive(match)) throw matchEnded()
-  return setBackfill(match, isOpen)
+  const next = setBackfill(match, isOpen)
+  if (next === match || match.hosting) return next
+  // A member could otherwise crowd out the others' updates by opening and closing the match.
+  checkRate(match, nowMs)
+  return { ...next, updateTimesMs: withUpdateTime(match, nowMs) }
 }
 
 export function matchEnded(): MatchRejectedError {
@@ -83,8 +87,8 @@ export function versionTooOld(
 }
 
 /** A time can be in the future if it came from a server whose clock is ahead. Such a time must not block updates. */
-export function isWithinLastSecond(atMs: number, nowMs: number): boolean {
-  return Math.abs(nowMs - atMs) < 1_000
+export function isRecent(atMs: number, nowMs: number, windowMs = 1_000): boolean {
+  return Math.abs(nowMs - atMs) < windowMs
 }
 
 function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {
@@ -116,10 +120,14 @@ function checkVersion(
   )
 }
 
+function withUpdateTime({ updateTimesMs }: Match, nowMs: number): number[] {
+  return [...updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND)
+}
+
 function checkRate({ hosting, updateTimesMs }: Match, nowMs: number): void {
   const limit = hosting ? SAVES_PER_SECOND : UPDATES_PER_SECOND
   const oldestMs = updateTimesMs.at(-limit)
-  if (oldestMs !== undefined && isWithinLastSecond(oldestMs, nowMs))
+  if (oldestMs !== undefined && isRecent(oldestMs, nowMs))
     throw new MatchRejectedError(
       'rate_limited',
       `This match's state can change at most ${hosting ? 'once' : `${limit} times`} per second.`,

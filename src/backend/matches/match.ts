@@ -61,13 +61,13 @@ export interface Member {
   readonly team: number
   readonly skill: number
   readonly dataJson?: string | undefined
-  /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim counts. */
+  /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
   readonly ticketVersion: number
   readonly queuedAtMs: number
   readonly joinedAtMs: number
   readonly previousMatchId?: string | undefined
   readonly departure?: Departure
-  /** Set once the member has started a lobby. It replaces the value in the player's history. */
+  /** Set once the member has started a lobby. It replaces `refilledAtMs` in the player's history. */
   readonly refilledAtMs?: number
   /** When the member made the most recent moves, in a match with rules. */
   readonly moveTimesMs?: readonly number[]

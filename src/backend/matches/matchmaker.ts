@@ -21,6 +21,8 @@ const OFFER_LEASE_MS = 5_000
 const CLAIM_MEMORY_MS = 3_000
 /** A full queue drops new offers. No ticket is lost, because the player's server resends the offer on every poll. */
 const MAX_OFFERS_PER_QUEUE = 200_000
+/** Lower, so that free seats cannot crowd out the tickets that would fill them. */
+const MAX_VACANCIES_PER_QUEUE = MAX_OFFERS_PER_QUEUE / 2
 const MAX_BLOCKING_MS = 10
 
 export interface MatchmakerDeps {
@@ -49,8 +51,8 @@ interface QueueState {
 }
 
 /**
- * Runs the matcher on the offers (waiting tickets and the free seats of running matches) that this server receives. Offers are kept only in memory. A crash
- * loses no tickets, because each poll of a ticket resends its offer.
+ * Runs the matcher on the offers (waiting tickets and the free seats of running matches) that this server receives.
+ * Offers are kept only in memory. A crash loses no tickets, because each poll of a ticket resends its offer.
  */
 export class Matchmaker {
   readonly #deps: MatchmakerDeps
@@ -100,7 +102,10 @@ export class Matchmaker {
     const expiresAtMs = this.#deps.runtime.monotonicNowMs() + OFFER_LEASE_MS
     if (isWithdrawn) state.leases.delete(key)
     else if (known && isSameVersion) known.expiresAtMs = expiresAtMs
-    else if (known || state.leases.size < MAX_OFFERS_PER_QUEUE) {
+    else if (
+      known ||
+      state.leases.size < (isVacancy(offer) ? MAX_VACANCIES_PER_QUEUE : MAX_OFFERS_PER_QUEUE)
+    ) {
       state.leases.set(key, { offer, expiresAtMs, isClaimed: false })
       if (!known || !isVacancy(offer)) state.nextRoundAtMs = 0
     }

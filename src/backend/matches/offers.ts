@@ -62,7 +62,10 @@ export function parseOffers(json: string): readonly OfferChange[] {
   return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
 }
 
-/** Hashes the queue configuration, including the digests of the rules modules. A server offers tickets only to servers that advertise the same digest. */
+/**
+ * Hashes the queue configuration, including the digests of the rules modules. A server offers tickets only to servers
+ * that advertise the same digest.
+ */
 export function queuesDigest(queues: Queues): string {
   const sorted = [...queues].sort(([a], [b]) => (a < b ? -1 : 1))
   return sha256(JSON.stringify(sorted)).slice(0, 16)

@@ -1,4 +1,4 @@
-import { hasStarted } from './match.ts'
+import { hasStarted, type Match, type Member } from './match.ts'
 import { claimedMember, type PlayerHistory, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
@@ -11,22 +11,36 @@ const PENALTY_MEMORY_MS = 3_600_000
 
 /**
  * Adds the match that claimed the player's ticket. A void match counts only if it was rejected, or if the player
- * canceled it during allocation. A lobby counts only if the player started it or played in it.
+ * canceled it during allocation. A lobby counts only if the player created it, started it or played in it.
  */
 export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
   const { history, isFromBackend } = ticket
   const member = claimedMember(ticket, match)
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
-  const hasPlayed = hasStarted(match) && !departure?.isFromLobby
-  const isCounted = hasPlayed || match.isRejected || departure?.isEarly
+  const isPlayed = hasPlayed(match, member)
+  const isCounted = isPlayed || match.isRejected || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
   const matchedAtMs = Math.max(match.startedAtMs ?? 0, joinedAtMs)
   return {
-    lastMatchId: hasPlayed ? match.matchId : history?.lastMatchId,
+    lastMatchId: isPlayed ? match.matchId : history?.lastMatchId,
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
+}
+
+export type HistoryLink = Pick<Member, 'previousMatchId' | 'ticketVersion'>
+
+/** A player who rejoined a match has several links in it, so this returns the last link that is older than `newer`. */
+export function olderLink(match: Match, userId: string, newer: HistoryLink): HistoryLink | undefined {
+  return match.members.findLast(
+    (member) =>
+      member.userId === userId && member.ticketVersion < newer.ticketVersion && hasPlayed(match, member),
+  )
+}
+
+export function hasPlayed(match: Match, member: Member | undefined): boolean {
+  return member !== undefined && hasStarted(match) && !member.departure?.isFromLobby
 }
 
 /** Returns the value of `refilledAtMs` after one more match. */

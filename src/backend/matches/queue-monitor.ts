@@ -50,7 +50,7 @@ export class QueueMonitor implements MatchListener {
     if (previous && hasStarted(previous))
       this.#countWaits(match, match.members.slice(previous.members.length))
     if (status === previous?.status) return
-    if (status === 'void') {
+    if (status === 'void' || (status === 'lobby' && previous)) {
       metrics?.matchChanged(queue, 'voided')
       this.#add(queue, { voided: 1 })
       return

@@ -8,6 +8,8 @@ export const MAX_SKILL = 1_000_000
 export const MAX_TICKET_DATA_BYTES = 256
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
 export const MAX_STATE_BYTES = 16 * 1024
+/** A move is small, because even an illegal move is parsed three times. */
+export const MAX_MOVE_BYTES = 2 * 1024
 /** The maximum size of the JSON that describes a game server. */
 export const MAX_SERVER_BYTES = 2 * 1024
 

@@ -2,6 +2,7 @@ import {
   cancelStart,
   closeMatch,
   type Departure,
+  hasRules,
   hasStarted,
   isActive,
   isEmpty,
@@ -119,10 +120,13 @@ export function leaveMatch(match: Match, userId: string, nowMs: number, isRemove
       ? updateMember(match, member, { departure: { ...member.departure, isRemoved } })
       : match
   const isFromLobby = match.lobby !== undefined && !hasStarted(match)
+  const isEliminated = isRemoved && hasRules(match)
   const departure: Departure = {
     order: match.members.length - currentMembers(match).length,
     atMs: nowMs,
-    ...(isFromLobby ? { isFromLobby } : isEarlyLeave(match, nowMs) && { isEarly: true }),
+    ...(isFromLobby
+      ? { isFromLobby }
+      : !isEliminated && isEarlyLeave(match, member, nowMs) && { isEarly: true }),
     ...(isRemoved && { isRemoved }),
   }
   const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
@@ -140,9 +144,13 @@ export function closeIfEmpty(match: Match, nowMs: number): Match {
   }
 }
 
-/** A member is excused if someone else has already left, or if the match has lost its game server. */
-function isEarlyLeave({ members, status, startedAtMs }: Match, nowMs: number): boolean {
+/** A member is excused if they joined late, if someone else has already left, or if the match has lost its game server. */
+function isEarlyLeave(
+  { members, status, startedAtMs }: Match,
+  { joinedAtMs }: Member,
+  nowMs: number,
+): boolean {
   if (startedAtMs === undefined) return true
   const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)
-  return isFirst && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
+  return isFirst && joinedAtMs <= startedAtMs && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
 }

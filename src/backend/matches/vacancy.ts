@@ -25,9 +25,10 @@ export type Vacancy = z.infer<typeof vacancySchema>
 
 /** Returns undefined unless the match has a seat to offer. */
 export function toVacancy(match: Match | undefined): Vacancy | undefined {
-  if (!match || !acceptsBackfill(match) || match.members.length >= MAX_MEMBERS) return undefined
+  if (!match || !acceptsBackfill(match)) return undefined
   const free = freeSeats(match)
-  if (free.every((seats) => seats === 0)) return undefined
+  const largestGroup = Math.max(...free)
+  if (largestGroup === 0 || match.members.length + largestGroup > MAX_MEMBERS) return undefined
   const { matchId, version, rosterVersion, queue, pool, members } = match
   const skills = currentMembers(match).map(({ skill }) => skill)
   return {

@@ -38,6 +38,13 @@ it('[LOBBY-6] the matcher never returns a player to a match that they left', asy
   expect([(await get('bob')).status, write.mock.calls]).toEqual(['waiting', []])
 })
 
+it('[MATCH-9] opening and closing a match counts against its five updates per second', async () => {
+  const { match } = await matchWithFreeSeat({})
+  for (let stateVersion = 0; stateVersion < 5; stateVersion++)
+    await match.update(player('ann'), { stateVersion, state: 0 })
+  await expect(match.backfill(player('ann'))).rejects.toMatchObject({ code: 'rate_limited' })
+})
+
 it('[LOBBY-7] backfill needs no allocator, even while the pool has no capacity', async () => {
   const { match, play, put, advance, faults, allocations, allocation, userIds } = await matchWithFreeSeat({
     allocator: ALLOCATOR,
@@ -55,15 +62,9 @@ it('[LOBBY-7] backfill needs no allocator, even while the pool has no capacity',
 })
 
 it('[LOBBY-2] a player who cancels while being added never joins', async () => {
-  const { put, cancel, advance, faults, memory, userIds } = await matchWithFreeSeat()
+  const { put, cancel, advance, beforeNextMatchWrite, userIds } = await matchWithFreeSeat()
   const canceled = Promise.withResolvers<unknown>()
-  jest.spyOn(faults.store, 'compareAndSet').mockImplementation(async (table, ...args) => {
-    if (table === 'matches') {
-      faults.store.compareAndSet = memory.compareAndSet
-      canceled.resolve(await cancel('cat'))
-    }
-    return memory.compareAndSet(table, ...args)
-  })
+  beforeNextMatchWrite(async () => canceled.resolve(await cancel('cat')))
   await put('cat')
   await advance(3_000)
   expect(await canceled.promise).toMatchObject({ status: 'canceled' })
@@ -71,12 +72,8 @@ it('[LOBBY-2] a player who cancels while being added never joins', async () => {
 })
 
 it('[MATCH-4] a claim that the matcher abandons is released, even if the match keeps changing', async () => {
-  const { match, put, advance, faults, memory, userIds } = await matchWithFreeSeat()
-  jest.spyOn(faults.store, 'compareAndSet').mockImplementation(async (table, ...args) => {
-    if (table !== 'matches') return memory.compareAndSet(table, ...args)
-    faults.store.compareAndSet = memory.compareAndSet
-    throw new StoreUnavailableError('the matcher died')
-  })
+  const { match, put, advance, beforeNextMatchWrite, userIds } = await matchWithFreeSeat()
+  beforeNextMatchWrite(() => Promise.reject(new StoreUnavailableError('the matcher died')))
   await put('cat')
   await advance(1_000)
   expect(await userIds()).toEqual(['ann'])

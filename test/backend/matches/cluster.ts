@@ -138,8 +138,10 @@ export function createCluster(
     update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
       matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
     end: (actor: Actor, result: unknown) => matches.end(matchId, actor, JSON.stringify(result), context()),
-    leave: (userId: string) => matches.leave(matchId, userId, context()),
-    remove: (hostId: string, userId: string) => matches.leave(matchId, userId, context(), player(hostId)),
+    leave: (userId: string, ticketVersion?: number) =>
+      matches.leave(matchId, { userId, ticketVersion }, context()),
+    remove: (hostId: string, userId: string) =>
+      matches.leave(matchId, { userId, remover: player(hostId) }, context()),
     start: (userId: string) => lobbies.start(matchId, player(userId), context()),
     backfill: (actor: Actor) => matches.setBackfill(matchId, actor, true, context()),
     move: (userId: string, move: unknown, updateId?: string, stateVersion = 0) =>
@@ -184,6 +186,17 @@ export function createCluster(
     put,
     get,
     cancel: (userId: string, number?: number) => tickets.cancel({ userId, number }, context()),
+    /** Runs `interrupt` before the next write to a match. If it throws, the write is never sent. */
+    beforeNextMatchWrite: (interrupt: () => unknown) => {
+      let isPending = true
+      faults.store.compareAndSet = async (table, ...args) => {
+        if (table === 'matches' && isPending) {
+          isPending = false
+          await interrupt()
+        }
+        return memory.compareAndSet(table, ...args)
+      }
+    },
     /** Opens a live feed on the regional server. */
     connect: (userId: string) => connect(regional, userId),
     connectToMain: (userId: string) => connect(main, userId),

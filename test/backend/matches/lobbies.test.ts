@@ -12,13 +12,8 @@ async function createLobby(queue: Partial<Queue> = {}, ...guests: string[]) {
   const cluster = createCluster({ ...FOUR_SEATS, ...queue })
   const lobby = await cluster.lobby('ann', ...guests)
   const userIds = async () => currentMembers(await lobby.get()).map(({ userId }) => userId)
-  /** Makes the next write to a match fail, as if the server had died before it. */
   const failNextSeat = () =>
-    jest.spyOn(cluster.faults.store, 'compareAndSet').mockImplementation(async (table, ...args) => {
-      if (table !== 'matches') return cluster.memory.compareAndSet(table, ...args)
-      cluster.faults.store.compareAndSet = cluster.memory.compareAndSet
-      throw new StoreUnavailableError('the server died')
-    })
+    cluster.beforeNextMatchWrite(() => Promise.reject(new StoreUnavailableError('the server died')))
   return { ...cluster, lobby, userIds, failNextSeat }
 }
 
@@ -69,7 +64,7 @@ describe('joining a lobby', () => {
       friends.map((id) =>
         lobby.join(id).then(
           ({ status }) => status,
-          ({ code }) => code,
+          ({ code }) => String(code),
         ),
       ),
     )
@@ -128,10 +123,22 @@ describe('joining a lobby', () => {
     expect(await history('bob')).toEqual([])
   })
 
-  it('[LOBBY-2] stops after 400 players', async () => {
+  it('[LOBBY-3] is not undone by a delayed request to leave the earlier seat', async () => {
+    const { lobby, get, userIds } = await createLobby({}, 'bob')
+    const { version } = (await get('bob')).ticket
+    await lobby.leave('bob', version)
+    await lobby.join('bob')
+    await lobby.leave('bob', version)
+    expect(await userIds()).toEqual(['ann', 'bob'])
+  })
+
+  it('[LOBBY-2] stops after 20 joins by one player, and after 400 in total', async () => {
     const { lobby } = await createLobby()
-    for (let count = 1; count < MAX_MEMBERS; count++) await lobby.join('bob').then(() => lobby.leave('bob'))
-    await expect(lobby.join('cat')).rejects.toMatchObject({ code: 'lobby_full' })
+    const visit = (userId: string) => lobby.join(userId).then(() => lobby.leave(userId))
+    for (let count = 0; count < 20; count++) await visit('bob')
+    await expect(visit('bob')).rejects.toMatchObject({ code: 'lobby_closed' })
+    for (let count = 21; count < MAX_MEMBERS; count++) await visit(`guest-${count}`)
+    await expect(visit('cat')).rejects.toMatchObject({ code: 'lobby_closed' })
   })
 })
 
@@ -162,7 +169,19 @@ describe('the host', () => {
   })
 })
 
+it('[LOBBY-5] creating a lobby counts against the limit, so that one player cannot fill the store', async () => {
+  const { lobby } = createCluster()
+  for (let count = 0; count < 5; count++) await (await lobby('ann')).leave('ann')
+  await expect(lobby('ann')).rejects.toMatchObject({ code: 'cooldown' })
+})
+
 describe('starting a lobby', () => {
+  it('[LOBBY-3] needs players on two teams', async () => {
+    const { lobby, put } = await createLobby()
+    await put('bob', 1, { lobby: lobby.code, team: 0 })
+    await expect(lobby.start('ann')).rejects.toMatchObject({ code: 'not_enough_players' })
+  })
+
   it('[LOBBY-4] chooses the region for the worst-off member', async () => {
     const { lobby, put, advance, allocation } = await createLobby({ allocator: ALLOCATOR })
     await put('bob', 1, { lobby: lobby.code, latenciesMs: { eu: 900, us: 400 } })

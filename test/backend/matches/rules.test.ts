@@ -19,7 +19,7 @@ function withRules(queue: Partial<Queue> = {}) {
       ? (failures[event.type]?.() as never)
       : secretRules.reduce(state as never, event, context),
   )
-  const view = jest.fn(secretRules.view as Rules['view'])
+  const view = jest.fn(secretRules.view)
   return { ...createCluster({ rules: { reduce, view, digest: '' }, ...queue }), failures, reduce, view }
 }
 
@@ -154,6 +154,17 @@ describe('a timer', () => {
     expect(await events()).toEqual(['start', 'move ann', 'timer', 'move bob', 'move ann', 'move bob'])
   })
 
+  it('[RULES-3] cannot be postponed by frequent moves, or stalled by a clock jump', async () => {
+    const { advance, setClock, setTimer, runtime, match, events } = await startMatch()
+    const outcome = { timerAtMs: runtime.wallNowMs() + 100 }
+    for (const userId of ['ann', 'bob', 'ann']) await match.move(userId, { outcome }).then(() => advance(40))
+    expect((await events()).at(-1)).toBe('timer')
+    setClock(600_000)
+    await setTimer(15_000)
+    await advance(15_000)
+    expect((await events()).at(-1)).toBe('timer')
+  })
+
   it('[RULES-4] that fails is retried every 10 s, and does not block moves', async () => {
     const { advance, setTimer, connect, match, failures, events } = await startMatch()
     connect('ann')
@@ -186,6 +197,14 @@ describe('the roster', () => {
     expect(ann.latest()).toHaveProperty('match.state.secret')
     expect(bob.latest()).toMatchObject({ match: { removed: true } })
     expect(bob.latest()).not.toHaveProperty('match.state')
+  })
+
+  it('[MATCH-96] does not penalize a player whom the rules eliminate', async () => {
+    const { match, put } = await startMatch()
+    expect(await match.move('ann', { outcome: { remove: ['bob'], result: null } })).toMatchObject({
+      status: 'running',
+    })
+    expect(await put('bob')).toMatchObject({ status: 'waiting' })
   })
 
   it('[RULES-4] lets players leave if the rules fail', async () => {

@@ -4,6 +4,7 @@ import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
 import { parseCode } from '../../matches/lobbies/codes.ts'
 import {
   MAX_MATCH_PLAYERS,
+  MAX_MOVE_BYTES,
   MAX_SERVER_BYTES,
   MAX_SKILL,
   MAX_STATE_BYTES,
@@ -142,6 +143,11 @@ const memberId = userId.optional().meta({
 export const leaveRequest = z
   .strictObject({
     user_id: memberId,
+    ticket_version: integer(1).optional().meta({
+      format: 'int64',
+      description:
+        'The `version` of the member’s ticket. With it, a delayed request cannot affect a player who has rejoined.',
+    }),
     removed_by: userId.optional().meta({
       description: 'The host who removes the member from a lobby. It defaults to the user in a player token.',
     }),
@@ -152,7 +158,7 @@ export const startMatchRequest = z.strictObject({ user_id: memberId }).meta({ id
 
 export const moveRequest = z
   .strictObject({
-    move: stateValue,
+    move: smallJson(MAX_MOVE_BYTES).meta({ description: `Any JSON value of up to ${MAX_MOVE_BYTES} bytes.` }),
     state_version: integer(0).meta({
       description:
         'The version that the player had when the move was first sent. The move applies to the current state.',

@@ -37,7 +37,7 @@ export function memberMatchView(match: Match, userId: string | undefined, viewSt
   const canJoin = hosting && status === 'running' && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
-    ...hostingView(match),
+    ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
     ...stateView(match, viewState(match, userId)),
     ...(canJoin && { join_token: joinToken(hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
@@ -76,7 +76,7 @@ export function stateView({ stateVersion }: Match, stateJson: string | undefined
   return stateJson !== undefined && { state_version: stateVersion, state: new SerializedJson(stateJson) }
 }
 
-function hostingView(match: Match) {
+function hostingView(match: Match, hasAddress: boolean) {
   const { hosting, status } = match
   if (!hosting) return undefined
   const isWaitingForCapacity = hosting.wait && hosting.wait.rounds > 0 && hosting.wait.step !== 'starting'
@@ -84,6 +84,7 @@ function hostingView(match: Match) {
     epoch: currentEpoch(match),
     ...(status === 'placing' && { waiting_for: isWaitingForCapacity ? 'capacity' : 'server' }),
     ...(status === 'running' &&
+      hasAddress &&
       hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
   }
 }

@@ -2,11 +2,13 @@ import { CooldownError, MatchRejectedError } from '../errors.ts'
 import { acceptsBackfill, draftMatch, type Match, type Member } from '../match.ts'
 import { burstWaitMs, countMatch } from '../player-history.ts'
 import type { Queue } from '../queue.ts'
-import { currentMembers, findMember, findTeam, toMember, updateMember } from '../roster.ts'
+import { currentMembers, findMember, findTeam, MAX_MEMBERS, toMember, updateMember } from '../roster.ts'
 import type { Offer, Ticket } from '../ticket.ts'
 import { lobbyMatchId } from './codes.ts'
 
 const LOBBY_DURATION_MS = 30 * 60_000
+/** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
+const MAX_JOINS_PER_PLAYER = 20
 
 /** Returns a new lobby whose host is the ticket's player. */
 export function openLobby(
@@ -44,6 +46,14 @@ export function admit(match: Match, { userId, request }: Offer): number {
     throw new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
   if (findMember(match, userId)?.departure?.isRemoved)
     throw new MatchRejectedError('lobby_closed', 'The player was removed from this match and cannot rejoin.')
+  if (
+    match.members.length >= MAX_MEMBERS ||
+    match.members.filter((member) => member.userId === userId).length >= MAX_JOINS_PER_PLAYER
+  )
+    throw new MatchRejectedError(
+      'lobby_closed',
+      'This match has been joined too many times. Create a new lobby.',
+    )
   const team = findTeam(match, 1, request.team)
   if (team !== undefined) return team
   throw new MatchRejectedError(
@@ -53,12 +63,14 @@ export function admit(match: Match, { userId, request }: Offer): number {
 }
 
 export function checkPlayerCount(match: Match, { minPlayers }: Queue): void {
-  const { length } = currentMembers(match)
-  if (length < minPlayers)
+  const members = currentMembers(match)
+  if (members.length < minPlayers)
     throw new MatchRejectedError(
       'not_enough_players',
-      `The match needs at least ${minPlayers} players, but the lobby has ${length}.`,
+      `The match needs at least ${minPlayers} players, but the lobby has ${members.length}.`,
     )
+  if (match.teams > 1 && members.every(({ team }) => team === members[0]?.team))
+    throw new MatchRejectedError('not_enough_players', 'The match needs players on at least two teams.')
 }
 
 /** Counts a start as a match against the host's limit. Otherwise, a host could have game servers allocated in a loop. */

@@ -104,11 +104,13 @@ function closestInSkill(list: readonly OpenMatch[], skill: number): OpenMatch[] 
     .sort((a, b) => Math.abs(a.skill - skill) - Math.abs(b.skill - skill))
 }
 
-/** A match whose skill range already exceeds the window still accepts a group within that range. */
+/** If a match's skill range already exceeds the window, the match accepts only groups that are near its middle. */
 function tryAdd(match: OpenMatch, group: Group, skillWindow: number): boolean {
   const lowestSkill = Math.min(match.lowestSkill, group.skill)
   const highestSkill = Math.max(match.highestSkill, group.skill)
-  if (highestSkill - lowestSkill > Math.max(skillWindow, match.highestSkill - match.lowestSkill)) return false
+  const isNearMiddle = Math.abs(group.skill - match.skill) <= skillWindow / 2
+  const maxRange = isNearMiddle ? Math.max(skillWindow, match.highestSkill - match.lowestSkill) : skillWindow
+  if (highestSkill - lowestSkill > maxRange) return false
   const team = chooseTeam(match.freeSeats, group.size)
   if (team === undefined || group.offers.some(({ userId }) => match.vacancy.departed.includes(fnv1a(userId))))
     return false

@@ -4,7 +4,7 @@ import { MatchRejectedError } from '../errors.ts'
 import { checkNotLeft, checkStarted } from '../match-access.ts'
 import {
   checkVersionExists,
-  isWithinLastSecond,
+  isRecent,
   matchEnded,
   UPDATES_PER_SECOND,
   versionTooOld,
@@ -54,15 +54,16 @@ function scopedId(userId: string, updateId: string): string {
     .slice(0, ID_LENGTH)
 }
 
-/** A member who has used less than an equal share of the match's rate can always move. */
+/** A member who has used less than an equal share can always move. In a large match, that is less than one move per second. */
 function checkRate(match: Match, member: Member, nowMs: number): void {
   const members = currentMembers(match)
-  const countRecent = ({ moveTimesMs = [] }: Member) =>
-    moveTimesMs.filter((atMs) => isWithinLastSecond(atMs, nowMs)).length
-  const total = members.reduce((sum, other) => sum + countRecent(other), 0)
-  if (total >= UPDATES_PER_SECOND && countRecent(member) >= UPDATES_PER_SECOND / members.length)
+  const countMoves = ({ moveTimesMs = [] }: Member, windowMs?: number) =>
+    moveTimesMs.filter((atMs) => isRecent(atMs, nowMs, windowMs)).length
+  const total = members.reduce((sum, other) => sum + countMoves(other), 0)
+  const share = UPDATES_PER_SECOND / members.length
+  if (total >= UPDATES_PER_SECOND && countMoves(member, 1_000 / Math.min(1, share)) >= share)
     throw new MatchRejectedError(
       'rate_limited',
-      `This match accepts at most ${UPDATES_PER_SECOND} moves per second.`,
+      `The player has used their share of this match's ${UPDATES_PER_SECOND} moves per second.`,
     )
 }

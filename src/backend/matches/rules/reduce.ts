@@ -16,6 +16,7 @@ const outcome = z.strictObject({
   state: z.unknown().refine((state) => state !== undefined, 'is required'),
   timerAtMs: z.number().nullish(),
   result: z.unknown().optional(),
+  error: z.undefined().optional(),
   remove: z.array(z.string()).optional(),
   backfill: z.boolean().optional(),
 })
@@ -38,15 +39,14 @@ export function reduce(rules: Rules, match: Match, event: MatchEvent, nowMs: num
   const parsed = outcome.safeParse(returned)
   if (!parsed.success)
     throw new Error(`reduce must return {state} or {error}: ${z.prettifyError(parsed.error)}`)
-  const { state, timerAtMs, result, remove = [], backfill = match.backfill } = parsed.data
+  const { state, timerAtMs, result = null, remove = [], backfill = match.backfill } = parsed.data
   let next: Match = { ...withState(match, toJson('state', state), updateId), backfill }
+  // Only a timer's own successor is delayed. Otherwise, frequent moves could postpone a fixed deadline forever.
+  const earliestMs = event.type === 'timer' ? nowMs + MIN_TIMER_DELAY_MS : -Infinity
   if (timerAtMs !== undefined)
-    next = {
-      ...next,
-      timerAtMs: timerAtMs === null ? undefined : Math.max(timerAtMs, nowMs + MIN_TIMER_DELAY_MS),
-    }
+    next = { ...next, timerAtMs: timerAtMs === null ? undefined : Math.max(timerAtMs, earliestMs) }
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
-  return result === undefined ? next : closeMatch(next, 'finished', nowMs, toJson('result', result))
+  return result === null ? next : closeMatch(next, 'finished', nowMs, toJson('result', result))
 }
 
 /** Calls the studio's `view`, and returns its result as JSON. */

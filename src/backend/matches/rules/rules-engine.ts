@@ -49,8 +49,8 @@ export class RulesEngine {
   leave(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
     const left = leaveMatch(match, userId, nowMs, isRemoved)
     if (left === match) return match
-    const hasEvent = hasRules(left) && isCurrentMember(match, userId)
-    return (hasEvent && this.#tryApply(left, { type: 'leave', userId }, nowMs)) || closeIfEmpty(left, nowMs)
+    if (!hasRules(match) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
+    return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
   }
 
   /** A timer that fails is postponed in the row, so that no server retries it in a busy loop. */
@@ -85,11 +85,10 @@ export class RulesEngine {
       if (!rules) throw new Error(`the queue has no rules in this server's MATCH_QUEUES file`)
       return call(rules)
     } catch (error) {
-      // Only a move or a lobby's start has a player who receives the error message.
-      const isReturned = error instanceof MatchRejectedError
-      if (!isReturned || (step !== 'move' && !(step === 'start' && match.lobby)))
-        this.#logFailure(match, step, error)
-      if (isReturned) throw error
+      // If the rules return an error for any other event, no player receives it, so it counts as a failure.
+      const hasRecipient = step === 'move' || (step === 'start' && match.lobby !== undefined)
+      if (error instanceof MatchRejectedError && hasRecipient) throw error
+      this.#logFailure(match, step, error)
       throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
     }
   }

@@ -41,7 +41,7 @@ export type RulesOutcome<State = unknown> =
       readonly state: State
       /** When the next `timer` event is due. Omit it to keep a pending timer, or return `null` to cancel the timer. */
       readonly timerAtMs?: number | null | undefined
-      /** Ends the match. Every member receives the result. */
+      /** Ends the match, unless it is `null`. Every member receives the result. */
       readonly result?: unknown
       /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */
       readonly remove?: readonly string[] | undefined

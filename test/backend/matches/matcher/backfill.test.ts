@@ -44,6 +44,11 @@ it('[LOBBY-6] counts the skill of the players that it has just added', () => {
   expect(fill(offers, [vacancy('m', { freeSeats: [1, 2] })])).toEqual({ m: ['low', 'middle'] })
 })
 
+it('[LOBBY-6] does not let a match with a wide skill range take every ticket', () => {
+  const offers = [offer('ann'), offer('bob', { skill: 5_020 })]
+  expect(fill(offers, [vacancy('m', { lowestSkill: 0, highestSkill: 10_000 })])).toEqual({ m: ['bob'] })
+})
+
 it('[LOBBY-6] uses a shared-state match’s next region if its first is unavailable', () => {
   expect(fill([offer('ann')], [vacancy('m', { regions: ['asia', 'us'] })])).toEqual({ m: ['ann'] })
 })
