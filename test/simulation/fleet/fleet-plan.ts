@@ -1,6 +1,7 @@
 import { between, integerBelow, type RandomStream, seededStream } from '../../../src/base/rng.ts'
 import { SESSION_POLICIES, type SessionRules } from '../../../src/backend/sessions/session.ts'
 import { ROW_TTL_MS } from '../../../src/backend/matches/ports.ts'
+import { QUEUE_MODES } from '../../../src/backend/matches/queue.ts'
 import { GOOD_LINKS, type LinkQuality } from '../../../src/lab/simulator/world/links.ts'
 import { REQUEST_FAULTS, type RequestFaults } from '../world/sim-network.ts'
 import {
@@ -9,6 +10,7 @@ import {
   DECISION_FAULTS,
   DELETION_STATEMENTS,
   ERASURE_STATEMENTS,
+  LOBBY_CRASH_POINTS,
   MATCH_CRASH_POINTS,
   READ_FAULTS,
   type StatementName,
@@ -81,6 +83,8 @@ export interface MatchPlan {
   readonly slowStartShare: number
   readonly receiverFailureShare: number
   readonly maxDurationMs: number
+  /** If set, the run tests lobbies and backfill in this mode. */
+  readonly openSeats?: (typeof QUEUE_MODES)[number]
   /** A period in which the allocator responds to `share` of the requests with 429. */
   readonly shortage?: { readonly atMs: number; readonly forMs: number; readonly share: number }
   /** A shutdown of the whole cluster. The run skips this time, so that reminders become due and rows expire. */
@@ -125,6 +129,8 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 
 const MATCH_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
+/** One in this many matchmaking seeds tests lobbies and backfill. */
+const LOBBY_SEED_INTERVAL = 3
 const SHARE_WITH_SHUTDOWN = 0.4
 /**
  * The outbox sweep lags by most of a fault window, so it meets due reminders under faults only after a shutdown. The last
@@ -161,12 +167,14 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
     forMs: between(random, 0.1, 0.8) * faultWindowMs,
     share: pick(random, [0.5, 1, 1]),
   }
+  const lobbies = lobbyPlan(seed, faultWindowMs)
   return {
     rules: { policy: 'resume', ttlMs: 0 },
     retentionMs: 0,
     erasureIntervalMs: pick(random, [0, 1_500, 3_000]),
     crashes: [
       ...targets,
+      ...(lobbies?.crashes ?? []),
       ...(random.next() < SHARE_OF_SEEDS ? randomCrashes(random, MATCH_CRASH_POINTS, faultWindowMs) : []),
     ],
     matches: {
@@ -176,8 +184,24 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
       maxDurationMs: pick(random, MAX_DURATIONS_MS),
       ...(random.next() < SHARE_OF_SEEDS && { shortage }),
       ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
+      ...(lobbies && { openSeats: lobbies.mode }),
     },
   }
+}
+
+/** The modes take turns, and each mode crashes before and after each of the lobby statements in turn. */
+function lobbyPlan(seed: number, faultWindowMs: number) {
+  const index = (seed + 1) / MATCH_SEED_INTERVAL / LOBBY_SEED_INTERVAL
+  const mode = Number.isInteger(index) ? QUEUE_MODES[index % QUEUE_MODES.length] : undefined
+  if (mode === undefined) return undefined
+  const random = seededStream(seed, 'lobby plan')
+  const first = (2 * Math.floor(index / QUEUE_MODES.length)) % LOBBY_CRASH_POINTS.length
+  const crashes = LOBBY_CRASH_POINTS.slice(first, first + 2).map((point) => ({
+    atMs: (random.next() * faultWindowMs) / 4,
+    point,
+    passes: 0,
+  }))
+  return { mode, crashes }
 }
 
 function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {

@@ -4,6 +4,7 @@ import { addCounts } from '../../../src/lab/simulator/world/trace.ts'
 import {
   CRASH_POINTS,
   DECISION_FAULTS,
+  LOBBY_CRASH_POINTS,
   MATCH_CRASH_POINTS,
   READ_FAULTS,
   WRITE_FAULTS,
@@ -44,10 +45,10 @@ export const FAULT_KINDS: readonly string[] = [
   'statement without a quorum',
 ]
 
-export const ALL_CRASH_POINTS = [...CRASH_POINTS, ...MATCH_CRASH_POINTS]
+export const ALL_CRASH_POINTS = [...CRASH_POINTS, ...MATCH_CRASH_POINTS, ...LOBBY_CRASH_POINTS]
 
 /** A campaign with at least this many seeds must cover every fault and crash point. */
-const SEEDS_THAT_COVER = 300
+export const SEEDS_THAT_COVER = 300
 
 export function checkFleetSeed(
   seed: number,
@@ -74,8 +75,13 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
   }
 }
 
-/** Random plans rarely reach this situation, so `fleet.test.ts` covers it with a plan of its own. */
-const TESTED_SEPARATELY = 'failover after a wait for capacity'
+/** Few random plans reach these situations, so `fleet.test.ts` covers them with plans of their own. */
+const TESTED_SEPARATELY = new Set([
+  'failover after a wait for capacity',
+  'lobby reopened after a failed allocation',
+  'host left during the start',
+  'late member admitted',
+])
 
 export type FleetSummary = ReturnType<typeof summarizeFleet>
 
@@ -87,7 +93,7 @@ export function missedFleetFaults({ seeds, faults, crashPoints, matchmaking }: F
   if (seeds < SEEDS_THAT_COVER) return []
   return [
     ...FAULT_KINDS.filter((kind) => !faults[kind]),
-    ...SITUATIONS.filter((situation) => !matchmaking[situation] && situation !== TESTED_SEPARATELY),
+    ...SITUATIONS.filter((situation) => !matchmaking[situation] && !TESTED_SEPARATELY.has(situation)),
     ...ALL_CRASH_POINTS.filter((point) => !crashPoints[point]).map((point) => `crash ${point}`),
   ]
 }

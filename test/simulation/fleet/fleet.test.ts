@@ -77,10 +77,27 @@ describe('the fleet simulation', () => {
     expect(resumed).toBeGreaterThan(0)
   })
 
+  it('[LOBBY-20] reopens lobbies whose start fails, and admits late members to game servers', async () => {
+    const shares = { allocatorFailureShare: 0, slowStartShare: 0.8, receiverFailureShare: 0 }
+    const matches = { ...shares, maxDurationMs: 7_200_000, openSeats: 'game_server' } as const
+    const plan = { ...noFaults, erasureIntervalMs: 0, matches }
+    let missing = [
+      'lobby reopened after a failed allocation',
+      'host left during the start',
+      'late member admitted',
+    ]
+    for (let seed = 3; missing.length > 0 && seed < 200; seed += 4) {
+      const { violations, report } = await checkFleetSeed(seed, { seconds: SECONDS, twice: false, plan })
+      expect(violations).toEqual([])
+      missing = missing.filter((situation) => !report?.matchmaking[situation])
+    }
+    expect(missing).toEqual([])
+  })
+
   it('[SIM-12] starts, fails over and finishes matches deterministically under faults', async () => {
     const shares = { allocatorFailureShare: 0.15, slowStartShare: 0.3, receiverFailureShare: 0.3 }
     const plan = { worldFaults: [], matches: { ...shares, maxDurationMs: 7_200_000 } }
-    const { violations, report } = await checkFleetSeed(3, { seconds: SECONDS, twice: true, plan })
+    const { violations, report } = await checkFleetSeed(15, { seconds: SECONDS, twice: true, plan })
     expect(violations).toEqual([])
     expect(Object.keys(report?.matchmaking ?? {})).toEqual(
       expect.arrayContaining([

@@ -35,6 +35,7 @@ export interface FleetReport extends FleetResult {
 
 /** After the faults end, all client requests must complete within this time, including retries. */
 const FINISH_MS = 20_000
+const FINISH_STEP_MS = 2_000
 /** The time allowed for delayed writes to arrive and for two repair sweeps to finish. */
 const SETTLE_MS = 26_000
 /** The time allowed for read repair to finish after the session lists are read. */
@@ -159,11 +160,16 @@ class SessionFleet {
       for (const server of left) void client.request({ kind: 'start' }, server)
   }
 
-  /** Checks that every client's last request completes. */
+  /** Checks that every client's last request completes, and waits until the last delayed write has arrived. */
   async #finish(): Promise<void> {
-    const { scheduler } = this.#world
+    const { scheduler, plan } = this.#world
     for (const client of this.#clients) void client.finish()
-    await scheduler.runUntil(scheduler.nowMs + FINISH_MS)
+    const endMs = scheduler.nowMs + FINISH_MS
+    const isOver = () =>
+      this.#world.trueMs >= this.#healedMs + plan.database.latestMs &&
+      this.#clients.every(({ isDone }) => isDone)
+    do await scheduler.runUntil(scheduler.nowMs + FINISH_STEP_MS)
+    while (scheduler.nowMs < endMs && !isOver())
     for (const client of this.#clients) {
       if (!client.isDone) this.#addViolation('a client request never completed', client.name)
     }

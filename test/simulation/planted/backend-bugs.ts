@@ -14,6 +14,7 @@ import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
+import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
@@ -320,4 +321,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SITE_BUGS,
   ...DELETION_BUGS,
   ...MATCH_BUGS,
+  ...LOBBY_BUGS,
 ]

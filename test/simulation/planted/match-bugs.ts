@@ -19,7 +19,7 @@ import type { SimHttpServer, SimRequest, SimResponse } from '../world/sim-http.t
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
 const HOUR_MS = 3_600_000
-const MATCHES: MatchPlan = {
+export const MATCHES: MatchPlan = {
   allocatorFailureShare: 0.3,
   slowStartShare: 0.2,
   receiverFailureShare: 0.3,
@@ -28,7 +28,7 @@ const MATCHES: MatchPlan = {
 /**
  * This plan has slow statements and unknown outcomes but no outages, so that each run has many matches and many races.
  */
-const RACES: Partial<FleetPlan> = {
+export const RACES: Partial<FleetPlan> = {
   matches: MATCHES,
   consistency: 'LOCAL_QUORUM',
   worldFaults: [],
@@ -57,12 +57,12 @@ interface Write<T> {
   readonly overwrite: () => Promise<boolean>
 }
 
-function matchBug(name: string, plant: () => Sabotage, plan = RACES): PlantedBug {
+export function matchBug(name: string, plant: () => Sabotage, plan = RACES): PlantedBug {
   return { name, plant, plan, needsMatches: true }
 }
 
 /** Intercepts the writes to a table. `intercept` returns undefined to send a write unchanged. */
-function onWrite<T>(
+export function onWrite<T>(
   only: MatchTable,
   intercept: (write: Write<T>) => Promise<boolean> | undefined,
 ): Sabotage {
@@ -113,7 +113,7 @@ function dropReminders(isDropped: (dueInMs: number, matchId: string) => boolean)
 }
 
 /** Intercepts the requests whose method and path match `route`. */
-function onRequest(
+export function onRequest(
   route: RegExp,
   intercept: (request: SimRequest, http: SimHttpServer, server: SabotagedServer) => Promise<SimResponse>,
 ): Sabotage {
@@ -166,7 +166,7 @@ function withData(row: VersionedRow, value: unknown): VersionedRow {
   return { ...row, data: JSON.stringify(value) }
 }
 
-function withFields(request: SimRequest, fields: object): SimRequest {
+export function withFields(request: SimRequest, fields: object): SimRequest {
   return { ...request, body: JSON.stringify({ ...JSON.parse(String(request.body)), ...fields }) }
 }
 
@@ -177,7 +177,7 @@ const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !va
  */
 const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.members.length === 0
 const hasDeparture = ({ members }: Match) => members.some(({ departure }) => departure)
-const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
+export const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
 const PUT_STATE = /^PUT .*\/state$/
 const POST_END = /^POST .*\/end$/
 const PUT_TICKET = /^PUT .*\/ticket$/

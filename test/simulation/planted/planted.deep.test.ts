@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
+import { checkFleetSeed, SEEDS_THAT_COVER } from '../fleet/fleet-seeds.ts'
 import { findBug, type Search } from './find-bug.ts'
 import { PLANTED_BUGS } from './backend-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
@@ -33,9 +33,11 @@ function search(bug: PlantedBug): Promise<Search> {
 
 describe('the history checker', () => {
   it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))('[SIM-13] detects: %s', async (_name, bug) => {
-    const { seed, rules } = await search(bug)
+    const { seed = 1, rules } = await search(bug)
     expect(rules).not.toEqual([])
-    expect((await cleanRun(seed ?? 1, bug.plan)).violations).toEqual([])
+    // `main.deep.test.ts` already runs these seeds without a bug.
+    if (!bug.plan && seed <= SEEDS_THAT_COVER) return
+    expect((await cleanRun(seed, bug.plan)).violations).toEqual([])
   })
 
   it.each([
@@ -55,6 +57,25 @@ describe('the history checker', () => {
       '[MATCH-123]',
       'an acknowledged result was dropped',
       'a result is acknowledged although the match ended without it',
+    ],
+    [
+      '[LOBBY-20]',
+      'a match has more members than seats',
+      'a join does not count the seats again after a conflict',
+    ],
+    ['[LOBBY-20]', 'a player is in two matches', 'a new ticket replaces the ticket of a running match'],
+    ['[LOBBY-21]', 'a ticket has two outcomes', 'a join ignores the roster version after a conflict'],
+    ['[LOBBY-21]', 'a player is stuck after the faults ended', 'a pending claim on a lobby is never voided'],
+    ['[RULES-20]', 'an update was applied twice', 'a retried move is applied again'],
+    [
+      '[RULES-20]',
+      'an acknowledged update was lost',
+      'a move is acknowledged although its outcome is unknown',
+    ],
+    [
+      '[RULES-21]',
+      "a player received another player's secret",
+      'a match forgets that it has rules when it ends',
     ],
   ])('%s reports that %s if %s', async (_id, rule, name) => {
     const bug = PLANTED_BUGS.find((planted) => planted.name === name)

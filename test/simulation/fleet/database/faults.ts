@@ -128,10 +128,16 @@ const MATCH_STATEMENTS = [
   'call webhook',
   'mark delivered',
 ] as const
+/** The writes that only lobbies and backfill send. */
+const LOBBY_STATEMENTS = ['seat claim', 'void pending claims', 'start lobby'] as const
 type PlayerStatement =
   | `read ${'players' | 'ranking' | 'protected metadata'}`
   | `write ${'score' | 'removal' | 'ranking' | 'protected metadata'}`
-export type StatementName = (typeof STATEMENTS | typeof MATCH_STATEMENTS)[number] | PlayerStatement
+export type StatementName =
+  | (typeof STATEMENTS | typeof MATCH_STATEMENTS | typeof LOBBY_STATEMENTS)[number]
+  | 'set backfill'
+  | 'reopen lobby'
+  | PlayerStatement
 
 /**
  * A server crashes just before or just after it sends a statement. A statement that was already sent still executes.
@@ -142,6 +148,7 @@ type Moment = (typeof MOMENTS)[number]
 const crashPointsAround = (name: StatementName) => MOMENTS.map((moment) => `${moment} ${name}`)
 export const CRASH_POINTS: readonly string[] = STATEMENTS.flatMap(crashPointsAround)
 export const MATCH_CRASH_POINTS: readonly string[] = MATCH_STATEMENTS.flatMap(crashPointsAround)
+export const LOBBY_CRASH_POINTS: readonly string[] = LOBBY_STATEMENTS.flatMap(crashPointsAround)
 
 /**
  * Tracks the enabled crash points. Each point has a countdown that decreases whenever a server passes the point. At

@@ -240,10 +240,15 @@ function matchStatementName(row: VersionedRow, previous: VersionedRow | undefine
   if (next.status === 'void') return 'void match'
   if (!previous) return 'insert match'
   const before: Match = Object(tryParseJson(previous.data))
-  if (next.webhook !== before.webhook) return 'mark delivered'
+  if (next.webhook === 'delivered') return 'mark delivered'
+  if (next.members?.length > before.members?.length) return 'seat claim'
+  if (next.rosterVersion > before.rosterVersion) return 'void pending claims'
+  if (before.status === 'lobby' && next.status !== 'lobby' && next.status !== 'ended') return 'start lobby'
   if (countDepartures(next) !== countDepartures(before)) return 'leave match'
   if (next.stateVersion !== before.stateVersion) return 'write state'
   if (next.status === 'ended') return 'end match'
+  if (next.status === 'lobby') return 'reopen lobby'
+  if (next.backfill !== before.backfill) return 'set backfill'
   if (next.status !== 'placing') return 'run epoch'
   return currentEpoch(next) === currentEpoch(before) ? 'record wait' : 'begin epoch'
 }

@@ -126,6 +126,34 @@ export class MatchClient {
     }
   }
 
+  openBackfill(matchId: string): Promise<MatchResponse> {
+    const request = {
+      method: 'PUT',
+      path: `/game/matches/${matchId}/backfill`,
+      body: { open: true },
+    } as const
+    return this.send(request, this.#host ? ['superseded', 'match_not_running'] : ['match_ended'])
+  }
+
+  /** Sends a move, and retries as the SDK does. Returns the final response. */
+  async move(matchId: string, stateVersion: number, isIllegal: boolean): Promise<MatchResponse> {
+    const { history } = this.#run
+    const { name } = this.simProcess
+    const id = `${name}.${++this.#updates}`
+    const body = { user_id: name, move: { id, isIllegal }, state_version: stateVersion, update_id: id }
+    const request = { method: 'POST', path: `/game/matches/${matchId}/moves`, body } as const
+    const final = ['match_ended', isIllegal ? 'illegal_move' : 'ok']
+    for (;;) {
+      // `forbidden` is not final, because a late duplicate can still be applied after the player has rejoined.
+      const response = await this.send(request, [...final, 'forbidden', 'rate_limited'])
+      const { code } = response
+      if (final.includes(code)) history.updated({ matchId, id, epoch: undefined }, code === 'ok')
+      if (!RETRYABLE_CODES.includes(code)) return response
+      history.count('move resent')
+      await this.pause(200, 1_000)
+    }
+  }
+
   async #sendOnce({ method, path, body }: MatchRequest, expected: readonly string[]): Promise<MatchResponse> {
     const { world, history, responses } = this.#run
     const { name } = this.simProcess
@@ -150,10 +178,12 @@ export class MatchClient {
     const response = received ? parseResponse(received) : UNKNOWN
     const { code, ticket, match } = response
     responses.add(code)
+    if (received) history.sawMessage(name, received.body)
     const situation = SITUATIONS.find((known) => known === code)
     if (situation) history.count(situation)
     // Once a match row has expired, the match no longer exists and its server tokens are invalid.
-    const isExpired = history.canRowsExpire && ['match_not_found', 'unauthorized'].includes(code)
+    const isExpired =
+      history.canRowsExpire && ['match_not_found', 'lobby_not_found', 'unauthorized'].includes(code)
     if (!['ok', 'unknown', ...expected].includes(code) && !isExpired)
       history.fail('a request was rejected for no reason', `${name} ${method} ${path}: ${code}`)
     if (code === 'cooldown') history.sawCooldown(name)
@@ -166,7 +196,9 @@ export class MatchClient {
 function parseResponse({ status, headers, body }: IncomingResponse): MatchResponse {
   if (status === 204) return { code: 'ok' }
   const json = Object(tryParseJson(body))
-  const { code = 'ok', ticket, state, session_id: sessionId } = json
+  const { ticket, state, session_id: sessionId } = json
+  // In a successful response, `code` is the code of a lobby.
+  const code = status < 400 ? 'ok' : json.code
   if (Object.keys(json).length === 0 || code === 'region_draining') return UNKNOWN
   if (status === 503 && code !== 'match_not_running') return UNKNOWN
   return {

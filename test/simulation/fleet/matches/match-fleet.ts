@@ -36,6 +36,12 @@ const LATE_GROUPS = [
   ['squad', 1],
   ['squad', 1],
 ] as const
+/** The groups of a run with open seats. The players of the queue `room` are friends, and they outnumber a lobby's seats. */
+const OPEN_SEAT_GROUPS = [
+  ...Array.from({ length: 6 }, () => ['room', 1] as const),
+  ...[2, 2, 1, 1, 1, 1, 1].map((size) => ['table', size] as const),
+]
+const LATE_OPEN_SEAT_GROUPS = ['room', 'room', 'table', 'table'].map((queue) => [queue, 1] as const)
 
 /** Runs matchmaking under the seed's faults. Checks that matchmaking makes progress after fault injection stops. */
 export class MatchFleet {
@@ -56,7 +62,11 @@ export class MatchFleet {
     const { world, history, responses } = this.#run
     const { scheduler } = world
     for (const server of this.#servers) server.start()
-    const faults = new WorldFaults(world, this.#servers, this.#addPlayers(GROUPS, 'early'))
+    const faults = new WorldFaults(
+      world,
+      this.#servers,
+      this.#addPlayers(this.#plan.openSeats ? OPEN_SEAT_GROUPS : GROUPS, 'early'),
+    )
     faults.begin()
     const { shutdown } = this.#plan
     if (shutdown)
@@ -100,7 +110,7 @@ export class MatchFleet {
     this.#studio.availableRegions = this.#servers.flatMap(({ isMain, isLost, region }) =>
       isMain || isLost ? [] : region,
     )
-    const latecomers = this.#addPlayers(LATE_GROUPS, 'late')
+    const latecomers = this.#addPlayers(this.#plan.openSeats ? LATE_OPEN_SEAT_GROUPS : LATE_GROUPS, 'late')
     const isBusy = (player: SimPlayer) =>
       !player.hasDisappeared && (!player.isIdle || (latecomers.includes(player) && !player.ticket))
     await this.#runFor(FINISH_MS, () => !this.#players.some(isBusy))
@@ -132,6 +142,7 @@ export class MatchFleet {
   }
 
   #addPlayers(groups: readonly (readonly [queue: string, size: number])[], pool: string): SimPlayer[] {
+    const friends = { userIds: new Set<string>() }
     const profiles = groups.flatMap(([queue, size], group) => {
       const party = Array.from({ length: size }, (_, member) => `${pool}-${queue}-${group}-${member}`)
       return party.map((userId): PlayerProfile => ({
@@ -140,6 +151,7 @@ export class MatchFleet {
         pool,
         party,
         hasSocket: group % 3 !== 1,
+        ...(queue === 'room' && { friends }),
       }))
     })
     const players = profiles.map((profile) => new SimPlayer(this.#run, this.#studio, profile))

@@ -1,16 +1,17 @@
-import { hasStarted, isActive, type Match } from '../../../../src/backend/matches/match.ts'
+import { hasRules, hasStarted, type Match } from '../../../../src/backend/matches/match.ts'
 import { type AllocationRequest, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
+import { currentMembers } from '../../../../src/backend/matches/roster.ts'
 import {
-  currentMembers,
-  departedUserIds,
-  findMember,
-  groupByTeam,
-  isCurrentMember,
-} from '../../../../src/backend/matches/roster.ts'
-import type { Ticket, TicketStatus } from '../../../../src/backend/matches/ticket.ts'
+  claimStatus,
+  type Ticket,
+  ticketState,
+  type TicketStatus,
+} from '../../../../src/backend/matches/ticket.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { HostingHistory } from './hosting-history.ts'
+import { RosterHistory } from './roster-history.ts'
+import { findSecretOwners, type GameView } from './sim-rules.ts'
 
 /**
  * The situations that a long simulation campaign must cover. The campaign fails unless each one occurs at least once.
@@ -18,6 +19,7 @@ import { HostingHistory } from './hosting-history.ts'
 export const SITUATIONS = [
   'shared-state match',
   'game-server match',
+  'match with rules',
   'match with a party',
   'claim voided',
   'placing match voided',
@@ -59,6 +61,27 @@ export const SITUATIONS = [
   'region checked',
   'player reloaded',
   'player disappeared',
+  'lobby started in shared_state mode',
+  'lobby started in rules mode',
+  'lobby started in game_server mode',
+  'lobby reopened after a failed allocation',
+  'host left during the start',
+  'member removed by the host',
+  'player rejoined',
+  'running match joined by code',
+  'player backfilled',
+  'party backfilled',
+  'late member admitted',
+  'pending claims voided',
+  'ticket canceled while being added',
+  'move resent',
+  'timer event',
+  'join event',
+  'leave event',
+  'secret checked',
+  'lobby_full',
+  'lobby_closed',
+  'illegal_move',
   'already_matched',
   'version_conflict',
   'superseded',
@@ -77,7 +100,11 @@ export interface MatchView {
   readonly status: Match['status']
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
-  readonly state?: UpdateLog | null
+  readonly code?: string
+  readonly host?: string
+  readonly backfill: boolean
+  readonly members?: readonly { readonly user_id: string; readonly join_token: string }[]
+  readonly state?: UpdateLog | GameView | null
   readonly state_version?: number
   readonly epoch?: number
   readonly server?: string
@@ -92,8 +119,9 @@ export interface TicketView {
   readonly match?: MatchView
 }
 
-/** A player can be matched this many times without a cooldown. */
-const MATCH_BURST = 5
+export function toLog(state: MatchView['state']): UpdateLog {
+  return (state && 'log' in state ? state.log : state) ?? []
+}
 
 export interface UpdateCall {
   readonly matchId: string
@@ -125,7 +153,7 @@ export class MatchHistory {
   readonly endedAtMs = new Map<string, number>()
   readonly erasedUsers = new Set<string>()
   readonly #world: FleetWorld
-  readonly #ticketVersions = new Map<string, Ticket>()
+  readonly #rosters = new RosterHistory(this)
   readonly #matchedAtMs = new Map<string, number>()
   readonly #firstSeen = new Map<string, string | undefined>()
   readonly #allocations = new Map<string, AllocationRequest>()
@@ -174,11 +202,37 @@ export class MatchHistory {
     } else this.checkConstant('a ticket has two outcomes', id, match?.match_id ?? status)
   }
 
-  sawMatch({ match_id: id, teams, state, epoch, server, result }: MatchView): void {
-    this.checkConstant('a roster changed', id, teams)
+  ticketMatched(ticket: Ticket, matchId: string): void {
+    const id = ticketId(ticket.userId, ticket)
+    this.#matchedAtMs.set(id, this.#world.scheduler.nowMs)
+    this.checkConstant('a ticket has two outcomes', id, matchId)
+  }
+
+  hasPendingClaim(userId: string): boolean {
+    const ticket = this.tickets.get(userId)
+    return (
+      ticket !== undefined &&
+      !this.canRowsExpire &&
+      claimStatus(ticketState(ticket, this.matches.get(ticket.matchId ?? ''))) === 'pending'
+    )
+  }
+
+  /** Searches the raw message, so that a secret is found in any field of any response, error or feed message. */
+  sawMessage(recipient: string, message: string): void {
+    for (const owner of findSecretOwners(message))
+      if (owner === recipient) this.count('secret checked')
+      else this.fail("a player received another player's secret", `${recipient}: ${message}`)
+  }
+
+  sawMatch({ match_id: id, version, teams, state, epoch, server, result }: MatchView): void {
+    this.checkConstant(
+      'a roster changed',
+      this.#world.plan.matches?.openSeats ? `${id} ${version}` : id,
+      teams,
+    )
     if (server !== undefined) this.checkConstant('an epoch has two game servers', `${id} ${epoch}`, server)
     if (result !== undefined) this.checkConstant('a match has two results', id, result)
-    if (state) this.#checkState(id, state)
+    if (state) this.checkLog(id, toLog(state))
   }
 
   allocated(request: AllocationRequest): void {
@@ -188,15 +242,16 @@ export class MatchHistory {
   }
 
   sawCooldown(userId: string): void {
-    const matches = [...this.matches.values()].filter((match) => findMember(match, userId))
-    const counted = matches.filter((match) => hasStarted(match) || match.isRejected)
-    if (counted.length < MATCH_BURST && !matches.some((match) => departedUserIds(match)[0] === userId))
-      this.fail('a player got a cooldown for no reason', userId)
+    if (!this.#rosters.canHaveCooldown(userId)) this.fail('a player got a cooldown for no reason', userId)
   }
 
-  leaveAcknowledged(matchId: string, userId: string): void {
+  /** A player who was not removed may have rejoined by now, so `ticketVersion` identifies the claim that must have ended. */
+  leaveAcknowledged(matchId: string, userId: string, ticketVersion?: number): void {
     const match = this.matches.get(matchId)
-    if (match?.status !== 'ended' && (!match || isCurrentMember(match, userId)))
+    const member = match?.members.findLast(
+      (other) => other.userId === userId && other.ticketVersion === (ticketVersion ?? other.ticketVersion),
+    )
+    if (match?.status !== 'ended' && !member?.departure)
       this.fail('an acknowledged leave was lost', `${matchId}: ${userId}`)
   }
 
@@ -221,7 +276,7 @@ export class MatchHistory {
   /** Runs the checks that need the final state of each match. */
   finish(): void {
     for (const { matchId, id, epoch, isApplied } of this.#updates) {
-      const contains = (state: unknown) => Array.isArray(state) && state.includes(id)
+      const contains = (state: unknown) => toLog(state as MatchView['state']).includes(id)
       const detail = `${matchId}: ${id}`
       if (contains(JSON.parse(this.matches.get(matchId)?.stateJson ?? 'null')) !== isApplied)
         this.fail(isApplied ? 'an acknowledged update was lost' : 'a rejected update was applied', detail)
@@ -240,7 +295,7 @@ export class MatchHistory {
     const previous = this.tickets.get(userId)
     if (previous && rowId(previous) !== rowId(ticket)) this.count('ticket row expired')
     this.tickets.set(userId, ticket)
-    this.#ticketVersions.set(`${userId} ${ticket.version}`, ticket)
+    this.#rosters.ticketCommitted(ticket)
     if (ticket.closed)
       this.count(ticket.request ? `ticket ${ticket.closed}` : 'ticket canceled before its PUT')
   }
@@ -252,7 +307,11 @@ export class MatchHistory {
     if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
     if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
-    if (hasStarted(match) && !(previous && hasStarted(previous))) this.#checkStart(match)
+    this.#rosters.matchCommitted(match, previous)
+    if (hasStarted(match) && !(previous && hasStarted(previous)))
+      this.count(
+        match.hosting ? 'game-server match' : hasRules(match) ? 'match with rules' : 'shared-state match',
+      )
     if (endReason && !previous?.endReason) {
       this.count(`match ${endReason}`)
       this.endedAtMs.set(matchId, this.nowMs)
@@ -262,36 +321,8 @@ export class MatchHistory {
     }
   }
 
-  #checkStart(match: Match): void {
-    const { matchId, members, hosting } = match
-    const { scheduler } = this.#world
-    this.count(hosting ? 'game-server match' : 'shared-state match')
-    // Claiming a ticket increments its version, so the matcher saw the previous version.
-    const offered = groupByTeam(match, members).map((team) =>
-      team.flatMap(
-        ({ userId, ticketVersion }) => this.#ticketVersions.get(`${userId} ${ticketVersion - 1}`) ?? [],
-      ),
-    )
-    if (offered.flat().some(({ request }) => request?.party)) this.count('match with a party')
-    const ongoing = [...this.matches.values()].filter(
-      (other) =>
-        other.matchId !== matchId && hasStarted(other) && isActive(other) && this.nowMs < other.expiresAtMs,
-    )
-    for (const team of offered)
-      for (const ticket of team) {
-        const { userId, request } = ticket
-        const id = ticketId(userId, ticket)
-        this.#matchedAtMs.set(id, scheduler.nowMs)
-        this.checkConstant('a ticket has two outcomes', id, matchId)
-        this.checkConstant('a match mixes queues or pools', matchId, [request?.queue, request?.pool])
-        const partyMembers = team.filter((other) => other.request?.party?.key === request?.party?.key)
-        if (request?.party && partyMembers.length !== request.party.size) this.fail('a party was split', id)
-        if (ongoing.some((other) => isCurrentMember(other, userId)))
-          this.fail('a player is in two matches', `${userId}: ${matchId}`)
-      }
-  }
-
-  #checkState(matchId: string, state: UpdateLog): void {
+  /** Checks that all states of a match are prefixes of one sequence of updates, which has no update twice. */
+  checkLog(matchId: string, state: UpdateLog): void {
     if (new Set(state).size < state.length)
       this.fail('an update was applied twice', `${matchId}: ${state.join()}`)
     for (const [index, id] of state.entries())

@@ -2,7 +2,7 @@ import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts
 import { pick } from '../fleet-plan.ts'
 import { SERVER_TIMEOUT_MS } from './hosting-history.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
-import type { UpdateLog } from './match-history.ts'
+import { type MatchView, toLog, type UpdateLog } from './match-history.ts'
 
 const SAVES_PER_MATCH = 3
 const HEARTBEAT_INTERVAL_MS = SERVER_TIMEOUT_MS / 3
@@ -29,6 +29,8 @@ export class SimGameServer {
   #hasStopped = false
   /** The members who have not left, as of the last heartbeat. */
   #members: readonly string[]
+  /** The players who connected although the allocation request does not list them. */
+  readonly #lateMembers = new Set<string>()
 
   constructor(run: MatchRun, name: string, request: AllocationRequest) {
     this.#run = run
@@ -45,7 +47,29 @@ export class SimGameServer {
   checkToken(userId: string, token: string | undefined): void {
     const { history } = this.#run
     history.count('join token checked')
-    const owners = this.#request.teams.flat().filter((member) => member.join_token === token)
+    const members = this.#request.teams.flat()
+    if (members.some((member) => member.user_id === userId)) this.#checkOwner(userId, token, members)
+    else if (this.isReachable && !this.#lateMembers.has(userId)) void this.#admit(userId, token)
+  }
+
+  /** Reads the match, because a player who was backfilled appears only in its `members`. */
+  async #admit(userId: string, token: string | undefined): Promise<void> {
+    const { history } = this.#run
+    const { match_id: matchId } = this.#request
+    this.#lateMembers.add(userId)
+    const { match } = await this.#client.send({ method: 'GET', path: `/game/matches/${matchId}` }, [
+      'superseded',
+    ])
+    if (!match) return void this.#lateMembers.delete(userId)
+    if (match.left.includes(userId)) return
+    this.#checkOwner(userId, token, match.members ?? [])
+    this.#members = [...this.#members, userId]
+    history.count('late member admitted')
+  }
+
+  #checkOwner(userId: string, token: string | undefined, members: NonNullable<MatchView['members']>): void {
+    const { history } = this.#run
+    const owners = members.filter((member) => member.join_token === token)
     if (owners.map((member) => member.user_id).join() !== userId)
       history.fail('a game server rejected a join token', `${this.#request.match_id}: ${userId}`)
   }
@@ -99,6 +123,7 @@ export class SimGameServer {
   async #play(): Promise<boolean> {
     const client = this.#client
     let state = (this.#request.state ?? []) as UpdateLog
+    if (this.#run.world.plan.matches?.openSeats) void client.openBackfill(this.#request.match_id)
     for (let saves = 0; saves === 0 || state.length < SAVES_PER_MATCH; saves++) {
       await client.pause(saves === 0 ? 0 : 700, 1_200)
       if (client.misbehaves(ACTION_PROBABILITIES.crash)) return false
@@ -111,7 +136,7 @@ export class SimGameServer {
       const { code, match } = await client.update(this.#request.match_id, state, ['superseded'])
       // Some game servers try to end the match even after their save was rejected.
       if (code !== 'ok') return client.random.next() < 0.5
-      state = match?.state ?? state
+      state = match?.state ? toLog(match.state) : state
     }
     return true
   }

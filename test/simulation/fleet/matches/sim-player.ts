@@ -1,10 +1,13 @@
 import { integerBelow } from '../../../../src/base/rng.ts'
 import { SimSocket } from '../../world/sim-socket.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
-import { type MatchView, rowId, type TicketView } from './match-history.ts'
+import { type MatchView, rowId, type TicketView, toLog } from './match-history.ts'
+import { type Friends, SimFriend } from './sim-friend.ts'
 import type { SimStudio } from './sim-studio.ts'
 
 const MOVES_PER_MATCH = 5
+/** A match with open seats lasts longer, so that players have time to join it. */
+const MOVES_PER_OPEN_MATCH = 12
 const PING_INTERVAL_MS = 3_000
 /** A player without a socket polls this often. */
 const POLL_INTERVAL_MS = 1_000
@@ -14,6 +17,9 @@ const REPORT_INTERVAL_MS = 700
 const MAX_CLOCK_ERROR_MS = 10_000
 /** After one of these WebSocket close codes, the player needs a new session. */
 const SESSION_GONE = [1000, 404]
+const LONGEST_JOIN_MS = 200
+/** A join fails with `ticket_not_found` if its ticket is erased or replaced before it is seated. */
+const JOIN_CODES = ['lobby_full', 'lobby_closed', 'ticket_not_found']
 
 /** The probability of each action per turn, while faults are being injected. */
 const ACTION_PROBABILITIES = {
@@ -27,6 +33,9 @@ const ACTION_PROBABILITIES = {
   leaveAfterAnother: 0.3,
   endEarly: 0.08,
   startFalseReports: 0.06,
+  cancelWhileJoining: 0.25,
+  illegalMove: 0.1,
+  readMatches: 0.05,
 }
 
 export interface PlayerProfile {
@@ -35,6 +44,8 @@ export interface PlayerProfile {
   readonly pool: string
   readonly party?: readonly string[]
   readonly hasSocket: boolean
+  /** Present if the player mostly plays in lobbies. */
+  readonly friends?: Friends
 }
 
 /**
@@ -49,6 +60,7 @@ export class SimPlayer {
   readonly #studio: SimStudio
   readonly #profile: PlayerProfile
   readonly #client: MatchClient
+  readonly #friend: SimFriend | undefined
   readonly #path: string
   readonly #latenciesMs: Record<string, number>
   #sessionId: string | undefined
@@ -67,6 +79,12 @@ export class SimPlayer {
     this.#studio = studio
     this.#profile = profile
     this.#client = new MatchClient(run, this.name)
+    this.#friend =
+      profile.friends &&
+      new SimFriend(run, this.#client, profile.friends, {
+        post: (...args) => this.#post(...args),
+        leave: (matchId) => this.#leave(matchId),
+      })
     this.#path = `/game/players/${this.name}/ticket`
     this.#latenciesMs = Object.fromEntries(
       Array.from({ length: run.world.plan.regionCount }, (_, index) => [
@@ -83,7 +101,11 @@ export class SimPlayer {
   /** True if, as far as the client knows, the player is neither queued nor in a match. */
   get isIdle(): boolean {
     const { status, match } = this.ticket ?? {}
-    if (match) return match.status === 'ended' || match.left.includes(this.name)
+    // A player who left a lobby is in neither list.
+    if (match)
+      return (
+        match.status === 'ended' || match.left.includes(this.name) || !match.teams.flat().includes(this.name)
+      )
     return this.#isLoaded && status !== 'waiting'
   }
 
@@ -98,6 +120,7 @@ export class SimPlayer {
     }
     this.#run.history.count('player disappeared')
     this.hasDisappeared = true
+    this.#profile.friends?.userIds.delete(this.name)
     this.#disconnect()
   }
 
@@ -129,6 +152,7 @@ export class SimPlayer {
     if (this.isIdle) {
       if ((!isHealed || !ticket) && history.nowMs >= this.#cooldownEndsAtMs) await this.#createTicket()
     } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
+    else if (ticket?.match?.status === 'lobby') await this.#friend?.waitInLobby(ticket.match)
     else if (ticket?.match) await this.#playTurn(ticket.match)
     else if (ticket) {
       // Cancel the ticket if a server with a fast clock created it. Such a ticket would not time out before the run
@@ -143,16 +167,27 @@ export class SimPlayer {
     const client = this.#client
     const { queue, pool, party } = this.#profile
     const number = (this.ticket?.number ?? 0) + 1
+    const choice = this.#friend ? this.#friend.chooseLobby() : {}
+    if (!choice) return
+    const { lobby } = choice
     const body = {
+      ...choice,
       number,
       queue,
       party,
-      pool: client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
+      pool: !lobby && client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
       skill: 1_000 + integerBelow(client.random, 150),
       latencies_ms: this.#latenciesMs,
       data: { character: this.name },
     }
-    const response = await this.#sendNumbered({ method: 'PUT', path: this.#path, body }, number)
+    if (lobby && client.misbehaves(ACTION_PROBABILITIES.cancelWhileJoining))
+      void client.pause(0, LONGEST_JOIN_MS).then(() => this.#cancel(number))
+    const response = await this.#sendNumbered(
+      { method: 'PUT', path: this.#path, body },
+      number,
+      lobby ? JOIN_CODES : [],
+    )
+    if (response.code.startsWith('lobby_')) this.#friend?.joinRejected(lobby)
     if (response.code === 'cooldown')
       this.#cooldownEndsAtMs = this.#run.history.nowMs + (response.retryAfterMs ?? 0)
     if (response.code === 'unknown' && client.misbehaves(ACTION_PROBABILITIES.cancelAfterUnknownPut))
@@ -163,11 +198,15 @@ export class SimPlayer {
     return this.#sendNumbered({ method: 'DELETE', path: `${this.#path}?number=${number}` }, number)
   }
 
-  async #sendNumbered(request: Parameters<MatchClient['send']>[0], number: number): Promise<MatchResponse> {
+  async #sendNumbered(
+    request: Parameters<MatchClient['send']>[0],
+    number: number,
+    otherCodes: readonly string[] = [],
+  ): Promise<MatchResponse> {
     const { world } = this.#run
     // Ticket numbers restart at 1 after the row is erased or expires, so the server can reject the next number as invalid.
     const canLoseRow = world.plan.erasureIntervalMs > 0 || world.plan.matches?.shutdown !== undefined
-    const expected = ['ticket_open', 'ticket_number_used', 'already_matched', 'cooldown']
+    const expected = ['ticket_open', 'ticket_number_used', 'already_matched', 'cooldown', ...otherCodes]
     if (canLoseRow) expected.push('invalid_request')
     const response = await this.#client.send(request, expected)
     if (response.code === 'ok' && response.ticket?.number !== number)
@@ -179,13 +218,19 @@ export class SimPlayer {
   async #playTurn(match: MatchView): Promise<void> {
     const client = this.#client
     const { match_id: matchId, epoch, state, server, left } = match
-    if (client.misbehaves(ACTION_PROBABILITIES[left.length > 0 ? 'leaveAfterAnother' : 'leave']))
-      return this.#leave(matchId)
+    const { openSeats } = this.#run.world.plan.matches ?? {}
+    const leave = left.length > 0 && !openSeats ? 'leaveAfterAnother' : 'leave'
+    if (client.misbehaves(ACTION_PROBABILITIES[leave])) return this.#leave(matchId)
+    if (openSeats === 'rules') return this.#move(match)
+    if (openSeats === 'shared_state' && !match.backfill)
+      return this.#receive(await client.openBackfill(matchId))
     if (epoch === undefined) {
-      const isOver =
-        (state?.length ?? 0) >= MOVES_PER_MATCH || client.misbehaves(ACTION_PROBABILITIES.endEarly)
+      const log = toLog(state)
+      const isOver = openSeats
+        ? log.length >= MOVES_PER_OPEN_MATCH
+        : log.length >= MOVES_PER_MATCH || client.misbehaves(ACTION_PROBABILITIES.endEarly)
       if (isOver) await this.#post(matchId, 'end', { result: this.name })
-      else this.#receive(await client.update(matchId, state ?? [], ['version_conflict', 'match_ended']))
+      else this.#receive(await client.update(matchId, log, ['version_conflict', 'match_ended']))
       return
     }
     const gameServer = server === undefined ? undefined : this.#studio.gameServers.get(server)
@@ -197,22 +242,37 @@ export class SimPlayer {
     if (history.nowMs < this.#nextReportAtMs || (isFalse && (isHealed || this.#falselyReported !== server)))
       return
     this.#nextReportAtMs = history.nowMs + REPORT_INTERVAL_MS
-    const response = await this.#post(matchId, 'unreachable', { user_id: this.name, epoch })
+    // A report that arrives after the player has left is rejected with `forbidden`.
+    const response = await this.#post(matchId, 'unreachable', { user_id: this.name, epoch }, ['forbidden'])
     if (isFalse && response.match?.server === server) history.count('false report ignored')
   }
 
-  async #leave(matchId: string): Promise<void> {
-    const { code } = await this.#post(matchId, 'leave', { user_id: this.name })
-    if (code === 'ok') this.#run.history.leaveAcknowledged(matchId, this.name)
+  async #move({ match_id: matchId, state_version: stateVersion = 0 }: MatchView): Promise<void> {
+    const client = this.#client
+    // The checker searches these responses for secrets, too.
+    if (client.misbehaves(ACTION_PROBABILITIES.readMatches))
+      for (const path of [`/game/matches/${matchId}`, `/game/players/${this.name}/matches`])
+        void client.send({ method: 'GET', path })
+    this.#receive(
+      await client.move(matchId, stateVersion, client.misbehaves(ACTION_PROBABILITIES.illegalMove)),
+    )
   }
 
-  async #post(matchId: string, action: string, body: object): Promise<MatchResponse> {
+  async #leave(matchId: string): Promise<void> {
+    const { ticket } = this
+    if (ticket?.match?.match_id !== matchId) return
+    const { code } = await this.#post(matchId, 'leave', { user_id: this.name })
+    if (code === 'ok') this.#run.history.leaveAcknowledged(matchId, this.name, ticket.version)
+  }
+
+  async #post(
+    matchId: string,
+    action: string,
+    body: object,
+    expected: readonly string[] = [],
+  ): Promise<MatchResponse> {
     const path = `/game/matches/${matchId}/${action}`
-    // A report that arrives after the player has left is rejected with `forbidden`.
-    const response = await this.#client.send(
-      { method: 'POST', path, body },
-      action === 'unreachable' ? ['forbidden'] : [],
-    )
+    const response = await this.#client.send({ method: 'POST', path, body }, expected)
     this.#receive(response)
     return response
   }
@@ -252,6 +312,7 @@ export class SimPlayer {
       opened: () => (this.#nextPingAtMs = 0),
       message: (text) => {
         const message: TicketView & { readonly type: string } = JSON.parse(text)
+        history.sawMessage(this.name, text)
         if (message.type !== 'ticket') return
         history.sawTicket(this.name, message)
         this.#receive({ code: 'ok', ticket: message })

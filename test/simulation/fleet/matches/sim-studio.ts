@@ -12,8 +12,10 @@ import { type MatchPlan, pick } from '../fleet-plan.ts'
 import type { Studio } from '../fleet-server.ts'
 import { ALLOCATION_WAIT_MS, ALLOCATOR_TIMEOUT_MS, SERVER_TIMEOUT_MS } from './hosting-history.ts'
 import type { MatchRun } from './match-client.ts'
+import { LOBBY_MIN_PLAYERS, LOBBY_SEATS } from './sim-friend.ts'
 import { SimGameServer } from './sim-game-server.ts'
 import { SimReceiver } from './sim-receiver.ts'
+import { SIM_RULES } from './sim-rules.ts'
 
 /** With the last two faults, a game server starts, but Gamemesh may never receive the allocator's response. */
 export const ALLOCATOR_FAULTS = [
@@ -27,6 +29,8 @@ type AllocatorFault = (typeof ALLOCATOR_FAULTS)[number]
 
 /** The longest that a queue backs off after a 429, in addition to `Retry-After`. */
 const MAX_QUEUE_BACKOFF_MS = 30_000
+/** A run starts only a few lobbies, so their allocations fail often in every plan. */
+const LOBBY_FAILURE_SHARE = 0.7
 const WEBHOOK_RETRY_PERIOD_MS = 24 * 3_600_000
 
 /** Simulates a game studio's queues, allocator, game servers and webhook receiver. The allocator is not idempotent. */
@@ -71,7 +75,23 @@ export class SimStudio implements Studio {
     }
     const arena = { ...duel, name: 'arena', allocator: 'http://allocator/{region}' }
     const squad = { ...arena, name: 'squad', teamSize: 2, minPlayers: 3, webhook: undefined }
-    this.queues = new Map([duel, arena, squad].map((queue) => [queue.name, queue]))
+    const table: Queue = {
+      ...(plan.openSeats === 'game_server' ? arena : duel),
+      name: 'table',
+      teamSize: 3,
+      backfill: true,
+      rules: plan.openSeats === 'rules' ? { ...SIM_RULES, digest: 'simulated' } : undefined,
+    }
+    const room = {
+      ...table,
+      name: 'room',
+      teams: LOBBY_SEATS,
+      teamSize: 1,
+      minPlayers: LOBBY_MIN_PLAYERS,
+      allowsLobbies: true,
+    }
+    const queues = plan.openSeats ? [table, room] : [duel, arena, squad]
+    this.queues = new Map(queues.map((queue) => [queue.name, queue]))
   }
 
   allocator(simProcess: SimProcess): Allocator {
@@ -81,7 +101,7 @@ export class SimStudio implements Studio {
       new Promise<Allocation>((resolve, reject) => {
         if (!simProcess.isAlive || crashes.pass(simProcess, 'before', 'call allocator')) return
         const isFull = this.#drawShortage()
-        const fault = isFull ? undefined : this.#drawFault()
+        const fault = isFull ? undefined : this.#drawFault(request)
         const delayMs = () => between(this.#random, 1, fault === 'is slow' ? 2 * ALLOCATOR_TIMEOUT_MS : 100)
         scheduler.after(delayMs(), () => {
           history.allocated(request)
@@ -113,8 +133,9 @@ export class SimStudio implements Studio {
     return !this.#run.isHealed && atMs <= nowMs && nowMs < atMs + forMs && this.#random.next() < share
   }
 
-  #drawFault() {
-    if (this.#run.isHealed || this.#random.next() >= this.#plan.allocatorFailureShare) return undefined
+  #drawFault({ queue }: AllocationRequest) {
+    const share = queue === 'room' ? LOBBY_FAILURE_SHARE : this.#plan.allocatorFailureShare
+    if (this.#run.isHealed || this.#random.next() >= share) return undefined
     const fault = pick(this.#random, ALLOCATOR_FAULTS)
     this.#run.world.fault(`allocator ${fault}`)
     return fault
