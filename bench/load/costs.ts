@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { inTime, runtime } from '../../test/cassandra/keyspaces.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import { Cluster, inParallel, sumMetric } from '../server-cluster.ts'
-import { measureRoundTrips, SITE_SETTINGS } from '../sites/part.ts'
+import { measureRoundTrips, startSiteServers } from '../sites/part.ts'
 import {
   measureStatements,
   NOT_SERVER_POLLS,
@@ -56,7 +56,7 @@ export const statements: Scenario = async (directory) => {
 export const roundTrips: Scenario = async () => {
   const rig = await Rig.start()
   try {
-    await rig.startServers(SITE_SETTINGS)
+    await startSiteServers(rig)
     const { score = Infinity } = await measureRoundTrips(rig)
     return { checks: [atMost('Round trips per score between sites', score, 1.5)] }
   } finally {

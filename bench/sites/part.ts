@@ -12,11 +12,15 @@ const TTL_SECONDS = 30
 const CLIENTS_PER_SITE = 2
 const WARM_UP_ROUNDS = 25
 
-export const QUEUES = { solo: { teams: 1, team_size: 1, rules: SECRET_RULES } }
+const QUEUES = { solo: { teams: 1, team_size: 1, rules: SECRET_RULES } }
 
-export const SITE_SETTINGS = {
-  CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
-  SESSION_TTL_SECONDS: String(TTL_SECONDS),
+/** Starts the servers with the settings that the measurements need. */
+export function startSiteServers(rig: Rig): Promise<void> {
+  return rig.startServers({
+    CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
+    SESSION_TTL_SECONDS: String(TTL_SECONDS),
+    MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES),
+  })
 }
 
 /** Counts the round trips between sites that each operation takes, and measures its latency with realistic delays. */
@@ -24,7 +28,7 @@ export const sites: Part = async ({ rounds }) => {
   console.log('\nStarting three sites, each with a Cassandra data center.')
   const rig = await Rig.start()
   try {
-    await rig.startServers({ ...SITE_SETTINGS, MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES) })
+    await startSiteServers(rig)
     await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
 
     console.log('Measuring with realistic delays.')

@@ -1,17 +1,11 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { measureRoundTrips, QUEUES } from '../../../bench/sites/part.ts'
+import { measureRoundTrips, startSiteServers } from '../../../bench/sites/part.ts'
 import { TARGETS } from '../../../bench/sites/report.ts'
-import { writeQueueFile } from '../../support/match-cluster.ts'
 import { uniformRoundTrips } from '../../support/sites/network.ts'
 import { rig } from './shared-rig.ts'
 
 export function roundTripTests(): void {
-  beforeAll(() =>
-    rig.startServers({
-      CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
-      MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES),
-    }),
-  )
+  beforeAll(() => startSiteServers(rig))
 
   afterAll(async () => {
     rig.network.roundTrips = uniformRoundTrips(0)
