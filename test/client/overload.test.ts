@@ -10,7 +10,7 @@ import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 type Reply = readonly [status: number, body: object, retryAfter?: string]
 
 const STEP_MS = 100
-const MATCH = { match_id: 'm', version: 1, status: 'running', teams: [], left: [], state_version: 0 }
+const MATCH = { match_id: 'm', version: 1, status: 'running', teams: [['ann']], left: [], state_version: 0 }
 const OVERLOADED: Reply = [503, { code: 'overloaded' }, '1']
 const delayed = (ms: number, reply: Reply) => new Promise<Reply>((resolve) => setTimeout(resolve, ms, reply))
 
