@@ -368,7 +368,7 @@ const targets: Record<string, Target<Main>> = {
   },
   async 'the queue report of a server'({ hostile, request }, mutate, id) {
     const totals = { matched: 2, timedOut: 1, voided: 1, totalWaitMs: 30, maxWaitMs: 20 }
-    const queue = { name: 'duel', hasAllocator: true, waiting: 1, oldestWaitMs: 10, totals }
+    const queue = { name: 'duel', mode: 'game_server', waiting: 1, oldestWaitMs: 10, totals }
     const match = {
       matchId: id,
       version: 1,
