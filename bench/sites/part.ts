@@ -3,7 +3,7 @@ import { SECRET_RULES, writeQueueFile } from '../../test/support/match-cluster.t
 import { SITES } from '../../test/support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../test/support/sites/network.ts'
 import { Players } from '../../test/support/sites/players.ts'
-import { Rig } from '../../test/support/sites/rig.ts'
+import { type Env, Rig } from '../../test/support/sites/rig.ts'
 import type { Part } from '../part.ts'
 import { Client } from './client.ts'
 import { createReport, ROUND_TRIP_MS, type Sample } from './report.ts'
@@ -15,11 +15,11 @@ const WARM_UP_ROUNDS = 25
 const QUEUES = { solo: { teams: 1, team_size: 1, rules: SECRET_RULES } }
 
 /** Starts the servers with the settings that the measurements need. */
-export function startSiteServers(rig: Rig): Promise<void> {
+export function startSiteServers(rig: Rig, env: Env = {}): Promise<void> {
   return rig.startServers({
     CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
-    SESSION_TTL_SECONDS: String(TTL_SECONDS),
     MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES),
+    ...env,
   })
 }
 
@@ -28,7 +28,7 @@ export const sites: Part = async ({ rounds }) => {
   console.log('\nStarting three sites, each with a Cassandra data center.')
   const rig = await Rig.start()
   try {
-    await startSiteServers(rig)
+    await startSiteServers(rig, { SESSION_TTL_SECONDS: String(TTL_SECONDS) })
     await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
 
     console.log('Measuring with realistic delays.')
