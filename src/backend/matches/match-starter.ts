@@ -129,7 +129,7 @@ export class MatchStarter {
     return claims.every((claim) => claim.status === 'fulfilled' && claim.value)
   }
 
-  /** Seats the whole group or nobody. The offer of the seats may be stale, so the match is checked again. */
+  /** Seats all of the group or none of it. The vacancy may be stale, so the match is checked again. */
   #seat(match: Match, group: readonly Offer[]): Match {
     const { rules, runtime } = this.#deps
     const team = findTeam(match, group.length)

@@ -34,7 +34,7 @@ export class RulesEngine {
   }
 
   /**
-   * Seats a whole group or nobody. If the rules do not accept one of the players, backfill stops. Otherwise, the matcher
+   * Seats all of the group or none of it. If the rules reject one of the players, backfill stops. Otherwise, the matcher
    * would propose the same seats in a loop.
    */
   join(match: Match, group: readonly Member[]): Match {
