@@ -35,18 +35,22 @@ function urlOf(name: string, path = ''): string {
   return `http://127.0.0.1:${portOf(name)}${path}`
 }
 
-async function serve(name: string): Promise<void> {
+async function serveWithInterval(name: string, intervalSeconds: number): Promise<void> {
   const environment: Record<string, string> = {
     HOST: '127.0.0.1',
     PORT: String(portOf(name)),
     REGION: name,
     STORAGE: 'embedded',
     DATA_DIR: join(folder, 'data'),
-    REGISTER_INTERVAL_SECONDS: String(INTERVAL_SECONDS),
+    REGISTER_INTERVAL_SECONDS: String(intervalSeconds),
     ...(name !== 'main' && { MAIN_SERVER_URL: urlOf('main') }),
   }
   servers.set(name, runGamemesh(['serve'], { folder, environment }))
   await eventually(`${name} is ready`, async () => (await fetch(urlOf(name, '/ready'))).ok || undefined)
+}
+
+function serve(name: string): Promise<void> {
+  return serveWithInterval(name, INTERVAL_SECONDS)
 }
 
 async function end(name: string, signal: NodeJS.Signals): Promise<number | null | undefined> {
@@ -235,6 +239,12 @@ describe('main and its regions', () => {
   })
 
   it('[HBT-1] a region that shuts down gracefully stops receiving start requests immediately and exits with status 0', async () => {
+    // A server is unavailable after three missed heartbeats. On a busy machine, its exit can take longer than three
+    // short intervals.
+    await end('us', 'SIGKILL')
+    await registered('us', 'unavailable')
+    await serveWithInterval('us', 60)
+    await registered('us', 'available')
     expect(await end('us', 'SIGTERM')).toBe(0)
     const { regions } = (await (await fetch(urlOf('main', '/api/regions'))).json()) as {
       regions: { region: string; status: string }[]
