@@ -1,0 +1,169 @@
+#nullable enable
+using System.Collections.Generic;
+using System.Linq;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>
+    /// A WebSocket that reconnects automatically. It prefers the session's region, and falls back to the nearest healthy
+    /// server. docs/protocol.md describes its states.
+    /// </summary>
+    internal sealed class Connection
+    {
+        private enum State { Offline, Live, Silent, Stalled, Closed }
+        private enum Trigger { Connected, Lost, PingOverdue, Received, ScoreOverdue, ScoreHandled, Ended }
+
+        private const int TickMs = 500, RateLimitPauseMs = 2_000;
+        private const int Restart = 1012, Unauthorized = 4401, RateLimited = 4429;
+        /// <summary>The probability, per tick, that a client on a fallback server tries the session's region again.</summary>
+        private const double ReturnProbability = 1.0 / 60;
+
+        private readonly GameSession _session;
+        private readonly Scores _scores;
+        private readonly Servers _servers;
+        private readonly RetryBudget _budget;
+        private readonly Dialer _dialer;
+        private readonly Alarm _ticker = new();
+        /// <summary>Jitter keeps a server's players from all switching at once.</summary>
+        private readonly int _maxUnsavedTicks = 4 + (int)(Time.Random() * 3);
+        private State _state = State.Offline;
+        /// <summary>The current socket, which carries the game's messages.</summary>
+        private Link? _link;
+        /// <summary>When the current socket stopped working, while it is silent or stalled.</summary>
+        private double? _troubleSinceMs;
+        private int _unsavedTicks;
+        private bool _wasTokenRejected;
+
+        public Connection(GameSession session, Scores scores, Api api)
+        {
+            (_session, _scores, _servers, _budget) = (session, scores, api.Servers, api.Budget);
+            _dialer = new Dialer(this, _budget);
+            _dialer.Search();
+            Tick();
+        }
+
+        /// <summary>True if the attempts are trials, which means that the player is still connected.</summary>
+        public bool IsStalled => _state == State.Stalled;
+        private Server? RegionServer => _servers.Ranked().Find(server => server.Region == _session.Region);
+
+        /// <summary>Returns false without sending if there is no connection.</summary>
+        public bool Send(string message)
+        {
+            _link?.Send(message);
+            return _link != null;
+        }
+
+        public void ScoreHandled()
+        {
+            _unsavedTicks = 0;
+            Dispatch(Trigger.ScoreHandled);
+        }
+
+        /// <summary>Switches to a server in the session's region. The current socket stays open until the new one is ready.</summary>
+        public void MoveToRegion()
+        {
+            if (_state != State.Live || RegionServer is not { } server) return;
+            if (_dialer.Attempts.Append(_link!).Any(link => link.Server.Region == server.Region)) return;
+            if (_budget.TrySpendOnOptional()) _dialer.Attempts.Add(Open(server));
+        }
+
+        public void Close() => Dispatch(Trigger.Ended);
+
+        public IEnumerable<Server> Candidates() =>
+            _servers.Ranked(_session.Region).Where(server => !IsStalled || server != _link!.Server);
+
+        public Link Open(Server server)
+        {
+            // The new server moves the session only if that server also cannot reach the region.
+            var report = server.Region != _session.Region && RegionServer != null ? $"&unreachable={_session.Region}" : "";
+            return new Link(this, _servers, server, _session.FeedPath + report);
+        }
+
+        public void HandleOpen(Link link) => link.Send((IsStalled ? _scores.Message() : null) ?? Json.Write(("type", "ping")));
+
+        public void HandlePingOverdue(double sinceMs) => Dispatch(Trigger.PingOverdue, sinceMs: sinceMs);
+
+        /// <summary>An attempt succeeds with its first message. A trial succeeds only when its server shows that it can write.</summary>
+        public void HandleMessage(Link link, Json message)
+        {
+            link.Inbox.Enqueue(message);
+            var isAttempt = link != _link;
+            if (isAttempt && IsStalled)
+            {
+                if (message["type"].String is not ("saved" or "busy")) return;
+                _link!.Server.MarkFailed();
+            }
+            link.Confirm();
+            if (isAttempt)
+            {
+                _dialer.Accept(link);
+                (_unsavedTicks, _wasTokenRejected) = (0, false);
+            }
+            Dispatch(isAttempt ? Trigger.Connected : Trigger.Received, link);
+            while (link.Inbox.Count > 0 && _state != State.Closed) _session.HandleMessage(link.Inbox.Dequeue());
+        }
+
+        public void HandleClose(Link link, int code)
+        {
+            // After the first rejection of a token, the client retries with a fresh one.
+            if (code is 1000 or 1009 or 4400 or 4403 or 4404 or 4409 || (code == Unauthorized && _wasTokenRejected))
+            {
+                _session.HandleFinalClose(code);
+                return;
+            }
+            _wasTokenRejected = code == Unauthorized;
+            var isAttempt = _dialer.Attempts.Remove(link);
+            // An open connection may break because of the player's network, and a trial may fail on every server.
+            var isServerAtFault = code is Link.TimedOut or Restart || (code == Link.Abnormal && isAttempt);
+            if (isServerAtFault && !(isAttempt && IsStalled)) link.Server.MarkFailed();
+            if (!isAttempt) Dispatch(Trigger.Lost);
+            if (_state == State.Live) return;
+            var pauseMs = code == RateLimited ? RateLimitPauseMs : 0;
+            if (link.IsStable && _dialer.Attempts.Count == 0) _dialer.Search(pauseMs);
+            else _dialer.Retry(pauseMs);
+            if (isAttempt && !IsStalled && _dialer.Failures % 8 == 4) _session.CheckSessionExists();
+        }
+
+        /// <summary>Defines every transition. Returns null if the trigger changes nothing.</summary>
+        private static State? NextState(State state, Trigger trigger) => (state, trigger) switch
+        {
+            (State.Closed, _) => null,
+            (_, Trigger.Ended) => State.Closed,
+            (_, Trigger.Connected) => State.Live,
+            (_, Trigger.Lost) => State.Offline,
+            (not State.Offline, Trigger.PingOverdue) => State.Silent,
+            (State.Silent, Trigger.Received) => State.Live,
+            (State.Live, Trigger.ScoreOverdue) => State.Stalled,
+            (State.Stalled, Trigger.ScoreHandled) => State.Live,
+            _ => null,
+        };
+
+        /// <summary>The only method that changes the state. It calls the session last, because that can dispatch again.</summary>
+        private void Dispatch(Trigger trigger, Link? link = null, double? sinceMs = null)
+        {
+            if (NextState(_state, trigger) is not { } state) return;
+            var (previous, previousSinceMs) = (_link, _troubleSinceMs);
+            (_state, _troubleSinceMs) = (state, sinceMs);
+            _link = state is State.Offline or State.Closed ? null : link ?? previous;
+            if (_link != previous) previous?.Close();
+            if (state == State.Live) _link!.Server.FailedAtMs = Server.Never;
+            if (state == State.Silent) _link!.Server.MarkFailed();
+            if (state is State.Silent or State.Stalled) _dialer.Search();
+            if (state is State.Live or State.Closed) _dialer.Stop();
+            if (state == State.Closed) _ticker.Clear();
+            if (state == State.Closed || _link == previous) return;
+            if (previousSinceMs != null || _link == null) _session.HandleDrop(previousSinceMs ?? Time.NowMs);
+            if (_link != null) _session.HandleOpen();
+        }
+
+        private void Tick()
+        {
+            _ticker.Set(TickMs, Tick);
+            if (_link == null) return;
+            _link.Tick();
+            if (_scores.IsUnsaved && ++_unsavedTicks >= _maxUnsavedTicks)
+                Dispatch(Trigger.ScoreOverdue, sinceMs: Time.NowMs - _unsavedTicks * TickMs);
+            if (Time.Random() < ReturnProbability) MoveToRegion();
+        }
+    }
+}

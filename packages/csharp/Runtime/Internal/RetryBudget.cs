@@ -1,0 +1,58 @@
+#nullable enable
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>
+    /// A token bucket for all the work that a client creates on its own: connection attempts, retries, hedged requests and
+    /// polls. A slow store therefore cannot make the client multiply its load. The first attempt of a game's call is free.
+    /// </summary>
+    internal sealed class RetryBudget
+    {
+        public const int RetryTimeoutMs = 30_000;
+        private const int MaxTokens = 10, MsPerToken = 5_000, OptionalCost = 2, ReservedTokens = 4, BusyMs = 3_000;
+
+        private double _tokens = MaxTokens, _refilledAtMs = Time.NowMs, _busyUntilMs;
+
+        /// <summary>True if the server recently reported a slow store, so another server would not be faster.</summary>
+        public bool IsBusy => Time.NowMs < _busyUntilMs;
+
+        public void MarkBusy() => _busyUntilMs = Time.NowMs + BusyMs;
+
+        public void Add(double tokens) => _tokens = Math.Min(MaxTokens, _tokens + tokens);
+
+        public bool TrySpend(int cost = 1, int reserved = 0)
+        {
+            Add((Time.NowMs - _refilledAtMs) / MsPerToken);
+            _refilledAtMs = Time.NowMs;
+            if (_tokens < reserved + cost) return false;
+            _tokens -= cost;
+            return true;
+        }
+
+        /// <summary>Pays for work that would only make the client faster, and leaves tokens for retries.</summary>
+        public bool TrySpendOnOptional() => !IsBusy && TrySpend(OptionalCost, ReservedTokens);
+
+        /// <summary>Retries transient failures. Each retry waits for its backoff, for Retry-After and for a token.</summary>
+        public async Task<T> RetryAsync<T>(Func<Task<T>> work, CancellationToken canceled)
+        {
+            var deadlineMs = Time.NowMs + RetryTimeoutMs;
+            for (var attempt = 0; ;)
+            {
+                canceled.ThrowIfCancellationRequested();
+                try { return await work().OrCanceled(canceled); }
+                catch (GamemeshException error) when (error.IsTemporary)
+                {
+                    var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * (1 + Time.Random() / 2);
+                    do
+                    {
+                        if (Math.Max(Time.NowMs, earliestMs) > deadlineMs) throw;
+                        await Time.SleepAsync(Math.Max(earliestMs - Time.NowMs, Time.BackoffMs(attempt++)), canceled);
+                    } while (!canceled.IsCancellationRequested && !TrySpend());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,229 @@
+// Checks what only the C# client has: threads and its own JSON code. The argument names the check to run.
+#nullable enable
+using System;
+using System.Collections.Concurrent;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Threading;
+using System.Threading.Channels;
+using System.Threading.Tasks;
+using Gamemesh;
+
+internal static class Checks
+{
+    private const string Ticket = """
+        {"type":"ticket","number":1,"version":2,"status":"matched","queue":"duel","match":{"match_id":"m","version":1,
+        "status":"running","queue":"duel","region":"eu","teams":[["ann"],["bob"]],"left":[],"state_version":1,"state":[1]}}
+        """;
+    private static readonly ScriptedServer Server = new();
+    private static readonly Random Randomness = new(1);
+
+    private static void Main(string[] args)
+    {
+        // A decimal comma must not leak into JSON.
+        var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();
+        (culture.NumberFormat.NumberDecimalSeparator, culture.NumberFormat.NegativeSign) = (",", "\u2212");
+        CultureInfo.DefaultThreadCurrentCulture = culture;
+        Func<Task<object>> check = args[0] switch
+        {
+            "context" => Context,
+            "blocked" => Blocked,
+            "json" => Json,
+            _ => Garbage,
+        };
+        Console.WriteLine(JsonSerializer.Serialize(MainThread.Run(check)));
+    }
+
+    private static async Task<GameSession> Start(Action? onToken = null)
+    {
+        Task<string> GetToken(CancellationToken _)
+        {
+            onToken?.Invoke();
+            return Task.FromResult("token");
+        }
+        var options = new ClientOptions { Transport = Server, TokenProvider = GetToken };
+        var session = await (await GamemeshClient.ConnectAsync(new[] { "http://eu" }, options)).StartAsync("ann");
+        await Next<ConnectionState>(handler => session.StateChanged += handler);
+        return session;
+    }
+
+    private static Task<T> Next<T>(Action<Action<T>> subscribe, Func<T, bool>? isWanted = null)
+    {
+        var next = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        subscribe(value => _ = isWanted?.Invoke(value) != false && next.TrySetResult(value));
+        return next.Task;
+    }
+
+    /// <summary>Returns whether each kind of callback ran on the main thread.</summary>
+    private static async Task<object> Context()
+    {
+        var mainThread = Environment.CurrentManagedThreadId;
+        var isOnMain = new ConcurrentDictionary<string, bool>();
+        bool Record(string name)
+        {
+            isOnMain[name] = isOnMain.GetValueOrDefault(name, true) && Environment.CurrentManagedThreadId == mainThread;
+            return true;
+        }
+        var session = await Start(() => Record("token"));
+        var joined = Next<Match>(handler => session.MatchJoined += handler, _ => Record("event"));
+        Server.Push(Ticket);
+        var match = await joined;
+        await Task.Run(() => Next<MatchChange>(handler => match.Changed += handler, _ => Record("currentValue")));
+        await Task.Run(() => match.UpdateAsync(_ => Record("updater") ? null : ""));
+        return isOnMain;
+    }
+
+    /// <summary>Blocks the main thread while 1,000 scores of one player arrive, until the client has sent two more pings.</summary>
+    private static async Task<object> Blocked()
+    {
+        var session = await Start();
+        var scores = new List<long>();
+        session.PlayerChanged += player => scores.Add(player.Score);
+        var last = Next<PlayerScore>(handler => session.PlayerChanged += handler, player => player.Score == 1_000);
+        for (var score = 1; score <= 1_000; score++) Server.Push($$"""{"type":"players","players":[{"id":"bob","score":{{score}}}]}""");
+        for (var pings = Server.Pings; Server.Pings < pings + 2;) Thread.Sleep(10);
+        await last;
+        return new { scores, sockets = Server.Sockets };
+    }
+
+    /// <summary>Compares the client with System.Text.Json on mutated documents, and on strings that need escapes.</summary>
+    private static async Task<object> Json()
+    {
+        var session = await Start();
+        var disagreements = new List<string>();
+        var valid = 0;
+        for (var count = 0; count < 20_000; count++)
+        {
+            var text = Mutate("""{"a":[1,-2.5e3,true,null,{}],"b\n":"\u00e9\\\/\"é", "c":{"d":[]}}""");
+            var isValid = Succeeds(() => CheckStorable(JsonDocument.Parse(text).RootElement, isRoot: true));
+            if (isValid != Succeeds(() => session.SetScore(-1, text))) disagreements.Add(text);
+            if (isValid) valid++;
+        }
+        const string id = "\"\\/\b\f\n\r\t\u0001é😀";
+        var received = Next<PlayerScore>(handler => session.PlayerChanged += handler);
+        Server.Push("""{"type":"players","players":[{"id":"\"\\\/\b\f\n\r\t\u0001\u00e9\ud83d\ude00","score":-9223372036854775807}]}""");
+        session.Watch(new[] { "\"\\é😀" });
+        session.SetScore(long.MinValue + 1, "{}");
+        var sent = new Dictionary<string, JsonNode>();
+        while (!sent.ContainsKey("watch") || sent.GetValueOrDefault("score")?["metadata"]?.ToJsonString() != "{}")
+        {
+            var message = await Server.Received.Reader.ReadAsync();
+            sent[(string)message["type"]!] = message;
+        }
+        var (sentScore, watched) = (sent["score"]["score"]!.ToJsonString(), (string)sent["watch"]["players"]![0]!);
+        return new { disagreements, valid, isRead = await received == new PlayerScore(id, long.MinValue + 1, null), sentScore, watched };
+    }
+
+    /// <summary>An exception in the client would end this process, or keep the last message from arriving.</summary>
+    private static async Task<object> Garbage()
+    {
+        var session = await Start();
+        var last = Next<PlayerScore>(handler => session.PlayerChanged += handler, player => player.UserId == "last");
+        session.SetScore(1);
+        string[] messages =
+        {
+            Ticket,
+            """{"type":"players","players":[{"id":"bob","score":1,"metadata":{}}],"removed":["cy"]}""",
+            """{"type":"saved","write":0,"time":9223372036854775807,"superseded_by":5,"resend":true}""",
+            """{"type":"error","write":1,"code":"forbidden","detail":"No."}""",
+            """{"type":"top","ids":["bob"]}""",
+        };
+        for (var count = 0; count < 20_000; count++) Server.Push(Mutate(messages[count % messages.Length]));
+        Server.Push(new string('[', 1_000_000));
+        Server.Push("""{"type":"players","players":[{"id":"last","score":1}]}""");
+        await last;
+        return new { sockets = Server.Sockets };
+    }
+
+    private static string Mutate(string text)
+    {
+        string[] pieces = { "", "\"", "\\", ",", ":", "[", "]", "{", "}", " ", "\n", "0", "-", ".", "e", "e999", "null", "\\ud800", "u" };
+        for (var count = Randomness.Next(1, 4); count > 0; count--)
+        {
+            var at = Randomness.Next(text.Length);
+            text = text[..at] + pieces[Randomness.Next(pieces.Length)] + text[(at + Randomness.Next(2))..];
+        }
+        return text;
+    }
+
+    /// <summary>Throws unless the server could store the value as metadata. Reading a lone surrogate throws.</summary>
+    private static void CheckStorable(JsonElement value, bool isRoot = false)
+    {
+        if (isRoot || value.ValueKind == JsonValueKind.Object)
+            foreach (var field in value.EnumerateObject().Where(field => field.Name != null)) CheckStorable(field.Value);
+        if (value.ValueKind == JsonValueKind.Array) foreach (var item in value.EnumerateArray()) CheckStorable(item);
+        if (value.ValueKind == JsonValueKind.String) value.GetString();
+        if (value.ValueKind == JsonValueKind.Number && !double.IsFinite(value.GetDouble())) throw new JsonException();
+    }
+
+    private static bool Succeeds(Action action)
+    {
+        try { action(); }
+        catch (Exception error) when (error is JsonException or InvalidOperationException or ArgumentException) { return false; }
+        return true;
+    }
+}
+
+/// <summary>Runs posted callbacks on one thread, as a game engine does.</summary>
+internal sealed class MainThread : SynchronizationContext
+{
+    private readonly BlockingCollection<Action> _queue = new();
+
+    public override void Post(SendOrPostCallback callback, object? state) => _queue.Add(() => callback(state));
+
+    public static T Run<T>(Func<Task<T>> work)
+    {
+        var context = new MainThread();
+        SetSynchronizationContext(context);
+        var task = work();
+        while (!task.IsCompleted) context._queue.Take()();
+        return task.Result;
+    }
+}
+
+/// <summary>A transport that stands in for one server, and sends whatever a check pushes.</summary>
+internal sealed class ScriptedServer : ITransport, IWebSocket
+{
+    private readonly Channel<string> _outgoing = Channel.CreateUnbounded<string>();
+    public volatile int Pings, Sockets;
+
+    public Channel<JsonNode> Received { get; } = Channel.CreateUnbounded<JsonNode>();
+    public int? CloseCode => null;
+
+    public void Push(string message) => _outgoing.Writer.TryWrite(message);
+
+    public Task<TransportResponse> SendAsync(TransportRequest request, CancellationToken cancellationToken)
+    {
+        JsonDocument.Parse(request.Body ?? "null").Dispose();
+        var body = request.Url.EndsWith("/game/regions", StringComparison.Ordinal)
+            ? """{"regions":[{"region":"eu","url":"http://eu"}],"server_region":"eu"}"""
+            : """{"session_id":"s","user_id":"ann","region":"eu","status":"active"}""";
+        return Task.FromResult(new TransportResponse(200, body, null));
+    }
+
+    public Task<IWebSocket> ConnectAsync(string url, CancellationToken cancellationToken)
+    {
+        Sockets++;
+        return Task.FromResult<IWebSocket>(this);
+    }
+
+    public Task SendAsync(string message, CancellationToken cancellationToken)
+    {
+        var json = JsonNode.Parse(message)!;
+        if ((string?)json["type"] == "ping")
+        {
+            Push("""{"type":"pong"}""");
+            Pings++;
+        }
+        return Received.Writer.WriteAsync(json, cancellationToken).AsTask();
+    }
+
+    public async Task<string?> ReceiveAsync(CancellationToken cancellationToken) => await _outgoing.Reader.ReadAsync(cancellationToken);
+
+    public Task CloseAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose() { }
+}
