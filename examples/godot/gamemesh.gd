@@ -1,12 +1,18 @@
 ## A Gamemesh client for Godot 4, with sessions and matchmaking. Copy this file into your project.
-## It implements the protocol in docs/client.md.
+## It implements the basics of docs/protocol.md. Unlike the C# client in packages/csharp, it does not:
+## - measure latency, so it starts the session through the first address that responds;
+## - hedge requests or keep a retry budget, so it tries one server at a time, with backoff;
+## - leave a server that responds but cannot save scores, or return to the session's region;
+## - poll or resume tickets, or support lobbies, moves and score metadata.
 class_name Gamemesh
 extends Node
 
-## The score of one of the top 100 players changed. After connecting, this also fires with the current scores.
+## A watched player's score changed. After connecting, this also fires with the current scores.
 signal player_changed(id: String, score: int)
-## A player left the top 100.
+## A watched player's score was deleted, or the player left the top 100.
 signal player_removed(id: String)
+## The server rejected a score, which is not sent again.
+signal score_rejected(code: String, detail: String)
 ## The session moved to the given region.
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
@@ -19,21 +25,32 @@ signal ended(status: String)
 ## `status`, `teams` and `left`, plus `state` and `state_version`, or `epoch`, `server` and `join_token`.
 signal ticket_changed(ticket: Dictionary)
 
-@export var server := "http://localhost:8080"
+## Pass addresses at two or more sites, so that players can connect while one site is down.
+@export var servers: Array[String] = ["http://localhost:8080"]
 ## The player's token from your login service. Required if the servers have a PLAYER_KEY. Replace it before it expires.
-var token := ""
+var token := "":
+	set(value):
+		token = value
+		_send_token()
 
 var _session := {}
 var _ticket := {"number": 0, "version": 0, "status": ""}
 var _region_urls := {}
-var _top := {}
-var _socket := WebSocketPeer.new()
+## The addresses that failed, most recent last.
+var _failed := []
+var _watch: Variant = null
+var _watched := {}
+var _socket: WebSocketPeer
+var _socket_url := ""
+var _is_open := false
 var _is_live := false
-var _attempt := 0
+var _was_token_rejected := false
+var _failures := 0
 var _open_at := 0
 var _send_at := 0
-var _ping_at := 0
 var _heard_at := 0
+## When the connection attempt or the ping times out, or 0 if neither is in flight.
+var _timeout_at := 0
 var _score := 0
 var _write := 0
 var _highest_stamp := 0
@@ -48,18 +65,30 @@ func _ready() -> void:
 	set_process(false)
 
 
-## Starts a session, or resumes the player's active session. Returns false on failure.
-func start(user_id: String) -> bool:
-	var response := await _request(server + "/game/regions")
+## Starts a session, or resumes the player's active session.
+## Like every function that returns a string, it returns "" on success, and otherwise an error code.
+func start(user_id: String) -> String:
+	var response := await _request(HTTPClient.METHOD_GET, "/game/regions")
+	if response.has("error"):
+		return response.error
 	for region in response.get("regions", []):
-		_region_urls[region.region] = region.get("url", server)
-	_session = await _request(server + "/game/start", {"user_id": user_id})
-	if _session.is_empty():
-		return false
+		if region.has("url"):
+			_region_urls[region.region] = region.url
+	var started := await _request(HTTPClient.METHOD_POST, "/game/start", {"user_id": user_id})
+	if started.has("error"):
+		return started.error
+	_session = started
 	# Load the previous ticket, because each new ticket must use the next ticket number.
-	_set_ticket(await _request(server + _ticket_path()))
+	await _call(HTTPClient.METHOD_GET, _ticket_path())
 	set_process(true)
-	return true
+	return ""
+
+
+## Selects the players for `player_changed`: "top" for the 100 best, or an array of up to 100 user IDs.
+func watch(players: Variant) -> void:
+	_watch = players
+	if _is_live and _watch != null:
+		_send({"type": "watch", "players": _watch})
 
 
 ## Sets the player's score. You can call it while reconnecting, because the latest score is resent.
@@ -71,23 +100,20 @@ func set_score(score: int) -> void:
 
 
 ## Waits for the latest score to be saved, and then ends the session. You can also call it after `ended`.
-## Returns false if the score is not stored within 30 s or no server confirms the exit.
-func exit() -> bool:
+## Fails if the score is not stored within 30 s or no server confirms the exit.
+func exit() -> String:
 	var deadline := Time.get_ticks_msec() + 30_000
 	while not _is_saved and is_processing():
 		if Time.get_ticks_msec() > deadline:
-			return false
+			return "outcome_unknown"
 		await get_tree().process_frame
-	for url in _urls():
-		var response := await _request(url + "/game/exit", {"session_id": _session.session_id})
-		if response.has("status"):
-			_end(response.status)
-			return true
-	return false
+	var response := await _request(HTTPClient.METHOD_POST, "/game/exit", {"session_id": _session.session_id})
+	if not response.has("error"):
+		_end(response.status)
+	return response.get("error", "")
 
 
 ## Joins a queue. `options` can have "skill", "pool", "party" and "latencies_ms".
-## This and the following functions return "" on success, and otherwise an error code such as "ticket_open".
 ## The code "cooldown" means that the player must wait before joining again.
 func play(queue: String, options := {}) -> String:
 	var body := options.merged({"queue": queue, "number": int(_ticket.number) + 1})
@@ -102,8 +128,7 @@ func cancel() -> String:
 
 ## Replaces the shared state at `state_version`. After "version_conflict", try again with the newer state.
 func update_state(state_version: int, state: Variant) -> String:
-	var update_id := Crypto.new().generate_random_bytes(16).hex_encode()
-	var body := {"state_version": state_version, "state": state, "update_id": update_id}
+	var body := {"state_version": state_version, "state": state, "update_id": _random_id()}
 	return await _call(HTTPClient.METHOD_PUT, _match_path("state"), body)
 
 
@@ -144,27 +169,54 @@ func _is_running_on(epoch: int) -> bool:
 
 func _process(_delta: float) -> void:
 	var now := Time.get_ticks_msec()
+	if _socket == null:
+		if now >= _open_at:
+			_open(now)
+		return
 	_socket.poll()
-	while _socket.get_available_packet_count() > 0:
+	if _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _is_open:
+		_is_open = true
+		_send_token()
+	while is_processing() and _socket.get_available_packet_count() > 0:
 		_heard_at = now
+		_timeout_at = 0
+		_set_live(true)
 		_receive(JSON.parse_string(_socket.get_packet().get_string_from_utf8()))
-	if _socket.get_ready_state() == WebSocketPeer.STATE_CLOSED:
-		_reopen(now)
-	elif now > _heard_at + 10_000:
-		# The server responds to every ping, so a long silence means that the connection is broken.
-		_socket = WebSocketPeer.new()
-	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN:
+	if _socket.get_ready_state() == WebSocketPeer.STATE_CLOSED or (_timeout_at > 0 and now > _timeout_at):
+		_handle_close(now)
+	elif _is_live:
 		_talk(now)
 
 
-func _talk(now: int) -> void:
-	if not _is_live:
-		_is_live = true
-		_attempt = 0
+func _open(now: int) -> void:
+	_socket_url = _urls()[0]
+	var path := "/game/sessions/%s/live" % _session.session_id
+	# The server moves the session only if it cannot reach the session's region either.
+	if _region_urls.get(_session.region, _socket_url) != _socket_url:
+		path += "?unreachable=" + _session.region
+	# A server whose store is slow can take several seconds to send its first message.
+	_timeout_at = now + 7_000
+	_socket = WebSocketPeer.new()
+	_socket.inbound_buffer_size = 1 << 20
+	_socket.connect_to_url("ws" + _socket_url.substr(4) + path)
+
+
+func _set_live(is_live: bool) -> void:
+	if is_live == _is_live:
+		return
+	_is_live = is_live
+	if is_live:
+		_was_token_rejected = false
 		_is_sent = _is_saved
 		_clock_offset = 0
-		_send({"type": "watch", "players": "top"})
-		live_changed.emit(true)
+		watch(_watch)
+	live_changed.emit(is_live)
+
+
+func _talk(now: int) -> void:
+	# A server that accepts the connection and then closes it must not reset the backoff.
+	if now > _open_at + 10_000:
+		_failures = 0
 	if not _is_sent and now > _send_at:
 		_send_at = now + 100
 		_is_sent = true
@@ -173,62 +225,62 @@ func _talk(now: int) -> void:
 			_highest_stamp = maxi(_highest_stamp + 1, now + _clock_offset)
 			_write = _highest_stamp
 		_send({"type": "score", "score": _score, "write": _write})
-	if now > _ping_at:
-		_ping_at = now + 4_000
+	if _timeout_at == 0 and now > _heard_at + 1_500:
+		_timeout_at = now + 1_500
 		_send({"type": "ping"})
 
 
-func _reopen(now: int) -> void:
+func _handle_close(now: int) -> void:
 	var code := _socket.get_close_code()
-	if code != -1:
-		# A new peer has no close code, so each close is handled once.
-		_socket = WebSocketPeer.new()
+	# If a working connection breaks, the player's network may be the cause, so its server gets one more attempt.
+	if _timeout_at > 0 or _failures > 0 or code == 1012:
+		_mark_failed(_socket_url)
+	_open_at = now + _backoff_ms(_failures)
+	_failures += 1
 	match code:
 		1000:
-			_open_at = now + 5_000
+			_open_at += 5_000
 			_fetch_final_status()
-		4400, 4403, 4404:
+		1009, 4400, 4403, 4404:
 			_end("rejected")
+		4401:
+			if _was_token_rejected:
+				_end("rejected")
+			_was_token_rejected = true
 		4409:
 			# Reconnecting would evict another connection of this player.
 			_end("replaced")
 		4429:
 			# The server refills the player's rate limit in 2 s.
-			_open_at = now + 2_000
-	if _is_live:
-		_is_live = false
-		if is_processing() and code != 1000:
-			live_changed.emit(false)
-	if now < _open_at or not is_processing():
-		return
-	var urls := _urls()
-	var url := urls[_attempt % urls.size()]
-	_attempt += 1
-	_open_at = now + mini(5_000, 100 << mini(_attempt, 6))
-	_heard_at = now
-	_socket = WebSocketPeer.new()
-	_socket.inbound_buffer_size = 1 << 20
-	_socket.handshake_headers = _headers()
-	_socket.connect_to_url("ws%s/game/sessions/%s/live" % [url.substr(4), _session.session_id])
+			_open_at += 2_000
+	_socket = null
+	_is_open = false
+	if is_processing() and code != 1000:
+		_set_live(false)
+	_is_live = false
 
 
 ## Godot drops a message that arrives together with the close frame, such as the session's final state.
 func _fetch_final_status() -> void:
-	for url in _urls():
-		var response := await _request(url + "/game/sessions/" + _session.session_id)
-		if response.get("status", "active") != "active":
-			_end(response.status)
-			return
+	var response := await _request(HTTPClient.METHOD_GET, "/game/sessions/" + _session.session_id)
+	if not response.has("error") and response.status != "active":
+		_end(response.status)
 
 
 ## Any server can serve the session, but a server in the session's region has the lowest latency.
-func _urls() -> Array[String]:
-	var urls: Array[String] = []
-	var own: String = _session.get("url", _region_urls.get(_session.region, server))
-	for url in [own, server] + _region_urls.values():
-		if url not in urls:
-			urls.append(url)
-	return urls
+func _urls() -> Array:
+	var own: String = _region_urls.get(_session.get("region"), servers[0])
+	return ([own] + servers + _region_urls.values()).filter(func(url): return url not in _failed) + _failed
+
+
+func _mark_failed(url: String) -> void:
+	_failed.erase(url)
+	_failed.append(url)
+
+
+## The jitter keeps the players of a failed server from all retrying at once.
+func _backoff_ms(failures: int) -> int:
+	return int(mini(5_000, 100 << mini(failures, 6)) * randf_range(0.5, 1.0))
 
 
 func _set_saved(message: Dictionary) -> void:
@@ -241,6 +293,7 @@ func _set_saved(message: Dictionary) -> void:
 	_write = 0
 
 
+## Other types, such as `pong` and `busy`, only show that the server is up, so the client keeps waiting.
 func _receive(message: Dictionary) -> void:
 	match message.type:
 		"session":
@@ -249,24 +302,31 @@ func _receive(message: Dictionary) -> void:
 			_set_ticket(message)
 		"saved":
 			_set_saved(message)
+		"error":
+			_is_saved = _is_saved or int(message.get("write", 0)) == _write
+			score_rejected.emit(message.code, message.detail)
 		"players":
 			for player in message.players:
-				_top[player.id] = true
+				_watched[player.id] = true
 				player_changed.emit(player.id, int(player.score))
 			_remove_players(message.get("removed", []))
 		"top":
-			_remove_players(_top.keys().filter(func(id): return id not in message.ids))
+			_remove_players(_watched.keys().filter(func(id): return id not in message.ids))
 
 
 func _remove_players(ids: Array) -> void:
 	for id in ids:
-		if _top.erase(id):
+		if _watched.erase(id):
 			player_removed.emit(id)
 
 
 func _set_session(state: Dictionary) -> void:
 	var before := _session
+	if state.version < before.get("version", 0):
+		return
 	_session = state
+	if state.has("url"):
+		_region_urls[state.region] = state.url
 	if state.status != "active":
 		_end(state.status)
 	elif state.region != before.region:
@@ -295,53 +355,74 @@ func _match_path(action: String) -> String:
 func _end(status: String) -> void:
 	if is_processing():
 		set_process(false)
-		_socket.close()
+		if _socket:
+			_socket.close()
 		ended.emit(status)
 
 
 func _send(message: Dictionary) -> void:
-	_socket.send_text(JSON.stringify(message))
+	if _socket and _socket.get_ready_state() == WebSocketPeer.STATE_OPEN:
+		_socket.send_text(JSON.stringify(message))
 
 
-## Retries an idempotent request on each server in turn, for up to 30 s. Returns "" or an error code.
+## The token is a message, because a web export cannot set handshake headers.
+func _send_token() -> void:
+	if token:
+		_send({"type": "token", "token": token})
+
+
+func _random_id() -> String:
+	return Crypto.new().generate_random_bytes(16).hex_encode()
+
+
 func _call(method: HTTPClient.Method, path: String, body := {}) -> String:
+	var response := await _request(method, path, body)
+	# A 409 response includes the current ticket.
+	_set_ticket(response.get("ticket", response))
+	return response.get("error", "")
+
+
+## Retries a request on each server in turn, for up to 30 s. After a failure, the result has an `error` code.
+func _request(method: HTTPClient.Method, path: String, body := {}) -> Dictionary:
 	var deadline := Time.get_ticks_msec() + 30_000
-	while Time.get_ticks_msec() < deadline:
-		for url in _urls():
-			var reply := await _fetch(method, url + path, body)
-			# A cooldown can last minutes, and it applies on every server.
-			if reply.json.get("code", "") == "cooldown":
-				return "cooldown"
-			if reply.http_status in range(200, 500) and reply.http_status != 429:
-				# A 409 response includes the current ticket.
-				_set_ticket(reply.json.get("ticket", reply.json))
-				return "" if reply.http_status < 300 else reply.json.get("code", "unexpected_response")
-		await get_tree().create_timer(1).timeout
-	return "outcome_unknown"
+	var key := _random_id()
+	var failures := 0
+	while true:
+		var url: String = _urls()[0]
+		var reply := await _fetch(method, url + path, body, key)
+		var code: String = reply.json.get("code", "")
+		if reply.http_status in [200, 201] and reply.json:
+			_failed.erase(url)
+			return reply.json
+		# A cooldown can last minutes, and it applies on every server.
+		if code == "cooldown" or (code and reply.http_status < 500 and reply.http_status not in [408, 429]):
+			return reply.json.merged({"error": code})
+		_mark_failed(url)
+		var wait_ms := maxi(_backoff_ms(failures), int(reply.retry_after * randf_range(1_000, 1_500)))
+		if Time.get_ticks_msec() + wait_ms > deadline:
+			break
+		failures += 1
+		await get_tree().create_timer(wait_ms / 1_000.0).timeout
+	return {"error": "outcome_unknown"}
 
 
-## Sends a POST, or a GET if there is no body. Returns an empty dictionary on failure.
-func _request(url: String, body := {}) -> Dictionary:
-	var reply := await _fetch(HTTPClient.METHOD_POST if body else HTTPClient.METHOD_GET, url, body)
-	return reply.json if reply.http_status in [200, 201] else {}
-
-
-## Returns `http_status`, which is 0 after a network error, and `json`.
-func _fetch(method: HTTPClient.Method, url: String, body: Dictionary) -> Dictionary:
+## Returns `http_status`, which is 0 after a network error, `json`, and `retry_after` in seconds.
+func _fetch(method: HTTPClient.Method, url: String, body: Dictionary, key: String) -> Dictionary:
 	var request := HTTPRequest.new()
-	request.timeout = 10
+	request.timeout = 5
 	add_child(request)
-	var headers := _headers() + PackedStringArray(["Content-Type: application/json"])
-	var status := 0
-	var json := JSON.new()
+	var headers := PackedStringArray(["Content-Type: application/json", "Idempotency-Key: " + key])
+	if token:
+		headers.append("Authorization: Bearer " + token)
+	var reply := {"http_status": 0, "json": {}, "retry_after": 0}
 	if request.request(url, headers, method, JSON.stringify(body) if body else "") == OK:
 		var response: Array = await request.request_completed
-		if response[0] == HTTPRequest.RESULT_SUCCESS:
-			status = response[1]
-			json.parse(response[3].get_string_from_utf8())
+		var json := JSON.new()
+		if json.parse(response[3].get_string_from_utf8()) == OK and json.data is Dictionary:
+			reply.http_status = response[1]
+			reply.json = json.data
+		for header in response[2]:
+			if header.to_lower().begins_with("retry-after:"):
+				reply.retry_after = header.get_slice(":", 1).to_int()
 	request.queue_free()
-	return {"http_status": status, "json": json.data if json.data is Dictionary else {}}
-
-
-func _headers() -> PackedStringArray:
-	return PackedStringArray([] if token.is_empty() else ["Authorization: Bearer " + token])
+	return reply

@@ -1,7 +1,6 @@
-// `npm run test:engines [-- godot|unity]`: runs the Godot and Unity examples against real servers. It needs Godot 4 and the .NET SDK,
-// as `godot` and `dotnet` on the PATH, so it is not part of CI. The Unity example runs with stand-ins for Unity's classes.
-import { equal } from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+// `npm run test:engines`: runs the Godot example against real servers. It needs Godot 4 as `godot` on the PATH, so it is not part of CI.
+import { equal, ok } from 'node:assert/strict'
+import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,8 +17,6 @@ import { FeedClient, type LocalCluster, startCluster } from '../e2e/backend/live
 import { DUEL_QUEUES, writeQueueFile } from '../support/match-cluster.ts'
 import { allMatched, sendWithRetries, WaitingPlayer } from '../support/waiting-player.ts'
 
-type Command = readonly [program: string, ...args: string[]]
-
 interface Game {
   readonly cluster: LocalCluster
   readonly sessionId: string
@@ -28,17 +25,6 @@ interface Game {
   /** Runs commands such as `play duel`. Commands that are separated by `;` run concurrently. */
   readonly send: (commands: string) => void
   readonly signal: (name: NodeJS.Signals) => void
-}
-
-/** Each builds the game in the folder, and returns the command that runs it. */
-const ENGINES: Record<string, (folder: string) => Command> = {
-  godot: (folder) => ['godot', '--headless', '--path', folder, '--script', 'game.gd'],
-  unity(folder) {
-    execFileSync('dotnet', ['build', folder, '--disable-build-servers', '-o', join(folder, 'out')], {
-      stdio: 'inherit',
-    })
-    return ['dotnet', join(folder, 'out', 'Game.dll')]
-  },
 }
 
 const PRINTS_WITHIN_MS = 20_000
@@ -92,6 +78,26 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
     send('exit')
     await prints('exit succeeded')
     equal(await statusAt(urlOf(cluster, region === 'eu' ? 'us' : 'eu'), sessionId), 'exited')
+  },
+
+  async 'leaves a frozen region within 4 seconds'({ cluster, region, prints }) {
+    const resume = cluster.freeze(region)
+    try {
+      const frozenAtMs = performance.now()
+      await prints('reconnecting')
+      ok(performance.now() - frozenAtMs < 4_000)
+    } finally {
+      resume()
+    }
+  },
+
+  async 'follows its session out of a killed region, and keeps watching'({ cluster, region, prints, send }) {
+    send('watch top')
+    await prints('player ann')
+    cluster.kill(region)
+    await prints(`moved ${region === 'eu' ? 'us' : 'eu'}`)
+    await sendWithRetries('PUT', `${cluster.url}/game/players/bob`, { score: 1 })
+    await prints('player bob')
   },
 
   async 'cancels a ticket, even while its request is in flight'({ prints, send }) {
@@ -171,11 +177,7 @@ async function statusAt(url: string, sessionId: string): Promise<string> {
   return status
 }
 
-async function play(
-  folder: string,
-  [program, ...args]: Command,
-  scenario: (game: Game) => Promise<void>,
-): Promise<void> {
+async function play(folder: string, scenario: (game: Game) => Promise<void>): Promise<void> {
   joinTokens.clear()
   const cluster = await startCluster({
     SESSION_TTL_SECONDS: '5',
@@ -183,8 +185,11 @@ async function play(
     MATCH_WEBHOOK_SECRET: randomBytes(32).toString('base64'),
   })
   const commandFile = join(cluster.folder, 'command')
-  const env = { ...process.env, SERVER: cluster.url, USER_ID: 'ann', COMMAND_FILE: commandFile }
-  const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
+  // Nothing listens on the first address.
+  const servers = `http://127.0.0.1:1,${cluster.url}`
+  const env = { ...process.env, SERVERS: servers, USER_ID: 'ann', COMMAND_FILE: commandFile }
+  const args = ['--headless', '--path', folder, '--script', 'game.gd']
+  const child = spawn('godot', args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
   let output = ''
   child.stdout.on('data', (data) => (output += data))
   child.on('error', (error) => (output += error.message))
@@ -212,25 +217,19 @@ async function play(
   }
 }
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(ENGINES)
-for (const name of names) {
-  const build = ENGINES[name]
-  if (!build) throw new Error(`unknown engine "${name}": use ${Object.keys(ENGINES).join(' or ')}`)
-  const folder = mkdtempSync(join(tmpdir(), `gamemesh-${name}-`))
-  try {
-    for (const source of [name, `../../examples/${name}`])
-      cpSync(join(import.meta.dirname, source), folder, { recursive: true })
-    const command = build(folder)
-    for (const [title, scenario] of Object.entries(SCENARIOS)) {
-      try {
-        await play(folder, command, scenario)
-        console.log(`passed: ${name} ${title}`)
-      } catch (error) {
-        console.log(`FAILED: ${name} ${title}: ${errorMessage(error)}`)
-        process.exitCode = 1
-      }
+const folder = mkdtempSync(join(tmpdir(), 'gamemesh-godot-'))
+try {
+  for (const source of ['godot', '../../examples/godot'])
+    cpSync(join(import.meta.dirname, source), folder, { recursive: true })
+  for (const [title, scenario] of Object.entries(SCENARIOS)) {
+    try {
+      await play(folder, scenario)
+      console.log(`passed: ${title}`)
+    } catch (error) {
+      console.log(`FAILED: ${title}: ${errorMessage(error)}`)
+      process.exitCode = 1
     }
-  } finally {
-    rmSync(folder, { recursive: true })
   }
+} finally {
+  rmSync(folder, { recursive: true })
 }

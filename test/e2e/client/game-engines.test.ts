@@ -1,9 +1,9 @@
-// CI has neither Unity nor Godot. These tests read the examples' source, and replay what they send against real servers.
-// `npm run test:engines` runs the examples themselves.
+// CI has no Godot. These tests read the example's source, and replay what it sends against real servers.
+// `npm run test:engines` runs the example itself.
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { matchResponse, ticketResponse } from '../../../src/backend/api/schemas/match.ts'
-import { CLOSE } from '../../../src/backend/live/protocol.ts'
+import { CLOSE, rejectedMessage } from '../../../src/backend/live/protocol.ts'
 import { sendWithRetries } from '../../support/waiting-player.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
 
@@ -31,7 +31,7 @@ interface EngineFile {
   readonly repeatsReports: boolean
 }
 
-const VALUES: Fields = { user_id: 'ann', score: 1500, write: 1 }
+const VALUES: Fields = { user_id: 'ann', score: 1500, write: 1, players: 'top', token: 'unchecked' }
 
 const fileOf = (path: string) => readFileSync(new URL(`../../../examples/${path}`, import.meta.url), 'utf8')
 const all = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, ...groups]) => groups)
@@ -44,45 +44,7 @@ const byCode = (branches: string[][]) =>
     branches.flatMap(([codes = '', body = '']) => codes.split(/\D+/).map((code) => [code, body])),
   )
 
-/** In Unity, requests and messages are classes: `class ExitRequest { public string session_id; }`. */
-function unityFile(): EngineFile {
-  const text = fileOf('unity/Gamemesh.cs')
-  const classes = all(text, /class (\w+)(?: : \w+)? \{ (.*) \}$/gm).map(([name = '', body = '']) => {
-    const fields = all(body, /public \S+ (\w+)(?: = "(\w+)")?;/g)
-    return [name, fields.map(([field = '', value]) => [field, value ?? VALUES[field]] as const)] as const
-  })
-  const fieldsOf = (name: string) => classes.find(([one]) => one === name)?.[1] ?? []
-  const sent = classes.filter(([, fields]) => fields.some(([field, value]) => field === 'type' && value))
-  return {
-    requests: all(text, /Request<\w+>\(\w+ \+ "(\S+)", new (\w+)/g).map(([path = '', name = '']) => [
-      path,
-      Object.fromEntries(fieldsOf(name)),
-    ]),
-    messages: sent.map(([, fields]) => Object.fromEntries(fields)),
-    live: /(\/game[^"{]*)\{session\.session_id\}([^"]*)"/.exec(text)?.slice(1) ?? [],
-    reads: [
-      ...['RegionList', 'Region', 'Session', 'Message', 'Player'].flatMap((name) =>
-        fieldsOf(name).map(([field]) => field),
-      ),
-      ...all(text, /type == "(\w+)"/g).flat(),
-    ],
-    ticketFields: all(text, /class (?:Ticket|Match)\b(.*?)(?:\}$|internal)/gms).flatMap(([body = '']) =>
-      all(body, /(\w+)(?:[,;]| =)/g).flat(),
-    ),
-    onClose: byCode(all(text, /if \(code is ([\d or]+)\) (.*);/g)),
-    exitsAnywhere:
-      /foreach \(var url in Urls\(\)\)[^;]*url \+ "\/game\/exit"/.test(text) &&
-      /Urls\(\) =>[^;]*regions\.Select/.test(text),
-    ticketStatuses: documentedStatuses(text),
-    stopsOnCooldown: /&& code != "cooldown"\) continue;/.test(text),
-    repeatsReports: /while \(.*reporting == loop.*(?:\n.+)+\/unreachable.*(?:\n.+)+Delay\(2_000\)/.test(text),
-  }
-}
-
-/**
- * In Godot, requests and messages are dictionaries: `_request(url + "/game/exit", {"session_id":
- * _session.session_id})`.
- */
+/** Requests and messages are dictionaries, as in `_send({"type": "ping"})`. */
 function godotFile(): EngineFile {
   const text = fileOf('godot/gamemesh.gd')
   const read = (dictionary: string): Fields =>
@@ -93,10 +55,9 @@ function godotFile(): EngineFile {
       ),
     )
   return {
-    requests: all(text, /_request\(\w+ \+ "(\S+)", (\{.*?\})\)/g).map(([path = '', body = '']) => [
-      path,
-      read(body),
-    ]),
+    requests: all(text, /_request\(HTTPClient\.METHOD_POST, "(\S+)", (\{.*?\})\)/g).map(
+      ([path = '', body = '']) => [path, read(body)],
+    ),
     messages: all(text, /_send\((\{.*?\})\)/g).map(([message = '']) => read(message)),
     live: /(\/game[^"%]*)%s([^"]*)"/.exec(text)?.slice(1) ?? [],
     reads: [
@@ -109,9 +70,11 @@ function godotFile(): EngineFile {
     ],
     onClose: byCode(all(text, /^\t\t([\d, ]+):\n((?:\t\t\t.*\n)+)/gm)),
     exitsAnywhere:
-      /for url in _urls\(\):\n.*url \+ "\/game\/exit"/.test(text) && /for url in .*_region_urls/.test(text),
+      /_request\(.*"\/game\/exit"/.test(text) &&
+      /while true:\n.*_urls\(\)\[0\](?:\n.+)+_mark_failed\(url\)/.test(text) &&
+      /func _urls(?:.*\n){2}.*_region_urls\.values/.test(text),
     ticketStatuses: documentedStatuses(text),
-    stopsOnCooldown: /== "cooldown":\n\t+return "cooldown"/.test(text),
+    stopsOnCooldown: /if code == "cooldown" or .*:\n\t+return /.test(text),
     repeatsReports: /while .*_reporting == loop.*\n.*await _call.*(?:\n.+)+create_timer\(2\)/.test(text),
   }
 }
@@ -134,10 +97,8 @@ async function post(path: string, body: Fields): Promise<Fields> {
   return (await response.json()) as Fields
 }
 
-it.each([
-  ['Unity', unityFile()],
-  ['Godot', godotFile()],
-])('[GAME-2] the %s example follows the protocol', async (_engine, { requests, messages, live, reads }) => {
+it('[GAME-2] the Godot example follows the protocol', async () => {
+  const { requests, messages, live, reads } = godotFile()
   const [start, exit] = requests
   if (!start || !exit) throw new Error('the file has no start or no exit')
   const session = await post(...start)
@@ -145,7 +106,7 @@ it.each([
   expect(live).toEqual(['/game/sessions/', '/live'])
   const feed = new FeedClient(cluster.url, id)
   const first = await feed.next('session')
-  expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['ping', 'score', 'watch']))
+  expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['ping', 'score', 'token', 'watch']))
   feed.sendJson({ type: 'score', score: 0, write: 0 })
   await feed.next('saved')
   for (const message of messages) feed.sendJson(message)
@@ -174,18 +135,16 @@ it.each([
   expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })
   expect(await feed.ended).toMatch(/^1000 /)
   const regionList = (await (await fetch(`${cluster.url}/game/regions`)).json()) as Fields
-  const known = [regionList, first, ...feed.messages, ...(players as Fields[])].flatMap((message) => [
-    ...Object.keys(message),
-    message['type'],
-  ])
+  const rejection = JSON.parse(rejectedMessage(1, 'forbidden')) as Fields
+  const known = [regionList, rejection, first, ...feed.messages, ...(players as Fields[])].flatMap(
+    (message) => [...Object.keys(message), message['type']],
+  )
   expect(reads.length).toBeGreaterThan(5)
   expect(reads.filter((name) => !known.includes(name))).toEqual([])
 })
 
-describe.each([
-  ['Unity', unityFile()],
-  ['Godot', godotFile()],
-])('the source of the %s example', (_engine, file) => {
+describe('the source of the Godot example', () => {
+  const file = godotFile()
   const { onClose, exitsAnywhere, ticketFields } = file
 
   it('[GAME-2] reads only ticket and match fields that the API defines', () => {

@@ -6,9 +6,11 @@ var mesh: Node = load("res://gamemesh.gd").new()
 
 func _initialize() -> void:
 	Engine.max_fps = 30
-	mesh.server = OS.get_environment("SERVER")
+	mesh.servers.assign(OS.get_environment("SERVERS").split(","))
 	mesh.live_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
 	mesh.ended.connect(func(status: String) -> void: print("ended ", status))
+	mesh.moved.connect(func(region: String) -> void: print("moved ", region))
+	mesh.player_changed.connect(func(id: String, _score: int) -> void: print("player ", id))
 	mesh.ticket_changed.connect(print_ticket)
 	root.add_child(mesh)
 	await process_frame
@@ -26,13 +28,15 @@ func _initialize() -> void:
 				break
 			for command in commands:
 				run(command)
-	print("exit succeeded" if await mesh.exit() else "exit failed")
+	print("exit failed" if await mesh.exit() else "exit succeeded")
 
 
 func run(command: String) -> void:
 	var args := command.split(" ")
 	var error := ""
 	match args[0]:
+		"watch":
+			mesh.watch(args[1])
 		"play":
 			error = await mesh.play(args[1])
 		"cancel":
