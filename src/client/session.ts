@@ -86,7 +86,7 @@ const MOVE_WINDOW_MS = 30_000
 
 const CHECK_TIMEOUT_MS = 5_000
 
-/** Maps WebSocket close codes to `ended` reasons. See docs/client.md for all close codes. */
+/** Maps WebSocket close codes to `ended` reasons. See docs/protocol.md for all close codes. */
 const END_REASONS: Readonly<Record<number, SessionEvents['ended']['why']>> = {
   1000: 'exited',
   4404: 'not_found',

@@ -9,7 +9,7 @@ import { fieldErrors } from '../api/schemas/problem.ts'
 import { type liveQuery, nearestRegions, sessionView, userId } from '../api/schemas/session.ts'
 
 /**
- * The live feed protocol, which is documented in docs/client.md. The server always sends complete state
+ * The live feed protocol, which is documented in docs/protocol.md. The server always sends complete state
  * instead of deltas, so a client that reconnects does not need the messages it missed.
  */
 

@@ -159,7 +159,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     operationId: 'followSession',
     summary: 'Stream session and score updates over a WebSocket',
     description:
-      'Connect with a WebSocket client, which sets the handshake headers. docs/client.md describes the messages.',
+      'Connect with a WebSocket client, which sets the handshake headers. docs/protocol.md describes the messages.',
     tags: ['sessions'],
     requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
     responses: {
