@@ -199,13 +199,13 @@ export class Connection {
   }
 
   #handleClose(link: Link, code: number): void {
-    // Stop after a final close code, or if the token is rejected twice in a row. After the first rejection, the client
-    // retries with a fresh token.
+    // Stop after a final close code, or if the token is rejected twice without a connection in between. After the
+    // first rejection, the client retries with a fresh token.
     if (FINAL_CODES.includes(code) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
       this.close()
       return this.#hooks.ended(code)
     }
-    this.#wasTokenRejected = code === UNAUTHORIZED
+    this.#wasTokenRejected ||= code === UNAUTHORIZED
     const { name } = this.#state
     const isAttempt = this.#dialer.attempts.delete(link)
     // Do not mark the server as failed if an open connection breaks, because the player's network may be the cause.

@@ -86,6 +86,18 @@ describe('a token', () => {
     expect(tokens()).toEqual(['rejected', 'rejected'])
   })
 
+  it('[CLIENT-5] is reported as rejected even if another server fails between the two rejections', async () => {
+    const broken = await StubServer.open()
+    broken.rejectsSockets = true
+    server.onMessage = (socket) => socket.close(4401)
+    session = await (await connect([server.url, broken.url], { token: 'rejected' })).start('ann')
+    const reasons: string[] = []
+    session.on('ended', ({ why }) => reasons.push(why))
+    await eventually('the end', () => reasons[0]).finally(() => broken.close())
+    expect(reasons).toEqual(['rejected'])
+    expect(tokens()).toEqual(['rejected', 'rejected'])
+  })
+
   it('[CLIENT-5] can be temporarily unavailable without ending the session', async () => {
     const token = jest.fn(async () => 'a-token')
     const received = await play({ token })

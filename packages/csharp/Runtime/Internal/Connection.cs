@@ -111,7 +111,7 @@ namespace Gamemesh.Internal
                 _session.HandleFinalClose(code);
                 return;
             }
-            _wasTokenRejected = code == Unauthorized;
+            _wasTokenRejected |= code == Unauthorized;
             var isAttempt = _dialer.Attempts.Remove(link);
             // An open connection may break because of the player's network, and a trial may fail on every server.
             var isServerAtFault = code is Link.TimedOut or Restart || (code == Link.Abnormal && isAttempt);
