@@ -216,8 +216,6 @@ export class Tickets {
       // Try the open ticket's number first. The server accepts that number only for an identical request.
       const isRepeat = open && conflicts === 0
       const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
-      const latenciesKey = `${this.#path} latencies`
-      const latencies = (isRepeat && loadItem(latenciesKey)) || JSON.stringify(this.#deps.latencies())
       const body = {
         queue,
         lobby,
@@ -226,10 +224,9 @@ export class Tickets {
         pool,
         party,
         data,
-        latencies_ms: JSON.parse(latencies),
+        latencies_ms: this.#deps.latencies(),
         number,
       }
-      saveItem(latenciesKey, latencies)
       this.#remember(number)
       try {
         last = await this.#request('PUT', '', body, signal)

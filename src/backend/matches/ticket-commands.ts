@@ -130,6 +130,10 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
   }
 }
 
+/** Ignores latencies, because a restarted game measures them again before it repeats its request. */
 function digestOf(request: TicketRequest): string {
-  return createHash('sha256').update(JSON.stringify(request)).digest('base64url').slice(0, DIGEST_LENGTH)
+  return createHash('sha256')
+    .update(JSON.stringify({ ...request, latenciesMs: undefined }))
+    .digest('base64url')
+    .slice(0, DIGEST_LENGTH)
 }

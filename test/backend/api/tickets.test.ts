@@ -47,7 +47,7 @@ describe('PUT /game/players/{player_id}/ticket', () => {
   it.each([
     [{}, { skill: 0, pool: '', party: ['alice'], latencies_ms: {} }],
     [{ party: ['alice', 'bob'] }, { party: ['bob', 'alice'] }],
-    [{ latencies_ms: { eu: 1, us: 2 } }, { latencies_ms: { us: 2, eu: 1 } }],
+    [{ latencies_ms: { eu: 1, us: 2 } }, { latencies_ms: { us: 3, eu: 4 } }],
   ])('[MATCH-1] recognizes an equivalent request as a retry: %j and %j', async (first, retry) => {
     const { send } = matchServer()
     const { body } = await send(ALICE, `PUT ${TICKET}`, { queue: 'trios', number: 1, ...first }).expect(201)
