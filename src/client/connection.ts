@@ -1,6 +1,6 @@
 import { type Event, nextState, type State } from './connection-state.ts'
 import { Dialer } from './dialer.ts'
-import { ABNORMAL, Link, type LinkListener, TIMED_OUT } from './link.ts'
+import { ABNORMAL, Link, type LinkListener, TIMED_OUT, UNAUTHORIZED } from './link.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import { markFailed, type Server, type Servers } from './servers.ts'
 
@@ -27,7 +27,6 @@ const RATE_LIMIT_PAUSE_MS = 2_000
  */
 const FINAL_CODES = [1000, 1009, 4400, 4403, 4404, 4409]
 const RATE_LIMITED = 4429
-const UNAUTHORIZED = 4401
 /** The server is shutting down or full. */
 const RESTART = 1012
 

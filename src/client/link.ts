@@ -25,6 +25,7 @@ const MIN_RENEWAL_INTERVAL_MS = 5_000
 
 /** The close code of a connection that failed or closed without a closing handshake. */
 export const ABNORMAL = 1006
+export const UNAUTHORIZED = 4401
 /** Stands in for a close code if the server did not respond in time. */
 export const TIMED_OUT = -1
 /** Stands in for a close code if the failure is the client's own, and says nothing about the server. */
@@ -49,6 +50,7 @@ export class Link {
   readonly #servers: Servers
   readonly #socket: WebSocket | undefined
   #listener: LinkListener | undefined
+  #hasToken = false
   #isConfirmed = false
   #isServerUp = false
   /** The timeout of the connection attempt, or of the ping in flight. */
@@ -90,7 +92,10 @@ export class Link {
     })
     // Node 20 fires no `close` event if the connection is refused.
     socket.addEventListener('error', () => this.#isConfirmed || this.#fail(ABNORMAL))
-    socket.addEventListener('close', ({ code }) => this.#fail(code))
+    // The server also closes with 4401 if the game's token function is slow, which does not mean that the token is bad.
+    socket.addEventListener('close', ({ code }) =>
+      this.#fail(code === UNAUTHORIZED && !this.#hasToken ? LOCAL_FAILURE : code),
+    )
   }
 
   /** True while a server that is up has not admitted this link yet, because it is waiting for the store. */
@@ -169,6 +174,7 @@ export class Link {
     const earliestRenewalMs = Date.now() + MIN_RENEWAL_INTERVAL_MS
     this.#renewTokenAtMs = earliestRenewalMs
     const token = await this.#servers.token()
+    this.#hasToken = true
     this.#renewTokenAtMs = Math.max(earliestRenewalMs, tokenExpiryMs(token))
     if (token !== undefined) this.send({ type: 'token', token })
   }

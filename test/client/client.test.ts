@@ -88,7 +88,7 @@ describe('a token', () => {
 
   it('[CLIENT-5] is reported as rejected even if another server fails between the two rejections', async () => {
     const broken = await StubServer.open()
-    broken.rejectsSockets = true
+    Object.assign(broken, { responses: {}, rejectsSockets: true })
     server.onMessage = (socket) => socket.close(4401)
     session = await (await connect([server.url, broken.url], { token: 'rejected' })).start('ann')
     const reasons: string[] = []
@@ -96,6 +96,17 @@ describe('a token', () => {
     await eventually('the end', () => reasons[0]).finally(() => broken.close())
     expect(reasons).toEqual(['rejected'])
     expect(tokens()).toEqual(['rejected', 'rejected'])
+  })
+
+  it('[CLIENT-5] is not counted as rejected if the server closes the socket before the token is ready', async () => {
+    const token = jest.fn(async () => 'a-token')
+    const received = await play({ token })
+    await eventually('the connection', () => received.includes('live') || undefined)
+    const closeWhileWaiting = () => new Promise<string>(() => server.closeSockets(4401))
+    token.mockImplementationOnce(closeWhileWaiting).mockImplementationOnce(closeWhileWaiting)
+    server.closeSockets(1011)
+    await eventually('the new connection', () => received[2])
+    expect(received).toEqual(['live', 'reconnecting', 'live'])
   })
 
   it('[CLIENT-5] can be temporarily unavailable without ending the session', async () => {
