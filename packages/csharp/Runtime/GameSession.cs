@@ -11,12 +11,12 @@ namespace Gamemesh
     /// <summary>A player's live session. It reconnects automatically, including when it moves to another region.</summary>
     public sealed class GameSession : IDisposable
     {
-        /// <summary>A move within this time after a reconnect counts as the cause of the disconnect.</summary>
+        /// <summary>If the session moves this soon after a reconnect, the disconnect counts as part of the move.</summary>
         private const int MoveWindowMs = 30_000;
-        private const int MaxMetadataLength = 4096, MaxMetadataDepth = 8;
 
-        private readonly SynchronizationContext _client;
+        private readonly SynchronizationContext _context;
         private readonly CancellationTokenSource _stop = new();
+        private readonly Dispatcher _events;
         private readonly Api _api;
         private readonly Connection _connection;
         private readonly Outbox _outbox;
@@ -35,12 +35,12 @@ namespace Gamemesh
 
         internal GameSession(Servers servers, Json state)
         {
-            var game = servers.Host.Game;
+            var events = _events = new Dispatcher(servers.Platform.GameContext);
             (Id, UserId, Region) = (state["session_id"].String ?? "", state["user_id"].String ?? "", state["region"].String ?? "");
-            (_client, _watchlist) = (servers.Host.Client, new(game));
-            (_stateChanged, _moved, _scoreRejected, _ended) = (new(game), new(game), new(game), new(game));
+            (_context, _watchlist) = (servers.Platform.ClientContext, new(events));
+            (_stateChanged, _moved, _scoreRejected, _ended) = (new(events), new(events), new(events), new(events));
             _api = new Api(servers, new RetryBudget(), () => servers.Ranked(Region));
-            _tickets = new Tickets(_api, UserId, _stop.Token);
+            _tickets = new Tickets(_api, UserId, events, _stop.Token);
             _connection = new Connection(this, _scores, _api);
             _outbox = new Outbox(_connection);
         }
@@ -56,7 +56,7 @@ namespace Gamemesh
         /// <summary>The server rejected a score, for example because only game servers can write scores. It is not resent.</summary>
         public event Action<GamemeshException> ScoreRejected { add => _scoreRejected.Add(value); remove => _scoreRejected.Remove(value); }
         /// <summary>The player is in a match, possibly from before a restart. A new handler first receives <see cref="Match"/>.</summary>
-        public event Action<Match> MatchJoined { add => _tickets.Joined.Add(value); remove => _tickets.Joined.Remove(value); }
+        public event Action<GameMatch> MatchJoined { add => _tickets.Joined.Add(value); remove => _tickets.Joined.Remove(value); }
         /// <summary>The client has stopped and will not reconnect. <see cref="Dispose"/> does not raise this event.</summary>
         public event Action<SessionEndReason> Ended { add => _ended.Add(value); remove => _ended.Remove(value); }
 
@@ -67,39 +67,37 @@ namespace Gamemesh
         /// <summary>The region that currently hosts the session.</summary>
         public string Region { get; private set; }
         /// <summary>The match that the player is in. After a restart, it is null until <see cref="MatchJoined"/> is raised.</summary>
-        public Match? Match => _tickets.Joined.Value;
+        public GameMatch? Match => _tickets.Joined.Value;
 
         internal string FeedPath => $"/game/sessions/{Id}/live?after={_version}";
         private bool IsStopped => _stop.IsCancellationRequested;
 
         /// <summary>
         /// Joins a queue and completes when the match starts. If the player is already waiting or playing in this queue, that
-        /// ticket is resumed. Canceling cancels the ticket, but returns the match if it has already started.
+        /// ticket is resumed. Canceling waits until a server has canceled the ticket, and returns the match if it has started.
         /// </summary>
         /// <exception cref="GamemeshException">The ticket timed out or was rejected, or the player has a cooldown.</exception>
-        public Task<Match> PlayAsync(string queue, PlayOptions? options = null, CancellationToken cancellationToken = default) =>
+        public Task<GameMatch> PlayAsync(string queue, PlayOptions? options = null, CancellationToken cancellationToken = default) =>
             RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), null, options, cancellationToken);
 
         /// <summary>Creates a private match that friends can join with its code, or returns the one that the player is in.</summary>
-        public Task<Match> CreateLobbyAsync(string queue, LobbyOptions? options = null, CancellationToken cancellationToken = default) =>
+        public Task<GameMatch> CreateLobbyAsync(string queue, LobbyOptions? options = null, CancellationToken cancellationToken = default) =>
             RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), "new", options, cancellationToken);
 
         /// <summary>Joins the private match that has this code. Case and hyphens are ignored.</summary>
         /// <exception cref="GamemeshException">The lobby does not exist, is full or is closed.</exception>
-        public Task<Match> JoinLobbyAsync(string code, LobbyOptions? options = null, CancellationToken cancellationToken = default)
+        public Task<GameMatch> JoinLobbyAsync(string code, LobbyOptions? options = null, CancellationToken cancellationToken = default)
         {
             Check.That(code is not (null or "new"), nameof(code), "be a lobby code");
             return RequestMatchAsync(null, code, options, cancellationToken);
         }
 
         /// <summary>Selects up to 100 players for <see cref="PlayerChanged"/>, replacing the previous selection.</summary>
-        public void Watch(IEnumerable<string> userIds) => Select(Selection.Of(userIds.ToArray()));
+        public void Watch(IEnumerable<string> userIds) =>
+            Select(Selection.Of(userIds?.ToArray() ?? throw new ArgumentNullException(nameof(userIds))));
 
         /// <summary>Selects the 100 best players for <see cref="PlayerChanged"/>.</summary>
         public void WatchTop() => Select(Selection.Top);
-
-        /// <summary>Selects every player. Only operators and game servers may do so, and a player's client would stop.</summary>
-        public void WatchAll() => Select(Selection.All);
 
         /// <summary>
         /// Sets the player's score and, optionally, a JSON object that every player can read. You can call this method on
@@ -107,10 +105,8 @@ namespace Gamemesh
         /// </summary>
         public void SetScore(long score, string? metadataJson = null)
         {
-            var metadata = metadataJson == null ? null
-                : Check.Json(metadataJson, nameof(metadataJson), MaxMetadataLength, MaxMetadataDepth);
-            Check.That(metadata?.IsObject != false, nameof(metadataJson), "be a JSON object");
-            _client.Post(() =>
+            var metadata = metadataJson == null ? null : Check.Metadata(metadataJson, nameof(metadataJson));
+            _context.Post(() =>
             {
                 _scores.Set(score, metadata);
                 SendScore();
@@ -120,14 +116,14 @@ namespace Gamemesh
         /// <summary>Waits until the latest score is saved. Returns false if the client stops first.</summary>
         /// <exception cref="GamemeshException">The server rejected the score.</exception>
         public Task<bool> WaitForSaveAsync(CancellationToken cancellationToken = default) =>
-            _client.RunAsync(() => SavedAsync(cancellationToken));
+            _context.RunAsync(() => SavedAsync(cancellationToken));
 
         /// <summary>
         /// Waits for the latest score to be saved, cancels a pending request for a match, and ends the session. The player
         /// stays in their match. You can also call this method after <see cref="Dispose"/>.
         /// </summary>
         /// <exception cref="GamemeshException">No server confirmed the exit, so the session may still be active.</exception>
-        public Task ExitAsync(CancellationToken cancellationToken = default) => _client.RunAsync(async () =>
+        public Task ExitAsync(CancellationToken cancellationToken = default) => _context.RunAsync(async () =>
         {
             var pending = Task.WhenAll(SavedAsync(cancellationToken), _tickets.CancelAsync());
             await Time.WaitAsync(pending, RetryBudget.RetryTimeoutMs, cancellationToken);
@@ -137,8 +133,12 @@ namespace Gamemesh
             return true;
         });
 
-        /// <summary>Closes the connection without ending the session, so that the player can resume it later.</summary>
-        public void Dispose() => _client.Post(Stop);
+        /// <summary>Closes the connection and stops all events. The player can resume the session and its ticket later.</summary>
+        public void Dispose()
+        {
+            _events.Mute();
+            _context.Post(Stop);
+        }
 
         internal void HandleOpen()
         {
@@ -180,36 +180,36 @@ namespace Gamemesh
         /// <summary>Runs after several failed handshakes, whose cause a transport does not report.</summary>
         internal async void CheckSessionExists()
         {
-            // The check cannot wait for a token, because the connection attempts would always get the token first.
+            // The check cannot wait for the budget, because the connection attempts would always spend it first.
             _api.Budget.Add(-1);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            deadline.CancelAfter(Host.AttemptTimeoutMs);
+            deadline.CancelAfter(Platform.AttemptTimeoutMs);
             try { await _api.SendAsync(new("GET", $"/game/sessions/{Id}"), deadline.Token); }
             catch (GamemeshException error) when (error.Code == "session_not_found") { End(SessionEndReason.NotFound); }
             catch (Exception error) when (error is GamemeshException or OperationCanceledException) { /* Keep trying. */ }
         }
 
-        private Task<Match> RequestMatchAsync(string? queue, string? lobby, TicketOptions? options, CancellationToken canceled)
+        private Task<GameMatch> RequestMatchAsync(string? queue, string? lobby, TicketOptions? options, CancellationToken cancellation)
         {
             var request = TicketRequest.Of(queue, lobby, options);
-            return _client.RunAsync(() => _tickets.PlayAsync(request, canceled));
+            return _context.RunAsync(() => _tickets.PlayAsync(request, cancellation));
         }
 
-        private void Select(Selection selection) => _client.Post(() =>
+        private void Select(Selection selection) => _context.Post(() =>
         {
             if (selection == _watchlist.Selection) return;
             _watchlist.Selection = selection;
             SendWatch();
         });
 
-        private async Task<bool> SavedAsync(CancellationToken canceled)
+        private async Task<bool> SavedAsync(CancellationToken cancellation)
         {
             var count = _scores.Count;
             while (_scores.SavedCount < count && !IsStopped)
             {
                 if (_scores.Rejection.Count >= count) throw _scores.Rejection.Error!;
-                canceled.ThrowIfCancellationRequested();
-                await _scoreSettled.WaitAsync(canceled);
+                cancellation.ThrowIfCancellationRequested();
+                await _scoreSettled.WaitAsync(cancellation);
             }
             return _scores.SavedCount >= count;
         }
@@ -264,6 +264,7 @@ namespace Gamemesh
             _stop.Cancel();
             _outbox.Flush();
             _connection.Close();
+            _stateChanged.Clear();
             _scoreSettled.Notify();
         }
     }

@@ -31,15 +31,15 @@ namespace Gamemesh
         public static Task<GamemeshClient> ConnectAsync(
             IEnumerable<string> urls, ClientOptions? options = null, CancellationToken cancellationToken = default)
         {
-            var addresses = urls.Select(Check.NormalizeUrl).ToArray();
+            var addresses = (urls ?? throw new ArgumentNullException(nameof(urls))).Select(Check.NormalizeUrl).ToArray();
             Check.That(addresses.Length is > 0 and <= MaxUrls && !addresses.Contains(null), nameof(urls),
                 $"have 1 to {MaxUrls} HTTP or HTTPS URLs without credentials, query or fragment");
-            var host = new Host(options?.Transport ?? new DefaultTransport(), options?.TokenProvider);
-            var servers = new Servers(host, addresses!);
-            return host.Client.RunAsync(async () =>
+            var platform = new Platform(options?.Transport ?? new DefaultTransport(), options?.TokenProvider);
+            var servers = new Servers(platform, addresses!);
+            return platform.ClientContext.RunAsync(async () =>
             {
                 // Measuring needs no token, but a broken token provider should fail here instead of in StartAsync.
-                await new RetryBudget().RetryAsync(host.GetTokenAsync, cancellationToken);
+                await new RetryBudget().RetryAsync(platform.GetTokenAsync, cancellationToken);
                 await new RetryBudget().RetryAsync(servers.MeasureAsync, cancellationToken);
                 return new GamemeshClient(servers);
             });
@@ -54,9 +54,9 @@ namespace Gamemesh
         {
             Check.UserId(userId, nameof(userId));
             Check.That(region == null || Check.IsRegion(region), nameof(region), "have 1 to 32 characters: a-z, 0-9 or -");
-            return _servers.Host.Client.RunAsync(async () =>
+            return _servers.Platform.ClientContext.RunAsync(async () =>
             {
-                await Time.WaitAsync(_servers.RefreshAsync(), Time.Forever, cancellationToken);
+                await Time.SettleAsync(_servers.RefreshAsync(), cancellationToken);
                 var api = new Api(_servers, new RetryBudget(), () => _servers.Ranked(region, isStart: true));
                 var body = Json.Write(("user_id", userId), ("region", region), ("latencies_ms", _servers.Latencies));
                 var call = new Call("POST", "/game/start", body, IdempotencyKey: Guid.NewGuid().ToString());

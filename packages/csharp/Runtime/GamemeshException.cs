@@ -7,7 +7,8 @@ namespace Gamemesh
     /// <summary>Thrown when the server rejects a request, or when no server responds in time.</summary>
     public sealed class GamemeshException : Exception
     {
-        internal GamemeshException(string code, string message, Exception? inner = null) : base(message, inner) => Code = code;
+        /// <summary>Creates an exception that has no HTTP status.</summary>
+        public GamemeshException(string code, string message, Exception? inner = null) : base(message, inner) => Code = code;
 
         internal GamemeshException(string url, TransportResponse response, Json problem)
             : this(problem["code"].String ?? "unexpected_response", problem["detail"].String ?? $"{url} is not a Gamemesh server.") =>
@@ -34,7 +35,7 @@ namespace Gamemesh
             Code is not ("invalid_argument" or "cooldown" or "rules_failed") && Status is null or >= 500 or 408 or 429;
 
         /// <summary>Prefers a transient error, so that one wrong address does not stop the retries for the others.</summary>
-        internal GamemeshException Or(GamemeshException? previous) =>
+        internal GamemeshException PreferTemporary(GamemeshException? previous) =>
             previous?.IsTemporary == true && !(Status != null && IsTemporary) ? previous : this;
     }
 }

@@ -46,7 +46,7 @@ namespace Gamemesh
         Expired,
         /// <summary>The session no longer exists.</summary>
         NotFound,
-        /// <summary>The server rejected the player's token. The session is still active.</summary>
+        /// <summary>The server rejected the player's token or a message. The session is still active.</summary>
         Rejected,
         /// <summary>The player opened too many newer connections. The session is still active.</summary>
         Replaced,

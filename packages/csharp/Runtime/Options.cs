@@ -14,8 +14,8 @@ namespace Gamemesh
         /// calls it for every request, so cache the token until it expires. It runs where the events run.
         /// </summary>
         public Func<CancellationToken, Task<string>>? TokenProvider { get; set; }
-        /// <summary>The client's access to the network.</summary>
-        public ITransport Transport { get; set; } = new DefaultTransport();
+        /// <summary>The client's access to the network. The default is a <see cref="DefaultTransport"/>.</summary>
+        public ITransport? Transport { get; set; }
     }
 
     /// <summary>The options that queues and lobbies share.</summary>
@@ -25,7 +25,7 @@ namespace Gamemesh
         public int? Skill { get; set; }
         /// <summary>Players are matched only with players in the same pool, such as a game build or a map.</summary>
         public string? Pool { get; set; }
-        /// <summary>Up to 256 bytes of JSON for your rules, allocator and webhook. Other players cannot see it.</summary>
+        /// <summary>Up to 256 characters of JSON for your rules, allocator and webhook. Other players cannot see it.</summary>
         public string? DataJson { get; set; }
     }
 

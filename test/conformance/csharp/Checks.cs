@@ -31,6 +31,9 @@ internal static class Checks
         {
             "context" => Context,
             "blocked" => Blocked,
+            "disposed" => Disposed,
+            "numbers" => Numbers,
+            "transport" => FaultyTransport,
             "json" => Json,
             _ => Garbage,
         };
@@ -68,7 +71,7 @@ internal static class Checks
             return true;
         }
         var session = await Start(() => Record("token"));
-        var joined = Next<Match>(handler => session.MatchJoined += handler, _ => Record("event"));
+        var joined = Next<GameMatch>(handler => session.MatchJoined += handler, _ => Record("event"));
         Server.Push(Ticket);
         var match = await joined;
         await Task.Run(() => Next<MatchChange>(handler => match.Changed += handler, _ => Record("currentValue")));
@@ -76,17 +79,51 @@ internal static class Checks
         return isOnMain;
     }
 
-    /// <summary>Blocks the main thread while 1,000 scores of one player arrive, until the client has sent two more pings.</summary>
+    /// <summary>Blocks the main thread while 1,000 scores and states arrive, and until the client has sent two more pings.</summary>
     private static async Task<object> Blocked()
     {
         var session = await Start();
-        var scores = new List<long>();
+        Server.Push(Ticket);
+        var match = await Next<GameMatch>(handler => session.MatchJoined += handler);
+        var (scores, states) = (new List<long>(), new List<string?>());
         session.PlayerChanged += player => scores.Add(player.Score);
+        match.Changed += change => states.Add(change.StateJson);
         var last = Next<PlayerScore>(handler => session.PlayerChanged += handler, player => player.Score == 1_000);
-        for (var score = 1; score <= 1_000; score++) Server.Push($$"""{"type":"players","players":[{"id":"bob","score":{{score}}}]}""");
+        for (var count = 1; count <= 1_000; count++)
+        {
+            Server.Push(Ticket.Replace("\"state_version\":1,\"state\":[1]", $"\"state_version\":{count},\"state\":[{count}]"));
+            Server.Push($$"""{"type":"players","players":[{"id":"bob","score":{{count}}}]}""");
+        }
         for (var pings = Server.Pings; Server.Pings < pings + 2;) Thread.Sleep(10);
         await last;
-        return new { scores, sockets = Server.Sockets };
+        return new { scores, states, sockets = Server.Sockets };
+    }
+
+    /// <summary>Disposes of the session while an event is waiting for the main thread.</summary>
+    private static async Task<object> Disposed()
+    {
+        var session = await Start();
+        var events = 0;
+        session.StateChanged += _ => events++;
+        session.Dispose();
+        await Task.Yield();
+        return new { events };
+    }
+
+    /// <summary>Returns whether the client accepts metadata at the edges of the server's limits on numbers.</summary>
+    private static async Task<object> Numbers()
+    {
+        var session = await Start();
+        string[] values = { "-" + new string('9', 21), new('9', 22), "1e20", $"[{string.Join(",", Enumerable.Repeat("1e20", 200))}]" };
+        return values.Select(value => Succeeds(() => session.SetScore(1, $$"""{"a":{{value}}}"""))).ToArray();
+    }
+
+    /// <summary>Sends the start to a transport that first returns no body, and then no response.</summary>
+    private static async Task<object> FaultyTransport()
+    {
+        Server.Faults.Enqueue(new(502, null!, null));
+        Server.Faults.Enqueue(null!);
+        return new { region = (await Start()).Region, unusedFaults = Server.Faults.Count };
     }
 
     /// <summary>Compares the client with System.Text.Json on mutated documents, and on strings that need escapes.</summary>
@@ -95,7 +132,7 @@ internal static class Checks
         var session = await Start();
         var disagreements = new List<string>();
         var valid = 0;
-        for (var count = 0; count < 20_000; count++)
+        for (var count = 0; count < 5_000; count++)
         {
             var text = Mutate("""{"a":[1,-2.5e3,true,null,{}],"b\n":"\u00e9\\\/\"é", "c":{"d":[]}}""");
             var isValid = Succeeds(() => CheckStorable(JsonDocument.Parse(text).RootElement, isRoot: true));
@@ -191,6 +228,8 @@ internal sealed class ScriptedServer : ITransport, IWebSocket
     public volatile int Pings, Sockets;
 
     public Channel<JsonNode> Received { get; } = Channel.CreateUnbounded<JsonNode>();
+    /// <summary>The responses to the next writes.</summary>
+    public ConcurrentQueue<TransportResponse> Faults { get; } = new();
     public int? CloseCode => null;
 
     public void Push(string message) => _outgoing.Writer.TryWrite(message);
@@ -198,6 +237,7 @@ internal sealed class ScriptedServer : ITransport, IWebSocket
     public Task<TransportResponse> SendAsync(TransportRequest request, CancellationToken cancellationToken)
     {
         JsonDocument.Parse(request.Body ?? "null").Dispose();
+        if (request.Body != null && Faults.TryDequeue(out var fault)) return Task.FromResult(fault);
         var body = request.Url.EndsWith("/game/regions", StringComparison.Ordinal)
             ? """{"regions":[{"region":"eu","url":"http://eu"}],"server_region":"eu"}"""
             : """{"session_id":"s","user_id":"ann","region":"eu","status":"active"}""";

@@ -5,6 +5,7 @@ using System.Collections.Concurrent;
 using System.IO;
 using System.Linq;
 using System.Net.Http;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading;
@@ -15,10 +16,12 @@ internal static class Driver
 {
     private static readonly HttpClient Login = new();
     private static readonly ConcurrentDictionary<long, CancellationTokenSource> Pending = new();
+    // The default encoder escapes non-ASCII characters, and each escape counts as six characters of the client's limits.
+    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly object MatchLock = new();
     private static GamemeshClient _client = null!;
     private static GameSession _session = null!;
-    private static Match _match = null!;
+    private static GameMatch _match = null!;
     private static bool _isWatching;
 
     private static void Main()
@@ -53,7 +56,7 @@ internal static class Driver
     private static async Task<object?> Run(JsonNode command, CancellationToken canceled)
     {
         string Text(string name) => (string)command[name]!;
-        string? Json(string name) => command[name]?.ToJsonString();
+        string? Json(string name) => command[name]?.ToJsonString(Unescaped);
         string[]? Strings(string name) => command[name]?.Deserialize<string[]>();
         LobbyOptions Lobby() => new() { Pool = Text("pool"), Team = (int?)command["team"] };
 
@@ -121,7 +124,7 @@ internal static class Driver
         else _session.WatchTop();
     }
 
-    private static object Adopt(Match match)
+    private static object Adopt(GameMatch match)
     {
         lock (MatchLock)
         {
@@ -130,7 +133,7 @@ internal static class Driver
         return new { match_id = match.Id, code = match.Code, teams = match.Teams };
     }
 
-    private static void Subscribe(Match match)
+    private static void Subscribe(GameMatch match)
     {
         match.Changed += change => Print(new { @event = "change", state = Parse(change.StateJson), left = change.Left });
         match.RosterChanged += roster =>

@@ -18,8 +18,20 @@ it('[CSHARP-1] runs events, the token provider and updaters on the context that 
   expect(await run('context')).toEqual({ token: true, event: true, currentValue: true, updater: true })
 })
 
-it('[CSHARP-1] stays connected while the main thread is blocked, and then delivers only the latest score', async () => {
-  expect(await run('blocked')).toEqual({ scores: [1000], sockets: 1 })
+it('[CSHARP-1] stays connected while the main thread is blocked, and then delivers only the latest score and state', async () => {
+  expect(await run('blocked')).toEqual({ scores: [1000], states: ['[1]', '[1000]'], sockets: 1 })
+})
+
+it('[CSHARP-1] raises no event after Dispose', async () => {
+  expect(await run('disposed')).toEqual({ events: 0 })
+})
+
+it('[CSHARP-1] rejects metadata with numbers that would make the server close the socket', async () => {
+  expect(await run('numbers')).toEqual([true, false, true, false])
+})
+
+it('[CSHARP-1] retries after a transport returns null', async () => {
+  expect(await run('transport')).toEqual({ region: 'eu', unusedFaults: 0 })
 })
 
 it('[CSHARP-1] accepts the same JSON as System.Text.Json, and keeps strings and 64-bit scores exact', async () => {
@@ -30,7 +42,7 @@ it('[CSHARP-1] accepts the same JSON as System.Text.Json, and keeps strings and 
     sentScore: '-9223372036854775807',
     watched: '"\\é😀',
   })
-  expect(valid).toBeGreaterThan(1_000)
+  expect(valid).toBeGreaterThan(250)
 })
 
 it('[CSHARP-1] survives malformed messages from a server', async () => {

@@ -11,7 +11,7 @@ namespace Gamemesh.Internal
     internal sealed record Call(string Method, string Path, string? Body = null, string? IdempotencyKey = null)
     {
         /// <summary>The server of each copy that has been sent.</summary>
-        public List<Server> Copies { get; } = new();
+        public List<Server> SentTo { get; } = new();
     }
 
     /// <summary>Sends calls to the first server in <c>Order</c>, and fails over to the others.</summary>
@@ -21,34 +21,34 @@ namespace Gamemesh.Internal
         private const int SlowServerMs = 2_500;
         private const double TokensPerSuccess = 0.2;
 
-        public Task<Json> SendAsync(Call call, CancellationToken canceled) =>
-            Budget.RetryAsync(() => SendRoundAsync(call, canceled), canceled);
+        public Task<Json> SendAsync(Call call, CancellationToken cancellation) =>
+            Budget.RetryAsync(() => SendRoundAsync(call, cancellation), cancellation);
 
         /// <summary>
         /// Tries each server at most once, and returns the first result. A stalled request stays in flight while the next
         /// server is tried, so that a client on a slow network still gets its response.
         /// </summary>
-        private async Task<Json> SendRoundAsync(Call call, CancellationToken canceled)
+        private async Task<Json> SendRoundAsync(Call call, CancellationToken cancellation)
         {
             var headers = new Dictionary<string, string>();
             if (call.IdempotencyKey != null) headers["Idempotency-Key"] = call.IdempotencyKey;
-            if (await Servers.Host.GetTokenAsync() is { } token) headers["Authorization"] = $"Bearer {token}";
-            canceled.ThrowIfCancellationRequested();
-            using var round = CancellationTokenSource.CreateLinkedTokenSource(canceled);
+            if (await Servers.Platform.GetTokenAsync() is { } token) headers["Authorization"] = $"Bearer {token}";
+            cancellation.ThrowIfCancellationRequested();
+            using var round = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var done = round.Token;
             var result = new TaskCompletionSource<Json>();
             var tried = new HashSet<Server>();
             var inFlight = new HashSet<Server>();
             GamemeshException? failure = null;
             TryNext(() => true);
-            try { return await result.Task.OrCanceled(canceled); }
+            try { return await result.Task.OrCanceled(cancellation); }
             finally { round.Cancel(); }
 
             void TryNext(Func<bool> maySend)
             {
                 if (result.Task.IsCompleted || done.IsCancellationRequested) return;
                 // If the budget cut a round short, the next round begins with the servers that were left out.
-                var server = Order().Except(tried).OrderBy(s => call.Copies.Count(copy => copy == s)).FirstOrDefault();
+                var server = Order().Except(tried).OrderBy(s => call.SentTo.Count(copy => copy == s)).FirstOrDefault();
                 if (server != null && maySend()) Send(server);
                 else if (inFlight.Count == 0 && failure != null) result.TrySetException(failure);
             }
@@ -57,12 +57,12 @@ namespace Gamemesh.Internal
             {
                 tried.Add(server);
                 inFlight.Add(server);
-                call.Copies.Add(server);
+                call.SentTo.Add(server);
                 HedgeIfStalled(server);
                 try
                 {
                     var request = new TransportRequest(call.Method, server.Url + call.Path, headers, call.Body);
-                    result.TrySetResult(await Servers.Host.FetchAsync(request, Host.AttemptTimeoutMs, done));
+                    result.TrySetResult(await Servers.Platform.FetchAsync(request, Platform.AttemptTimeoutMs, done));
                     server.FailedAtMs = Server.Never;
                     Budget.Add(TokensPerSuccess);
                 }
@@ -82,7 +82,7 @@ namespace Gamemesh.Internal
                 var mustWait = error.Code == "rate_limited" || (Budget.IsBusy && error.RetryAfter > TimeSpan.Zero);
                 // A 429 means that the region is full or draining, not that its server has failed.
                 if (error.Status != 429 && !mustWait) server.MarkFailed();
-                failure = error.Or(failure);
+                failure = error.PreferTemporary(failure);
                 TryNext(() => isWrongAddress || (!mustWait && Budget.TrySpend()));
             }
 

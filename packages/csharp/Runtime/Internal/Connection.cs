@@ -14,7 +14,7 @@ namespace Gamemesh.Internal
         private enum Trigger { Connected, Lost, PingOverdue, Received, ScoreOverdue, ScoreHandled, Ended }
 
         private const int TickMs = 500, RateLimitPauseMs = 2_000;
-        private const int Restart = 1012, Unauthorized = 4401, RateLimited = 4429;
+        private const int Restart = 1012, RateLimited = 4429;
         /// <summary>The probability, per tick, that a client on a fallback server tries the session's region again.</summary>
         private const double ReturnProbability = 1.0 / 60;
 
@@ -106,12 +106,12 @@ namespace Gamemesh.Internal
         public void HandleClose(Link link, int code)
         {
             // After the first rejection of a token, the client retries with a fresh one.
-            if (code is 1000 or 1009 or 4400 or 4403 or 4404 or 4409 || (code == Unauthorized && _wasTokenRejected))
+            if (code is 1000 or 1009 or 4400 or 4403 or 4404 or 4409 || (code == Link.Unauthorized && _wasTokenRejected))
             {
                 _session.HandleFinalClose(code);
                 return;
             }
-            _wasTokenRejected |= code == Unauthorized;
+            _wasTokenRejected |= code == Link.Unauthorized;
             var isAttempt = _dialer.Attempts.Remove(link);
             // An open connection may break because of the player's network, and a trial may fail on every server.
             var isServerAtFault = code is Link.TimedOut or Restart || (code == Link.Abnormal && isAttempt);

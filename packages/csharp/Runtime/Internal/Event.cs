@@ -1,21 +1,36 @@
 #nullable enable
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 
 namespace Gamemesh.Internal
 {
+    /// <summary>Posts a session's events to the game's context, until the game disposes of the session.</summary>
+    internal sealed class Dispatcher
+    {
+        private readonly SynchronizationContext _game;
+        private volatile bool _isMuted;
+
+        public Dispatcher(SynchronizationContext game) => _game = game;
+
+        public void Mute() => _isMuted = true;
+
+        public void Post(Action work) => _game.Post(() => { if (!_isMuted) work(); });
+    }
+
     /// <summary>
-    /// Posts each handler to the game's context separately, so a handler can throw or call the client without corrupting
-    /// the client's state. Thread-safe.
+    /// Posts each handler separately, so a handler can throw or call the client without corrupting its state. Thread-safe.
     /// </summary>
     internal sealed class Event<T>
     {
-        private readonly SynchronizationContext _game;
         private readonly List<Action<T>> _handlers = new();
+        /// <summary>The handlers that <see cref="SetLatest"/> has posted, and that have not run yet.</summary>
+        private readonly HashSet<Action<T>> _waiting = new();
 
-        public Event(SynchronizationContext game) => _game = game;
+        public Event(Dispatcher dispatcher) => Dispatcher = dispatcher;
 
+        public Dispatcher Dispatcher { get; }
         /// <summary>The current value, which a new handler receives first.</summary>
         public T? Value { get; private set; }
         public bool HasValue { get; private set; }
@@ -44,11 +59,25 @@ namespace Gamemesh.Internal
             }
         }
 
+        /// <summary>Skips the values that a handler has fallen behind on, so that a paused game builds no backlog.</summary>
+        public void SetLatest(T value)
+        {
+            lock (_handlers)
+            {
+                (Value, HasValue) = (value, true);
+                foreach (var handler in _handlers.Where(_waiting.Add).ToArray()) Post(handler, default!, isLatest: true);
+            }
+        }
+
         public void Clear() { lock (_handlers) (Value, HasValue) = (default, false); }
 
-        private void Post(Action<T> handler, T value) => _game.Post(() =>
+        private void Post(Action<T> handler, T value, bool isLatest = false) => Dispatcher.Post(() =>
         {
-            lock (_handlers) if (!_handlers.Contains(handler)) return;
+            lock (_handlers)
+            {
+                if (isLatest && _waiting.Remove(handler)) value = Value!;
+                if (!_handlers.Contains(handler)) return;
+            }
             handler(value);
         });
     }

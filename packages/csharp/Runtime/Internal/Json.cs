@@ -14,9 +14,6 @@ namespace Gamemesh.Internal
     internal sealed class Json
     {
         public static readonly Json Null = new("null", 0, 4);
-        private static readonly Regex Token = new(
-            @"\G[ \t\r\n]*(""(?>(?:[^""\\\x00-\x1f]+|\\[""\\/bfnrt]|\\u[0-9a-fA-F]{4})*)""" +
-            @"|-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?|true|false|null|[\[\]{}:,]|\z)");
         private static readonly Regex NeedsEscape = new(@"[""\\\x00-\x1f]");
 
         private readonly string _source;
@@ -44,44 +41,78 @@ namespace Gamemesh.Internal
         public override string ToString() => _source.Substring(_start, _end - _start);
 
         /// <summary>Returns null if the text is not JSON, is too deep, or has a key or scalar that is not allowed.</summary>
-        public static Json? Parse(string text, int maxDepth = 64, Func<Json, bool>? isAllowed = null)
+        public static Json? Parse(string text, int maxDepth = 512, Func<Json, bool>? isAllowed = null)
         {
-            var position = 0;
-            try
+            const string space = " \t\r\n", digits = "0123456789";
+            var at = 0;
+            var root = ReadValue(0);
+            return at == text.Length ? root : null;
+
+            Json? ReadValue(int depth)
             {
-                var value = ReadValue(Next(), 0);
-                return Next().Length == 0 ? value : null;
+                SkipAll(space);
+                var value = new Json(text, at, at);
+                var isScalar = !Skip("[{");
+                if (!(isScalar ? SkipScalar() : depth < maxDepth && ReadMembers(value, depth))) return null;
+                value._end = at;
+                SkipAll(space);
+                return isScalar && isAllowed?.Invoke(value) == false ? null : value;
             }
-            catch (FormatException) { return null; }
 
-            Group Next()
+            bool ReadMembers(Json parent, int depth)
             {
-                var token = Token.Match(text, position).Groups[1];
-                position = token.Success ? token.Index + token.Length : throw new FormatException();
-                return token;
-            }
-
-            char First(Group token) => token.Length > 0 ? text[token.Index] : throw new FormatException();
-
-            Json ReadValue(Group token, int depth)
-            {
-                var value = new Json(text, token.Index, position);
-                if (First(token) is ']' or '}' or ':' or ',') throw new FormatException();
-                if (First(token) == '{') value._fields = new();
-                else if (First(token) == '[') value._items = new();
-                else return isAllowed?.Invoke(value) == false ? throw new FormatException() : value;
-                if (depth >= maxDepth) throw new FormatException();
-                var isFirst = true;
-                for (token = Next(); First(token) != (value.IsObject ? '}' : ']'); token = Next(), isFirst = false)
+                if (text[at - 1] == '{') parent._fields = new();
+                else parent._items = new();
+                var end = parent.IsObject ? "}" : "]";
+                SkipAll(space);
+                if (Skip(end)) return true;
+                do
                 {
-                    if (!isFirst) token = First(token) == ',' ? Next() : throw new FormatException();
-                    var item = ReadValue(token, depth + 1);
-                    if (value._items != null) value._items.Add(item);
-                    else if (item.String is { } key && First(Next()) == ':') value._fields![key] = ReadValue(Next(), depth + 1);
-                    else throw new FormatException();
+                    if (ReadValue(depth + 1) is not { } item) return false;
+                    if (!parent.IsObject) parent._items!.Add(item);
+                    else if (item.String is { } key && Skip(":") && ReadValue(depth + 1) is { } field) parent._fields![key] = field;
+                    else return false;
+                } while (Skip(","));
+                return Skip(end);
+            }
+
+            bool SkipScalar()
+            {
+                if (Skip("\"")) return SkipRestOfString();
+                if (SkipWord("true") || SkipWord("false") || SkipWord("null")) return true;
+                Skip("-");
+                if (!(Skip("0") || SkipAll(digits)) || (Skip(".") && !SkipAll(digits))) return false;
+                if (!Skip("eE")) return true;
+                Skip("+-");
+                return SkipAll(digits);
+            }
+
+            bool SkipRestOfString()
+            {
+                const string hex = digits + "abcdefABCDEF";
+                while (!Skip("\""))
+                {
+                    if (at == text.Length || text[at] < ' ') return false;
+                    if (text[at++] != '\\' || Skip("\"\\/bfnrt")) continue;
+                    if (!(Skip("u") && Skip(hex) && Skip(hex) && Skip(hex) && Skip(hex))) return false;
                 }
-                value._end = position;
-                return value;
+                return true;
+            }
+
+            bool Skip(string anyOf) => Advance(at < text.Length && anyOf.IndexOf(text[at]) >= 0, 1);
+            bool SkipWord(string word) => Advance(string.CompareOrdinal(text, at, word, 0, word.Length) == 0, word.Length);
+
+            bool SkipAll(string anyOf)
+            {
+                var start = at;
+                while (Skip(anyOf)) { }
+                return at > start;
+            }
+
+            bool Advance(bool isMatch, int length)
+            {
+                if (isMatch) at += length;
+                return isMatch;
             }
         }
 

@@ -12,9 +12,10 @@ namespace Gamemesh.Internal
     {
         /// <summary>Stand-ins for a close code: the connection broke, the server was silent, or the client itself failed.</summary>
         public const int Abnormal = 1006, TimedOut = -1, LocalFailure = 0;
+        public const int Unauthorized = 4401;
         /// <summary>The client counts ticks instead of elapsed time, so that time in sleep mode does not count.</summary>
         private const int PingAfterTicks = 3;
-        /// <summary>The end of the wait for a pong has its own timer, so that a resumed process reads the pong first.</summary>
+        /// <summary>A second, short timer lets a process that was suspended read the pong before it gives up.</summary>
         private const int PongGraceMs = 250;
         private const int SilentSocketMs = 3_000, AdmissionTimeoutMs = 6_000, MinRenewalIntervalMs = 5_000, CloseTimeoutMs = 1_000;
 
@@ -26,7 +27,7 @@ namespace Gamemesh.Internal
         private Connection? _owner;
         private IWebSocket? _socket;
         private Task _lastWrite = Task.CompletedTask;
-        private bool _isConfirmed, _isServerUp;
+        private bool _hasToken, _isConfirmed, _isServerUp;
         private int _idleTicks;
         private string _sentNearest;
         private double _renewTokenAtMs = Time.Forever;
@@ -75,24 +76,26 @@ namespace Gamemesh.Internal
 
         private async void Run(string url)
         {
-            var transport = _servers.Host.Transport;
-            using var socket = _socket = await NullIfBrokenAsync<IWebSocket>(() => transport.ConnectAsync(url, _abort.Token)!);
-            if (socket != null && _owner != null)
-            {
-                Authenticate();
-                while (await NullIfBrokenAsync(() => socket.ReceiveAsync(_abort.Token)) is { } text)
-                    if (Json.Parse(text) is { } message) _owner?.HandleMessage(this, message);
-            }
+            var closeCode = ReadAsync(url);
+            await Time.SettleAsync(closeCode);
             _socket = null;
-            Fail(socket?.CloseCode ?? Abnormal);
+            var code = closeCode.Status == TaskStatus.RanToCompletion ? closeCode.Result ?? Abnormal : Abnormal;
+            // The server also sends 4401 if the game is paused and provides no token, which says nothing about the token.
+            Fail(code == Unauthorized && !_hasToken ? LocalFailure : code);
         }
 
-        /// <summary>Yields first, so that the constructor never calls the owner, and a flood cannot starve timers.</summary>
-        private static async Task<T?> NullIfBrokenAsync<T>(Func<Task<T?>> work) where T : class
+        private async Task<int?> ReadAsync(string url)
         {
-            await Task.Yield();
-            try { return await work(); }
-            catch (Exception) { return null; }
+            await Task.Yield(); // The constructor must not call the owner.
+            using var socket = _socket = await _servers.Platform.Transport.ConnectAsync(url, _abort.Token);
+            if (_owner == null) return null;
+            Authenticate();
+            while (await socket.ReceiveAsync(_abort.Token) is { } text)
+            {
+                if (Json.Parse(text) is { } message) _owner?.HandleMessage(this, message);
+                await Task.Yield(); // A flood of messages must not starve the timers.
+            }
+            return socket.CloseCode;
         }
 
         private async void Authenticate()
@@ -104,7 +107,7 @@ namespace Gamemesh.Internal
         /// <summary>A WebSocket allows one write at a time.</summary>
         private async Task WriteAsync(Task previous, Func<CancellationToken, Task> write)
         {
-            using var deadline = new CancellationTokenSource(Host.AttemptTimeoutMs);
+            using var deadline = new CancellationTokenSource(Platform.AttemptTimeoutMs);
             await previous;
             try { if (_socket != null) await write(deadline.Token); }
             catch (Exception) { /* The read fails too, and it may still get the server's close code. */ }
@@ -125,7 +128,7 @@ namespace Gamemesh.Internal
         /// <summary>Gives a slow attempt more time if its server is up, because the store may be about to respond.</summary>
         private async void CheckServer()
         {
-            _timeout.Set(Host.AttemptTimeoutMs - Servers.CheckAfterMs, () => Fail(TimedOut));
+            _timeout.Set(Platform.AttemptTimeoutMs - Servers.CheckAfterMs, () => Fail(TimedOut));
             _isServerUp = Inbox.Count == 0 && await _servers.RespondsToPingAsync(Server);
             if (_isServerUp && _owner != null && !_isConfirmed) _timeout.Set(AdmissionTimeoutMs, () => Fail(TimedOut));
         }
@@ -142,7 +145,8 @@ namespace Gamemesh.Internal
             _renewTokenAtMs = Time.WallMs + MinRenewalIntervalMs;
             try
             {
-                var token = await _servers.Host.GetTokenAsync();
+                var token = await _servers.Platform.GetTokenAsync();
+                _hasToken = true;
                 _renewTokenAtMs = Math.Max(_renewTokenAtMs, ExpiryMs(token ?? ""));
                 if (token != null) Send(Json.Write(("type", "token"), ("token", token)));
                 return true;

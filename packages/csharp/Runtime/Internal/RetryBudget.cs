@@ -36,21 +36,21 @@ namespace Gamemesh.Internal
         public bool TrySpendOnOptional() => !IsBusy && TrySpend(OptionalCost, ReservedTokens);
 
         /// <summary>Retries transient failures. Each retry waits for its backoff, for Retry-After and for a token.</summary>
-        public async Task<T> RetryAsync<T>(Func<Task<T>> work, CancellationToken canceled)
+        public async Task<T> RetryAsync<T>(Func<Task<T>> work, CancellationToken cancellation)
         {
             var deadlineMs = Time.NowMs + RetryTimeoutMs;
             for (var attempt = 0; ;)
             {
-                canceled.ThrowIfCancellationRequested();
-                try { return await work().OrCanceled(canceled); }
+                cancellation.ThrowIfCancellationRequested();
+                try { return await work().OrCanceled(cancellation); }
                 catch (GamemeshException error) when (error.IsTemporary)
                 {
                     var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * (1 + Time.Random() / 2);
                     do
                     {
                         if (Math.Max(Time.NowMs, earliestMs) > deadlineMs) throw;
-                        await Time.SleepAsync(Math.Max(earliestMs - Time.NowMs, Time.BackoffMs(attempt++)), canceled);
-                    } while (!canceled.IsCancellationRequested && !TrySpend());
+                        await Time.SleepAsync(Math.Max(earliestMs - Time.NowMs, Time.BackoffMs(attempt++)), cancellation);
+                    } while (!cancellation.IsCancellationRequested && !TrySpend());
                 }
             }
         }

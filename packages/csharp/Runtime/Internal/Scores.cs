@@ -36,7 +36,7 @@ namespace Gamemesh.Internal
             if (metadata != null) _metadata = (metadata, Count);
         }
 
-        /// <summary>The last message has no time to learn the server's clock, so it may let the server stamp the score.</summary>
+        /// <summary>The last message before a disconnect omits an unknown stamp, so that the server sets it.</summary>
         public string? Message(bool isLast = false)
         {
             if (_pending == null) return null;

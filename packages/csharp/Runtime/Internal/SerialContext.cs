@@ -24,7 +24,7 @@ namespace Gamemesh.Internal
 
         private void Invoke(SendOrPostCallback callback, object? state)
         {
-            // With a new instance for each callback, completing a task never runs its continuations inline.
+            // With a new instance for each callback, completing a task does not run another callback's continuations inline.
             SetSynchronizationContext(CreateCopy());
             try { callback(state); }
             // The task would swallow the exception. Report it as unhandled, as a timer does.

@@ -44,10 +44,10 @@ namespace Gamemesh.Internal
         private double _measuredAtMs = Server.Never;
         private Task _refresh = Task.CompletedTask;
 
-        public Servers(Host host, IEnumerable<string> urls) =>
-            (Host, _servers) = (host, urls.Distinct().Select(url => new Server(url)).ToList());
+        public Servers(Platform platform, IEnumerable<string> urls) =>
+            (Platform, _servers) = (platform, urls.Distinct().Select(url => new Server(url)).ToList());
 
-        public Host Host { get; }
+        public Platform Platform { get; }
         /// <summary>A snapshot that any thread can read.</summary>
         public IReadOnlyList<Region> Regions { get; private set; } = Array.Empty<Region>();
 
@@ -79,9 +79,9 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>Sends a request that does not use the store.</summary>
-        public async Task<bool> RespondsToPingAsync(Server server, CancellationToken canceled = default)
+        public async Task<bool> RespondsToPingAsync(Server server, CancellationToken cancellation = default)
         {
-            try { return (await Host.GetAsync(server.Url + RegionsPath, server.SilenceMs, canceled)).Exists; }
+            try { return (await Platform.GetAsync(server.Url + RegionsPath, server.SilenceMs, cancellation)).Exists; }
             catch (GamemeshException) { return false; }
         }
 
@@ -132,7 +132,7 @@ namespace Gamemesh.Internal
                 inFlight++;
                 try
                 {
-                    Learn(server, await Host.GetAsync(server.Url + RegionsPath), listed);
+                    Learn(server, await Platform.GetAsync(server.Url + RegionsPath), listed);
                     _servers.ForEach(Probe);
                     listedAtMs ??= Time.NowMs;
                     // The previous latencies are good enough, unless a server is new or may have recovered.
@@ -148,7 +148,7 @@ namespace Gamemesh.Internal
                 catch (GamemeshException error)
                 {
                     server.MarkFailed();
-                    failure = error.Or(failure);
+                    failure = error.PreferTemporary(failure);
                 }
                 if (--inFlight > 0) return;
                 if (listedAtMs != null) done.TrySetResult(true);
@@ -185,7 +185,7 @@ namespace Gamemesh.Internal
         private async Task<double> RoundTripMsAsync(Server server)
         {
             var startMs = Time.NowMs;
-            await Host.GetAsync(server.Url + RegionsPath);
+            await Platform.GetAsync(server.Url + RegionsPath);
             return Math.Max(0.1, Math.Round(Time.NowMs - startMs, 1));
         }
     }

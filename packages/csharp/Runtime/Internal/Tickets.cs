@@ -10,9 +10,13 @@ namespace Gamemesh.Internal
     /// <summary>A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), or the code of a lobby to join.</summary>
     internal sealed record TicketRequest(string? Queue, string? Lobby, int? Team, int? Skill, string? Pool, string[]? Party, Json? Data)
     {
-        public static TicketRequest Of(string? queue, string? lobby, TicketOptions? options) => new(
-            queue, lobby, (options as LobbyOptions)?.Team, options?.Skill, options?.Pool, (options as PlayOptions)?.Party?.ToArray(),
-            options?.DataJson is { } data ? Check.Json(data, nameof(options.DataJson), 256) : null);
+        public static TicketRequest Of(string? queue, string? lobby, TicketOptions? options)
+        {
+            var party = (options as PlayOptions)?.Party?.ToArray();
+            foreach (var id in party ?? Array.Empty<string>()) Check.UserId(id, nameof(PlayOptions.Party));
+            var data = options?.DataJson is { } json ? Check.Json(json, nameof(options.DataJson), 256) : null;
+            return new(queue, lobby, (options as LobbyOptions)?.Team, options?.Skill, options?.Pool, party, data);
+        }
 
         public string Body(long number, Json latencies) => Json.Write(("queue", Queue), ("lobby", Lobby), ("team", Team),
             ("skill", Skill), ("pool", Pool), ("party", Party), ("data", Data), ("latencies_ms", latencies), ("number", number));
@@ -47,35 +51,35 @@ namespace Gamemesh.Internal
         private readonly Alarm _poll = new();
         private Json _ticket = Json.Null;
         /// <summary>The latest ticket's match, even if that match has ended.</summary>
-        private Match? _match;
+        private GameMatch? _match;
         private Task _play = Task.CompletedTask;
         private CancellationTokenSource? _cancelPlay;
 
-        public Tickets(Api api, string userId, CancellationToken stopped) =>
-            (_api, _userId, _stopped, Joined) = (api, userId, stopped, new(api.Servers.Host.Game));
+        public Tickets(Api api, string userId, Dispatcher events, CancellationToken stopped) =>
+            (_api, _userId, _stopped, Joined) = (api, userId, stopped, new(events));
 
         /// <summary>Its value is the match that the player is in.</summary>
-        public Event<Match> Joined { get; }
+        public Event<GameMatch> Joined { get; }
         private long Number => _ticket["number"].Long;
         private string? Status => _ticket["status"].String;
         private bool IsPlaying => _match?.IsPlaying == true;
         private bool IsOpen => Status == "waiting" || IsPlaying;
         private bool MustKeep => IsPlaying || (IsOpen && _ticket["from_backend"].IsTrue);
 
-        public async Task<Match> PlayAsync(TicketRequest request, CancellationToken canceled)
+        public async Task<GameMatch> PlayAsync(TicketRequest request, CancellationToken cancellation)
         {
-            canceled.ThrowIfCancellationRequested();
+            cancellation.ThrowIfCancellationRequested();
             if (_cancelPlay?.IsCancellationRequested == false)
                 throw new GamemeshException("ticket_open", "Another request for a match is pending. Await or cancel it first.");
-            using var cancel = _cancelPlay = CancellationTokenSource.CreateLinkedTokenSource(canceled, _stopped);
+            using var cancel = _cancelPlay = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopped);
             var play = FindMatchAsync(_play, request, cancel.Token);
             _play = play;
             try { return await play; }
-            catch (OperationCanceledException) when (!canceled.IsCancellationRequested)
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
                 throw new GamemeshException("session_ended", "The session ended or disconnected before a match was found.");
             }
-            catch (OperationCanceledException) { throw new OperationCanceledException(canceled); }
+            catch (OperationCanceledException) { throw new OperationCanceledException(cancellation); }
             finally { if (_cancelPlay == cancel) _cancelPlay = null; }
         }
 
@@ -91,7 +95,7 @@ namespace Gamemesh.Internal
         {
             static (long, long) Version(Json snapshot) => (snapshot["version"].Long, snapshot["match"]["version"].Long);
             if (!ticket.IsObject || Version(ticket).CompareTo(Version(_ticket)) < 0) return;
-            // A player who rejoins gets a new Match, because the previous one has raised Ended.
+            // A player who rejoins gets a new GameMatch, because the previous one has raised Ended.
             var isSameMatch = _match != null && ticket["number"].Long == Number && _match.Id == ticket["match"]["match_id"].String;
             _ticket = ticket;
             if (isSameMatch) _match!.Apply(ticket["match"]);
@@ -100,14 +104,14 @@ namespace Gamemesh.Internal
             _changed.Notify();
         }
 
-        private async Task<Match> FindMatchAsync(Task previous, TicketRequest request, CancellationToken canceled)
+        private async Task<GameMatch> FindMatchAsync(Task previous, TicketRequest request, CancellationToken cancellation)
         {
             await Task.WhenAny(previous);
-            var number = await OpenTicketAsync(request, canceled);
-            while (Number == number && Status == "waiting" && !canceled.IsCancellationRequested) await _changed.WaitAsync(canceled);
-            if (canceled.IsCancellationRequested) await DeleteAsync(number);
+            var number = await OpenTicketAsync(request, cancellation);
+            while (Number == number && Status == "waiting" && !cancellation.IsCancellationRequested) await _changed.WaitAsync(cancellation);
+            if (cancellation.IsCancellationRequested) await DeleteAsync(number);
             if (Number == number && _match != null) return _match;
-            canceled.ThrowIfCancellationRequested();
+            cancellation.ThrowIfCancellationRequested();
             throw (Number == number ? Status : null) switch
             {
                 "timed_out" => new GamemeshException("ticket_timed_out", "No match was found in time. Call PlayAsync to try again."),
@@ -117,7 +121,7 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>Creates or resumes a ticket, and returns its number. After a cancellation, that ticket may not exist.</summary>
-        private async Task<long> OpenTicketAsync(TicketRequest request, CancellationToken canceled)
+        private async Task<long> OpenTicketAsync(TicketRequest request, CancellationToken cancellation)
         {
             var measuring = _api.Servers.ConfirmLatenciesAsync();
             var last = Json.Null;
@@ -129,16 +133,16 @@ namespace Gamemesh.Internal
                 var (isResumable, lastNumber) = (IsOpen && request.MayBeFulfilledBy(last), last["number"].Long);
                 if (isResumable && (MustKeep || request.IsIdenticalTo(last))) return lastNumber;
                 await measuring;
-                canceled.ThrowIfCancellationRequested();
+                cancellation.ThrowIfCancellationRequested();
                 // The server accepts the open ticket's number only for an identical request.
                 var number = isResumable && conflicts == 0 ? lastNumber : lastNumber + 1;
                 try
                 {
-                    last = await SendAsync("PUT", canceled, body: request.Body(number, _api.Servers.Latencies));
+                    last = await SendAsync("PUT", cancellation, body: request.Body(number, _api.Servers.Latencies));
                     // If a server crashed while it was seating the player, the ticket has been canceled. Try a new one.
                     if (request.Lobby == null || Status != "canceled" || conflicts >= MaxConflicts) return number;
                 }
-                catch (Exception) when (canceled.IsCancellationRequested) { return number; }
+                catch (Exception) when (cancellation.IsCancellationRequested) { return number; }
                 catch (GamemeshException error)
                 {
                     // If only operators can create tickets in this queue, the player can only keep the existing ticket.
@@ -158,11 +162,11 @@ namespace Gamemesh.Internal
             catch (GamemeshException error) when (error.Status == 409) { /* The ticket is matched, or was never created. */ }
         }
 
-        private async Task<Json> SendAsync(string method, CancellationToken canceled, string query = "", string? body = null)
+        private async Task<Json> SendAsync(string method, CancellationToken cancellation, string query = "", string? body = null)
         {
             try
             {
-                Apply(await _api.SendAsync(new(method, $"/game/players/{Uri.EscapeDataString(_userId)}/ticket{query}", body), canceled));
+                Apply(await _api.SendAsync(new(method, $"/game/players/{Uri.EscapeDataString(_userId)}/ticket{query}", body), cancellation));
                 return _ticket;
             }
             catch (GamemeshException error)
@@ -175,9 +179,9 @@ namespace Gamemesh.Internal
         private void ReplaceMatch()
         {
             // The feed can skip from a running match to the next ticket, so fetch that match to learn how it ended.
-            if (IsPlaying) _ = Time.WaitAsync(_match!.RefreshAsync(), Time.Forever);
+            if (IsPlaying) _ = Time.SettleAsync(_match!.RefreshAsync());
             Joined.Clear();
-            _match = _ticket["match"].Exists ? new Match(_ticket, _api, _userId, Joined, _stopped) : null;
+            _match = _ticket["match"].Exists ? new GameMatch(_ticket, _api, _userId, Joined, _stopped) : null;
             if (IsPlaying) Joined.Set(_match!);
         }
 
@@ -190,7 +194,7 @@ namespace Gamemesh.Internal
         private async void Poll()
         {
             // A busy server can reach its store, so its feed needs no fallback.
-            if (!_api.Budget.IsBusy && _api.Budget.TrySpend()) await Time.WaitAsync(SendAsync("GET", _stopped), Time.Forever);
+            if (!_api.Budget.IsBusy && _api.Budget.TrySpend()) await Time.SettleAsync(SendAsync("GET", _stopped));
             SchedulePoll();
         }
     }

@@ -23,23 +23,26 @@ namespace Gamemesh.Internal
             Math.Min(maxMs, baseMs * Math.Pow(2, attempt)) * (0.5 + Random() / 2);
 
         /// <summary>Returns early on cancellation instead of throwing.</summary>
-        public static Task SleepAsync(double ms, CancellationToken canceled = default) =>
-            Task.WhenAny(Task.Delay(double.IsPositiveInfinity(ms) ? -1 : (int)Math.Max(0, Math.Ceiling(ms)), canceled));
+        public static Task SleepAsync(double ms, CancellationToken cancellation = default) =>
+            Task.WhenAny(Task.Delay(double.IsPositiveInfinity(ms) ? -1 : (int)Math.Max(0, Math.Ceiling(ms)), cancellation));
 
         /// <summary>Returns whether the task finished in time. Never throws.</summary>
-        public static async Task<bool> WaitAsync(Task task, double ms, CancellationToken canceled = default)
+        public static async Task<bool> WaitAsync(Task task, double ms, CancellationToken cancellation = default)
         {
             // Observe a failure, so that crash reporters do not log a task that nobody awaits.
             _ = task.ContinueWith(finished => finished.Exception, TaskScheduler.Default);
-            using var done = CancellationTokenSource.CreateLinkedTokenSource(canceled);
+            using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             await Task.WhenAny(task, SleepAsync(ms, done.Token));
             done.Cancel();
             return task.IsCompleted;
         }
 
+        /// <summary>Waits for the task, and ignores its failure.</summary>
+        public static Task SettleAsync(Task task, CancellationToken cancellation = default) => WaitAsync(task, Forever, cancellation);
+
         /// <summary>Stops waiting on cancellation, even if the task ignores the token.</summary>
-        public static async Task<T> OrCanceled<T>(this Task<T> task, CancellationToken canceled) =>
-            await WaitAsync(task, Forever, canceled) ? await task : throw new OperationCanceledException(canceled);
+        public static async Task<T> OrCanceled<T>(this Task<T> task, CancellationToken cancellation) =>
+            await WaitAsync(task, Forever, cancellation) ? await task : throw new OperationCanceledException(cancellation);
     }
 
     /// <summary>A timer with at most one pending action.</summary>
@@ -72,7 +75,7 @@ namespace Gamemesh.Internal
     {
         private TaskCompletionSource<bool> _next = new();
 
-        public Task WaitAsync(CancellationToken canceled) => Time.WaitAsync(_next.Task, Time.Forever, canceled);
+        public Task WaitAsync(CancellationToken cancellation) => Time.SettleAsync(_next.Task, cancellation);
 
         public void Notify() => Interlocked.Exchange(ref _next, new()).SetResult(true);
     }

@@ -2,7 +2,6 @@
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using System.Threading;
 
 namespace Gamemesh.Internal
 {
@@ -11,7 +10,6 @@ namespace Gamemesh.Internal
     {
         private const int MaxPlayers = 100, MaxMessageBytes = 16 * 1024;
         public static readonly Selection Top = new(Json.Write(("type", "watch"), ("players", "top")), MaxPlayers);
-        public static readonly Selection All = new(Json.Write(("type", "watch"), ("players", "all")), MaxPlayers);
 
         public static Selection Of(string[] userIds)
         {
@@ -26,13 +24,12 @@ namespace Gamemesh.Internal
     /// <summary>Turns the feed's messages about watched players into events.</summary>
     internal sealed class Watchlist
     {
-        private readonly SynchronizationContext _game;
         private readonly HashSet<string> _topIds = new();
-        /// <summary>Only each player's latest score waits for the game, so a paused game builds no backlog. Null removes.</summary>
+        /// <summary>Each player's latest score, or null for a removed player. A paused game builds no backlog.</summary>
         private readonly Dictionary<string, PlayerScore?> _undelivered = new();
         private bool _isPosted;
 
-        public Watchlist(SynchronizationContext game) => (_game, Changed, Removed) = (game, new(game), new(game));
+        public Watchlist(Dispatcher events) => (Changed, Removed) = (new(events), new(events));
 
         public Event<PlayerScore> Changed { get; }
         public Event<string> Removed { get; }
@@ -61,7 +58,7 @@ namespace Gamemesh.Internal
                 if (_isPosted) return;
                 _isPosted = true;
             }
-            _game.Post(Deliver);
+            Changed.Dispatcher.Post(Deliver);
         }
 
         private void Deliver()

@@ -1,6 +1,7 @@
 #nullable enable
 using System;
 using System.IO;
+using System.Net;
 using System.Net.Http;
 using System.Net.WebSockets;
 using System.Text;
@@ -12,14 +13,16 @@ namespace Gamemesh
     /// <summary>Uses <see cref="HttpClient"/> and <see cref="ClientWebSocket"/>, which WebGL does not have.</summary>
     public sealed class DefaultTransport : ITransport
     {
-        private const int MaxMessageBytes = 8 * 1024 * 1024;
+        private const int MaxMessageBytes = 8 * 1024 * 1024, MaxConnectionsPerServer = 256;
         private static readonly HttpClient Http = new() { MaxResponseContentBufferSize = MaxMessageBytes };
 
         /// <inheritdoc/>
         public async Task<TransportResponse> SendAsync(TransportRequest request, CancellationToken cancellationToken)
         {
             using var message = new HttpRequestMessage(new HttpMethod(request.Method), request.Url);
-            message.Headers.ExpectContinue = false; // Mono would otherwise add a round trip.
+            // By default, Mono adds a round trip to each write, and queues a ping behind two stalled requests.
+            message.Headers.ExpectContinue = false;
+            ServicePointManager.FindServicePoint(message.RequestUri).ConnectionLimit = MaxConnectionsPerServer;
             foreach (var header in request.Headers) message.Headers.TryAddWithoutValidation(header.Key, header.Value);
             if (request.Body != null) message.Content = new StringContent(request.Body, Encoding.UTF8, "application/json");
             using var response = await Http.SendAsync(message, cancellationToken).ConfigureAwait(false);

@@ -6,15 +6,15 @@ using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
-    /// <summary>What a client uses from its surroundings: threads, the network and the game's login service.</summary>
-    internal sealed record Host(ITransport Transport, Func<CancellationToken, Task<string>>? TokenProvider)
+    /// <summary>A client's threads, its network access and the game's login service.</summary>
+    internal sealed record Platform(ITransport Transport, Func<CancellationToken, Task<string>>? TokenProvider)
     {
         public const int AttemptTimeoutMs = 5_000;
 
         /// <summary>Runs the client's code.</summary>
-        public SynchronizationContext Client { get; } = new SerialContext();
+        public SynchronizationContext ClientContext { get; } = new SerialContext();
         /// <summary>Runs the game's code.</summary>
-        public SynchronizationContext Game { get; } =
+        public SynchronizationContext GameContext { get; } =
             SynchronizationContext.Current is { } current && current.GetType() != typeof(SynchronizationContext)
                 ? current : new SerialContext();
 
@@ -24,27 +24,31 @@ namespace Gamemesh.Internal
             using var deadline = new CancellationTokenSource(AttemptTimeoutMs);
             var timedOut = deadline.Token;
             string token;
-            try { token = await Game.RunAsync(() => TokenProvider(timedOut)).OrCanceled(timedOut); }
+            try { token = await GameContext.RunAsync(() => TokenProvider(timedOut)).OrCanceled(timedOut); }
             catch (Exception error) { throw new GamemeshException("unreachable", "The token provider failed.", error); }
             return Check.IsToken(token) ? token : throw new GamemeshException(
                 "invalid_argument", "The token provider must return a JWT of at most 8192 characters, without \"Bearer\".");
         }
 
         /// <summary>Sends one request. Every failure is a <see cref="GamemeshException"/>, even a cancellation.</summary>
-        public async Task<Json> FetchAsync(TransportRequest request, double timeoutMs, CancellationToken canceled)
+        public async Task<Json> FetchAsync(TransportRequest request, double timeoutMs, CancellationToken cancellation)
         {
             await Task.Yield(); // Callers count the requests in flight, so even a failure must be asynchronous.
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(canceled);
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             deadline.CancelAfter((int)timeoutMs);
             TransportResponse response;
-            try { response = await Transport.SendAsync(request, deadline.Token).OrCanceled(deadline.Token); }
+            Json body;
+            try
+            {
+                response = await Transport.SendAsync(request, deadline.Token).OrCanceled(deadline.Token);
+                body = Json.Parse(response.Body ?? "") ?? Json.Null;
+            }
             catch (Exception error) { throw new GamemeshException("unreachable", $"{request.Url} did not respond.", error); }
-            var body = Json.Parse(response.Body) ?? Json.Null;
             if (response.Status is >= 200 and < 300 && body.IsObject) return body;
             throw new GamemeshException(request.Url, response, body);
         }
 
-        public Task<Json> GetAsync(string url, double timeoutMs = AttemptTimeoutMs, CancellationToken canceled = default) =>
-            FetchAsync(new("GET", url, new Dictionary<string, string>(), null), timeoutMs, canceled);
+        public Task<Json> GetAsync(string url, double timeoutMs = AttemptTimeoutMs, CancellationToken cancellation = default) =>
+            FetchAsync(new("GET", url, new Dictionary<string, string>(), null), timeoutMs, cancellation);
     }
 }

@@ -12,7 +12,7 @@ namespace Gamemesh
     /// A match that the player is a member of. A new handler of any event first receives the event's current value. Writes
     /// are sent in call order. A write that you cancel, or that fails with <c>outcome_unknown</c>, may have been applied.
     /// </summary>
-    public sealed class Match
+    public sealed class GameMatch
     {
         private const int MaxStateLength = 16 * 1024, MaxMoveLength = 2 * 1024, MaxQueuedWrites = 100;
         private const int RejoinDelayMs = 2_000;
@@ -20,11 +20,11 @@ namespace Gamemesh
         private const int FrequentReports = 15, ReportIntervalMs = 2_000, MaxReportIntervalMs = 30_000;
 
         private readonly Api _api;
-        private readonly Host _host;
+        private readonly Platform _platform;
         private readonly string _userId;
         private readonly long _ticketVersion;
         private readonly CancellationToken _stopped;
-        private readonly Event<Match> _sessionMatch;
+        private readonly Event<GameMatch> _sessionMatch;
         private readonly Event<MatchChange> _changed;
         private readonly Event<Roster> _rosterChanged;
         private readonly Event<string> _started, _placing;
@@ -39,17 +39,17 @@ namespace Gamemesh
         /// <summary>Identifies the loop that repeats the report. Clearing it ends the loop.</summary>
         private object? _reporting;
 
-        internal Match(Json ticket, Api api, string userId, Event<Match> sessionMatch, CancellationToken stopped)
+        internal GameMatch(Json ticket, Api api, string userId, Event<GameMatch> sessionMatch, CancellationToken stopped)
         {
-            var game = api.Servers.Host.Game;
-            (_api, _host, _userId, _sessionMatch, _stopped) = (api, api.Servers.Host, userId, sessionMatch, stopped);
-            (_changed, _rosterChanged, _started) = (new(game), new(game), new(game));
-            (_placing, _serverAssigned, _ended) = (new(game), new(game), new(game));
+            var events = sessionMatch.Dispatcher;
+            (_api, _platform, _userId, _sessionMatch, _stopped) = (api, api.Servers.Platform, userId, sessionMatch, stopped);
+            (_changed, _rosterChanged, _started) = (new(events), new(events), new(events));
+            (_placing, _serverAssigned, _ended) = (new(events), new(events), new(events));
             (_snapshot, _ticketVersion) = (ticket["match"], ticket["version"].Long);
             Apply(_snapshot);
         }
 
-        /// <summary>The state changed, or a member left.</summary>
+        /// <summary>The state changed, or a member left. A handler that falls behind receives only the latest state.</summary>
         public event Action<MatchChange> Changed { add => _changed.Add(value); remove => _changed.Remove(value); }
         /// <summary>A player joined or left, or the lobby's start failed.</summary>
         public event Action<Roster> RosterChanged { add => _rosterChanged.Add(value); remove => _rosterChanged.Remove(value); }
@@ -94,18 +94,9 @@ namespace Gamemesh
         /// null. If another member writes first, the updater runs again with the newer state, so it must have no side
         /// effects. It runs where the events run. An update is applied at most once.
         /// </summary>
-        public Task UpdateAsync(Func<string?, string?> updater, CancellationToken cancellationToken = default) => Enqueue(async () =>
-        {
-            for (var deadlineMs = Time.NowMs + RetryBudget.RetryTimeoutMs; ;)
-            {
-                var known = _state;
-                var next = await _host.Game.RunAsync(() => Task.FromResult(updater(known["state"].Text))).OrCanceled(cancellationToken);
-                if (next == null) return;
-                var state = Check.Json(next, "state", MaxStateLength);
-                if (await WriteOnceAsync("PUT", "state", known, cancellationToken, ("state", state)) is not { } conflict) return;
-                if (Time.NowMs > deadlineMs) throw conflict;
-            }
-        }, cancellationToken);
+        public Task UpdateAsync(Func<string?, string?> updater, CancellationToken cancellationToken = default) => updater == null
+            ? throw new ArgumentNullException(nameof(updater))
+            : Enqueue(() => RunUpdaterAsync(updater, cancellationToken), cancellationToken);
 
         /// <summary>Sends a move to the queue's rules, and completes once the state includes it. It is applied at most once.</summary>
         /// <exception cref="GamemeshException">The code is <c>illegal_move</c> if the rules rejected the move.</exception>
@@ -141,11 +132,16 @@ namespace Gamemesh
             WriteAsync("POST", "leave", cancellationToken, ("user_id", _userId), ("ticket_version", _ticketVersion));
 
         /// <summary>Ends the match for all members. The first call sets the result, and every call returns that result.</summary>
-        public async Task<string?> EndAsync(string? resultJson = null, CancellationToken cancellationToken = default)
+        public Task<string?> EndAsync(string? resultJson = null, CancellationToken cancellationToken = default)
         {
             var result = Check.Json(resultJson ?? "null", nameof(resultJson), MaxStateLength);
-            await WriteAsync("POST", "end", cancellationToken, ("result", result)).ConfigureAwait(false);
-            return _snapshot["result"].Text;
+            return ResultAfter(WriteAsync("POST", "end", cancellationToken, ("result", result)));
+
+            async Task<string?> ResultAfter(Task write)
+            {
+                await write.ConfigureAwait(false);
+                return _snapshot["result"].Text;
+            }
         }
 
         /// <summary>
@@ -153,7 +149,7 @@ namespace Gamemesh
         /// until the match fails over or you call <see cref="ReportConnected"/>. If no failover happens within 2 seconds,
         /// <see cref="ServerAssigned"/> is raised once more, so the game needs no retry loop.
         /// </summary>
-        public void ReportUnreachable(long epoch) => _host.Client.Post(() =>
+        public void ReportUnreachable(long epoch) => _platform.ClientContext.Post(() =>
         {
             if (_serverAssigned.Value is not { } server || server.Epoch != epoch) return;
             if (_reporting == null) RepeatReport(epoch);
@@ -162,7 +158,7 @@ namespace Gamemesh
         });
 
         /// <summary>Stops the reports. Call this method when the game has connected to its game server.</summary>
-        public void ReportConnected() => _host.Client.Post(() => _reporting = null);
+        public void ReportConnected() => _platform.ClientContext.Post(() => _reporting = null);
 
         internal async Task RefreshAsync() => Apply(await _api.SendAsync(new("GET", $"/game/matches/{Id}"), _stopped));
 
@@ -176,7 +172,7 @@ namespace Gamemesh
             if (_ended.HasValue) return;
             ApplyRoster();
             if (_snapshot["started_at"].Exists && !_started.HasValue) _started.Set(Region);
-            if (isNewState || _changed.Value?.Left.SequenceEqual(Left) != true) _changed.Set(new(StateJson, Left));
+            if (isNewState || _changed.Value?.Left.SequenceEqual(Left) != true) _changed.SetLatest(new(StateJson, Left));
             var (reason, epoch, waitingFor) = (EndReason(), _snapshot["epoch"].Long, _snapshot["waiting_for"].String);
             if (reason != null || Status != MatchStatus.Running || epoch != _serverAssigned.Value?.Epoch) ForgetServer();
             if (reason != null || waitingFor != _placing.Value) _placing.Clear();
@@ -221,23 +217,23 @@ namespace Gamemesh
             for (var count = 0; _reporting == loop && !_stopped.IsCancellationRequested; count++)
             {
                 using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopped);
-                deadline.CancelAfter(Internal.Host.AttemptTimeoutMs);
+                deadline.CancelAfter(Platform.AttemptTimeoutMs);
                 var report = CallTo("POST", "unreachable", ("epoch", epoch), ("user_id", _userId));
-                await Time.WaitAsync(SendAsync(report, deadline.Token), Time.Forever);
+                await Time.SettleAsync(SendAsync(report, deadline.Token));
                 var delayMs = Time.BackoffMs(Math.Max(0, count - FrequentReports), ReportIntervalMs, MaxReportIntervalMs);
                 await Time.SleepAsync(delayMs, _stopped);
             }
         }
 
         /// <summary>Runs this client's writes one at a time, so that they do not conflict with each other.</summary>
-        private Task Enqueue(Func<Task> write, CancellationToken canceled) => _host.Client.RunAsync(() =>
+        private Task Enqueue(Func<Task> write, CancellationToken cancellation) => _platform.ClientContext.RunAsync(() =>
         {
             if (_queuedWrites >= MaxQueuedWrites)
                 throw new GamemeshException("rate_limited", $"{MaxQueuedWrites} writes are already pending. Wait for them to finish.");
             _queuedWrites++;
             var result = RunAfterAsync(_lastWrite);
             _lastWrite = result;
-            return result.OrCanceled(canceled);
+            return result.OrCanceled(cancellation);
 
             async Task<bool> RunAfterAsync(Task previous)
             {
@@ -248,22 +244,35 @@ namespace Gamemesh
             }
         });
 
-        private Task WriteAsync(string method, string action, CancellationToken canceled, params (string, object?)[] fields) =>
-            Enqueue(() => SendAsync(CallTo(method, action, fields), canceled), canceled);
+        private Task WriteAsync(string method, string action, CancellationToken cancellation, params (string, object?)[] fields) =>
+            Enqueue(() => SendAsync(CallTo(method, action, fields), cancellation), cancellation);
+
+        private async Task RunUpdaterAsync(Func<string?, string?> updater, CancellationToken cancellation)
+        {
+            for (var deadlineMs = Time.NowMs + RetryBudget.RetryTimeoutMs; ;)
+            {
+                var known = _state;
+                var next = await _platform.GameContext.RunAsync(() => Task.FromResult(updater(known["state"].Text))).OrCanceled(cancellation);
+                if (next == null) return;
+                var state = Check.Json(next, "state", MaxStateLength);
+                if (await WriteOnceAsync("PUT", "state", known, cancellation, ("state", state)) is not { } conflict) return;
+                if (Time.NowMs > deadlineMs) throw conflict;
+            }
+        }
 
         /// <summary>Retries the write until its outcome is known. Returns the conflict if another write was applied first.</summary>
         private async Task<GamemeshException?> WriteOnceAsync(
-            string method, string action, Json known, CancellationToken canceled, params (string, object?)[] fields)
+            string method, string action, Json known, CancellationToken cancellation, params (string, object?)[] fields)
         {
             var call = CallTo(method, action,
                 fields.Append(("state_version", known["state_version"].Long)).Append(("update_id", Guid.NewGuid().ToString())).ToArray());
-            try { await SendAsync(call, canceled); }
+            try { await SendAsync(call, cancellation); }
             catch (GamemeshException error)
             {
                 var isConflict = error.Code is "version_conflict" or "version_too_old";
                 if (isConflict) Apply(_snapshot, error.Problem);
                 // After a retry, only these errors guarantee that no earlier copy was applied.
-                if (error.IsTemporary || (call.Copies.Count > 1 && error.Code is not ("version_conflict" or "match_ended" or "forbidden")))
+                if (error.IsTemporary || (call.SentTo.Count > 1 && error.Code is not ("version_conflict" or "match_ended" or "forbidden")))
                     throw new GamemeshException("outcome_unknown", $"The write may have been applied. {error.Message}", error);
                 if (isConflict) return error;
                 throw;
@@ -274,6 +283,6 @@ namespace Gamemesh
         private Call CallTo(string method, string action, params (string, object?)[] fields) =>
             new(method, $"/game/matches/{Id}/{action}", Json.Write(fields));
 
-        private async Task SendAsync(Call call, CancellationToken canceled) => Apply(await _api.SendAsync(call, canceled));
+        private async Task SendAsync(Call call, CancellationToken cancellation) => Apply(await _api.SendAsync(call, cancellation));
     }
 }
