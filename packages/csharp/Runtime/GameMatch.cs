@@ -31,7 +31,9 @@ namespace Gamemesh
         private readonly Event<GameServer> _serverAssigned;
         private readonly Event<MatchEnd> _ended;
         private readonly Alarm _rejoin = new();
-        /// <summary>The state is tracked separately, because the response to a version conflict contains only the state.</summary>
+        /// <summary>
+        /// The state is tracked separately, because the response to a version conflict contains only the state.
+        /// </summary>
         private Json _snapshot, _state = Json.Null;
         private string _rosterKey = "";
         private Task _lastWrite = Task.CompletedTask;
@@ -55,10 +57,16 @@ namespace Gamemesh
         public event Action<Roster> RosterChanged { add => _rosterChanged.Add(value); remove => _rosterChanged.Remove(value); }
         /// <summary>The match started in this region. A lobby raises the event after <see cref="StartAsync"/>.</summary>
         public event Action<string> Started { add => _started.Add(value); remove => _started.Remove(value); }
-        /// <summary>The match is waiting for a game server. The value is <c>server</c>, or <c>capacity</c> if none is free yet.</summary>
+        /// <summary>
+        /// The match is waiting for a game server. The value is <c>server</c>, or <c>capacity</c> if none is free yet.
+        /// </summary>
         public event Action<string> Placing { add => _placing.Add(value); remove => _placing.Remove(value); }
         /// <summary>The game should connect to this game server. The event is raised again after a failover.</summary>
-        public event Action<GameServer> ServerAssigned { add => _serverAssigned.Add(value); remove => _serverAssigned.Remove(value); }
+        public event Action<GameServer> ServerAssigned
+        {
+            add => _serverAssigned.Add(value);
+            remove => _serverAssigned.Remove(value);
+        }
         /// <summary>The match is over for this player.</summary>
         public event Action<MatchEnd> Ended { add => _ended.Add(value); remove => _ended.Remove(value); }
 
@@ -76,7 +84,9 @@ namespace Gamemesh
         public IReadOnlyList<IReadOnlyList<string>> Teams => _snapshot["teams"].Items.Select(team => team.Strings).ToArray();
         /// <summary>The user IDs of the members who left after the start.</summary>
         public IReadOnlyList<string> Left => _snapshot["left"].Strings;
-        /// <summary>The shared state, or this player's view of the rules' state. It is null at first, and with game servers.</summary>
+        /// <summary>
+        /// The shared state, or this player's view of the rules' state. It is null at first, and with game servers.
+        /// </summary>
         public string? StateJson => _state["state"].Text;
         /// <summary>The match's phase.</summary>
         public MatchStatus Status => _snapshot["status"].String switch
@@ -98,7 +108,9 @@ namespace Gamemesh
             ? throw new ArgumentNullException(nameof(updater))
             : Enqueue(() => RunUpdaterAsync(updater, cancellationToken), cancellationToken);
 
-        /// <summary>Sends a move to the queue's rules, and completes once the state includes it. It is applied at most once.</summary>
+        /// <summary>
+        /// Sends a move to the queue's rules, and completes once the state includes it. It is applied at most once.
+        /// </summary>
         /// <exception cref="GamemeshException">The code is <c>illegal_move</c> if the rules rejected the move.</exception>
         public Task MoveAsync(string moveJson, CancellationToken cancellationToken = default)
         {
@@ -244,7 +256,8 @@ namespace Gamemesh
             }
         });
 
-        private Task WriteAsync(string method, string action, CancellationToken cancellation, params (string, object?)[] fields) =>
+        private Task WriteAsync(
+            string method, string action, CancellationToken cancellation, params (string, object?)[] fields) =>
             Enqueue(() => SendAsync(CallTo(method, action, fields), cancellation), cancellation);
 
         private async Task RunUpdaterAsync(Func<string?, string?> updater, CancellationToken cancellation)
@@ -260,7 +273,9 @@ namespace Gamemesh
             }
         }
 
-        /// <summary>Retries the write until its outcome is known. Returns the conflict if another write was applied first.</summary>
+        /// <summary>
+        /// Retries the write until its outcome is known. Returns the conflict if another write was applied first.
+        /// </summary>
         private async Task<GamemeshException?> WriteOnceAsync(
             string method, string action, Json known, CancellationToken cancellation, params (string, object?)[] fields)
         {
@@ -283,6 +298,7 @@ namespace Gamemesh
         private Call CallTo(string method, string action, params (string, object?)[] fields) =>
             new(method, $"/game/matches/{Id}/{action}", Json.Write(fields));
 
-        private async Task SendAsync(Call call, CancellationToken cancellation) => Apply(await _api.SendAsync(call, cancellation));
+        private async Task SendAsync(Call call, CancellationToken cancellation) =>
+            Apply(await _api.SendAsync(call, cancellation));
     }
 }

@@ -36,7 +36,8 @@ namespace Gamemesh
         internal GameSession(Servers servers, Json state)
         {
             var events = _events = new Dispatcher(servers.Platform.GameContext);
-            (Id, UserId, Region) = (state["session_id"].String ?? "", state["user_id"].String ?? "", state["region"].String ?? "");
+            (Id, UserId, Region) =
+                (state["session_id"].String ?? "", state["user_id"].String ?? "", state["region"].String ?? "");
             (_context, _watchlist) = (servers.Platform.ClientContext, new(events));
             (_stateChanged, _moved, _scoreRejected, _ended) = (new(events), new(events), new(events), new(events));
             _api = new Api(servers, new RetryBudget(), () => servers.Ranked(Region));
@@ -46,16 +47,36 @@ namespace Gamemesh
         }
 
         /// <summary>The connection was lost or restored. A new handler first receives the current state.</summary>
-        public event Action<ConnectionState> StateChanged { add => _stateChanged.Add(value); remove => _stateChanged.Remove(value); }
+        public event Action<ConnectionState> StateChanged
+        {
+            add => _stateChanged.Add(value);
+            remove => _stateChanged.Remove(value);
+        }
         /// <summary>The session moved to another region.</summary>
         public event Action<SessionMove> Moved { add => _moved.Add(value); remove => _moved.Remove(value); }
         /// <summary>A watched player's score arrived or changed. Subscribe before you call a watch method.</summary>
-        public event Action<PlayerScore> PlayerChanged { add => _watchlist.Changed.Add(value); remove => _watchlist.Changed.Remove(value); }
+        public event Action<PlayerScore> PlayerChanged
+        {
+            add => _watchlist.Changed.Add(value);
+            remove => _watchlist.Changed.Remove(value);
+        }
         /// <summary>The score of the player with this user ID was deleted, or the player left the watched top 100.</summary>
-        public event Action<string> PlayerRemoved { add => _watchlist.Removed.Add(value); remove => _watchlist.Removed.Remove(value); }
-        /// <summary>The server rejected a score, for example because only game servers can write scores. It is not resent.</summary>
-        public event Action<GamemeshException> ScoreRejected { add => _scoreRejected.Add(value); remove => _scoreRejected.Remove(value); }
-        /// <summary>The player is in a match, possibly from before a restart. A new handler first receives <see cref="Match"/>.</summary>
+        public event Action<string> PlayerRemoved
+        {
+            add => _watchlist.Removed.Add(value);
+            remove => _watchlist.Removed.Remove(value);
+        }
+        /// <summary>
+        /// The server rejected a score, for example because only game servers can write scores. It is not resent.
+        /// </summary>
+        public event Action<GamemeshException> ScoreRejected
+        {
+            add => _scoreRejected.Add(value);
+            remove => _scoreRejected.Remove(value);
+        }
+        /// <summary>
+        /// The player is in a match, possibly from before a restart. A new handler first receives <see cref="Match"/>.
+        /// </summary>
         public event Action<GameMatch> MatchJoined { add => _tickets.Joined.Add(value); remove => _tickets.Joined.Remove(value); }
         /// <summary>The client has stopped and will not reconnect. <see cref="Dispose"/> does not raise this event.</summary>
         public event Action<SessionEndReason> Ended { add => _ended.Add(value); remove => _ended.Remove(value); }
@@ -66,7 +87,9 @@ namespace Gamemesh
         public string UserId { get; }
         /// <summary>The region that currently hosts the session.</summary>
         public string Region { get; private set; }
-        /// <summary>The match that the player is in. After a restart, it is null until <see cref="MatchJoined"/> is raised.</summary>
+        /// <summary>
+        /// The match that the player is in. After a restart, it is null until <see cref="MatchJoined"/> is raised.
+        /// </summary>
         public GameMatch? Match => _tickets.Joined.Value;
 
         internal string FeedPath => $"/game/sessions/{Id}/live?after={_version}";
@@ -77,16 +100,21 @@ namespace Gamemesh
         /// ticket is resumed. Canceling waits until a server has canceled the ticket, and returns the match if it has started.
         /// </summary>
         /// <exception cref="GamemeshException">The ticket timed out or was rejected, or the player has a cooldown.</exception>
-        public Task<GameMatch> PlayAsync(string queue, PlayOptions? options = null, CancellationToken cancellationToken = default) =>
+        public Task<GameMatch> PlayAsync(
+            string queue, PlayOptions? options = null, CancellationToken cancellationToken = default) =>
             RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), null, options, cancellationToken);
 
-        /// <summary>Creates a private match that friends can join with its code, or returns the one that the player is in.</summary>
-        public Task<GameMatch> CreateLobbyAsync(string queue, LobbyOptions? options = null, CancellationToken cancellationToken = default) =>
+        /// <summary>
+        /// Creates a private match that friends can join with its code, or returns the one that the player is in.
+        /// </summary>
+        public Task<GameMatch> CreateLobbyAsync(
+            string queue, LobbyOptions? options = null, CancellationToken cancellationToken = default) =>
             RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), "new", options, cancellationToken);
 
         /// <summary>Joins the private match that has this code. Case and hyphens are ignored.</summary>
         /// <exception cref="GamemeshException">The lobby does not exist, is full or is closed.</exception>
-        public Task<GameMatch> JoinLobbyAsync(string code, LobbyOptions? options = null, CancellationToken cancellationToken = default)
+        public Task<GameMatch> JoinLobbyAsync(
+            string code, LobbyOptions? options = null, CancellationToken cancellationToken = default)
         {
             Check.That(code is not (null or "new"), nameof(code), "be a lobby code");
             return RequestMatchAsync(null, code, options, cancellationToken);
@@ -189,7 +217,8 @@ namespace Gamemesh
             catch (Exception error) when (error is GamemeshException or OperationCanceledException) { /* Keep trying. */ }
         }
 
-        private Task<GameMatch> RequestMatchAsync(string? queue, string? lobby, TicketOptions? options, CancellationToken cancellation)
+        private Task<GameMatch> RequestMatchAsync(
+            string? queue, string? lobby, TicketOptions? options, CancellationToken cancellation)
         {
             var request = TicketRequest.Of(queue, lobby, options);
             return _context.RunAsync(() => _tickets.PlayAsync(request, cancellation));
@@ -243,7 +272,8 @@ namespace Gamemesh
 
         private void SendWatch()
         {
-            if (_watchlist.Selection is { } selection && !IsStopped) _outbox.Add("watch", () => selection.Message, selection.Players);
+            if (_watchlist.Selection is { } selection && !IsStopped)
+                _outbox.Add("watch", () => selection.Message, selection.Players);
         }
 
         private void EndWithStatus(Json state)

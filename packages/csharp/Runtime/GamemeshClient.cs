@@ -49,7 +49,9 @@ namespace Gamemesh
         /// Starts a session in the preferred or the nearest region, and opens its live connection. Retries create at most one
         /// session. If the player already has an active session, the server's <c>ACTIVE_SESSION_POLICY</c> determines the result.
         /// </summary>
-        /// <exception cref="GamemeshException">The server rejected the request, or no server responded within 30 seconds.</exception>
+        /// <exception cref="GamemeshException">
+        /// The server rejected the request, or no server responded within 30 seconds.
+        /// </exception>
         public Task<GameSession> StartAsync(string userId, string? region = null, CancellationToken cancellationToken = default)
         {
             Check.UserId(userId, nameof(userId));

@@ -11,7 +11,8 @@ namespace Gamemesh
         public GamemeshException(string code, string message, Exception? inner = null) : base(message, inner) => Code = code;
 
         internal GamemeshException(string url, TransportResponse response, Json problem)
-            : this(problem["code"].String ?? "unexpected_response", problem["detail"].String ?? $"{url} is not a Gamemesh server.") =>
+            : this(problem["code"].String ?? "unexpected_response",
+                problem["detail"].String ?? $"{url} is not a Gamemesh server.") =>
             (Status, RetryAfter, Problem) = (response.Status, response.RetryAfter ?? TimeSpan.Zero, problem);
 
         /// <summary>

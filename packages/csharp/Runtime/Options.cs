@@ -32,7 +32,9 @@ namespace Gamemesh
     /// <summary>Options for <see cref="GameSession.PlayAsync"/>.</summary>
     public sealed class PlayOptions : TicketOptions
     {
-        /// <summary>The user IDs of players who want to be on one team, including this player. All must pass the same list.</summary>
+        /// <summary>
+        /// The user IDs of players who want to be on one team, including this player. All must pass the same list.
+        /// </summary>
         public IReadOnlyList<string>? Party { get; set; }
     }
 

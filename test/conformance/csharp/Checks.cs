@@ -79,7 +79,9 @@ internal static class Checks
         return isOnMain;
     }
 
-    /// <summary>Blocks the main thread while 1,000 scores and states arrive, and until the client has sent two more pings.</summary>
+    /// <summary>
+    /// Blocks the main thread while 1,000 scores and states arrive, and until the client has sent two more pings.
+    /// </summary>
     private static async Task<object> Blocked()
     {
         var session = await Start();
@@ -261,7 +263,8 @@ internal sealed class ScriptedServer : ITransport, IWebSocket
         return Received.Writer.WriteAsync(json, cancellationToken).AsTask();
     }
 
-    public async Task<string?> ReceiveAsync(CancellationToken cancellationToken) => await _outgoing.Reader.ReadAsync(cancellationToken);
+    public async Task<string?> ReceiveAsync(CancellationToken cancellationToken) =>
+        await _outgoing.Reader.ReadAsync(cancellationToken);
 
     public Task CloseAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -59,7 +59,9 @@ namespace Gamemesh.Internal
             Dispatch(Trigger.ScoreHandled);
         }
 
-        /// <summary>Switches to a server in the session's region. The current socket stays open until the new one is ready.</summary>
+        /// <summary>
+        /// Switches to a server in the session's region. The current socket stays open until the new one is ready.
+        /// </summary>
         public void MoveToRegion()
         {
             if (_state != State.Live || RegionServer is not { } server) return;
@@ -83,7 +85,9 @@ namespace Gamemesh.Internal
 
         public void HandlePingOverdue(double sinceMs) => Dispatch(Trigger.PingOverdue, sinceMs: sinceMs);
 
-        /// <summary>An attempt succeeds with its first message. A trial succeeds only when its server shows that it can write.</summary>
+        /// <summary>
+        /// An attempt succeeds with its first message. A trial succeeds only when its server shows that it can write.
+        /// </summary>
         public void HandleMessage(Link link, Json message)
         {
             link.Inbox.Enqueue(message);

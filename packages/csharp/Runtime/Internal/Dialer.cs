@@ -33,7 +33,9 @@ namespace Gamemesh.Internal
 
         public void Retry(double extraDelayMs) => _next.Set(Time.BackoffMs(Failures++) + extraDelayMs, TryNext);
 
-        /// <summary>Takes a link that has succeeded out of the search, and marks the servers that it overtook as failed.</summary>
+        /// <summary>
+        /// Takes a link that has succeeded out of the search, and marks the servers that it overtook as failed.
+        /// </summary>
         public void Accept(Link winner)
         {
             foreach (var link in Attempts.TakeWhile(link => link != winner)) link.Server.MarkFailed();

@@ -70,7 +70,8 @@ namespace Gamemesh.Internal
                 {
                     if (ReadValue(depth + 1) is not { } item) return false;
                     if (!parent.IsObject) parent._items!.Add(item);
-                    else if (item.String is { } key && Skip(":") && ReadValue(depth + 1) is { } field) parent._fields![key] = field;
+                    else if (item.String is { } key && Skip(":") && ReadValue(depth + 1) is { } field)
+                        parent._fields![key] = field;
                     else return false;
                 } while (Skip(","));
                 return Skip(end);

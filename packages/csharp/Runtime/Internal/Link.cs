@@ -10,14 +10,17 @@ namespace Gamemesh.Internal
     /// <summary>One WebSocket, with its timeouts, pings and token renewals. A link never reconnects.</summary>
     internal sealed class Link
     {
-        /// <summary>Stand-ins for a close code: the connection broke, the server was silent, or the client itself failed.</summary>
+        /// <summary>
+        /// Stand-ins for a close code: the connection broke, the server was silent, or the client itself failed.
+        /// </summary>
         public const int Abnormal = 1006, TimedOut = -1, LocalFailure = 0;
         public const int Unauthorized = 4401;
         /// <summary>The client counts ticks instead of elapsed time, so that time in sleep mode does not count.</summary>
         private const int PingAfterTicks = 3;
         /// <summary>A second, short timer lets a process that was suspended read the pong before it gives up.</summary>
         private const int PongGraceMs = 250;
-        private const int SilentSocketMs = 3_000, AdmissionTimeoutMs = 6_000, MinRenewalIntervalMs = 5_000, CloseTimeoutMs = 1_000;
+        private const int SilentSocketMs = 3_000, AdmissionTimeoutMs = 6_000;
+        private const int MinRenewalIntervalMs = 5_000, CloseTimeoutMs = 1_000;
 
         private readonly Servers _servers;
         private readonly CancellationTokenSource _abort = new();
@@ -43,13 +46,16 @@ namespace Gamemesh.Internal
         public Server Server { get; }
         /// <summary>The messages that wait until this link becomes the current socket.</summary>
         public Queue<Json> Inbox { get; } = new();
-        /// <summary>True once the link has been the current socket during a tick. If it drops sooner, the client backs off.</summary>
+        /// <summary>
+        /// True once the link has been the current socket during a tick. If it drops sooner, the client backs off.
+        /// </summary>
         public bool IsStable { get; private set; }
         /// <summary>True while a server that is up has not admitted this link, because it is waiting for the store.</summary>
         public bool IsQueued => _isServerUp && Inbox.Count == 0;
         private string Nearest => string.Join(",", _servers.Measured.Select(server => server.Region));
 
-        public void Send(string message) => _lastWrite = WriteAsync(_lastWrite, timedOut => _socket!.SendAsync(message, timedOut));
+        public void Send(string message) =>
+            _lastWrite = WriteAsync(_lastWrite, timedOut => _socket!.SendAsync(message, timedOut));
 
         /// <summary>Records that the link works, which cancels the timeout of the connection attempt or the ping.</summary>
         public void Confirm()

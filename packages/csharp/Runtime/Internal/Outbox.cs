@@ -5,7 +5,9 @@ using System.Text;
 
 namespace Gamemesh.Internal
 {
-    /// <summary>Throttles messages to stay within the server's rate limit. Only the latest message of each type is sent.</summary>
+    /// <summary>
+    /// Throttles messages to stay within the server's rate limit. Only the latest message of each type is sent.
+    /// </summary>
     internal sealed class Outbox
     {
         /// <summary>The client uses 20 of the player's 50 rate limit units per second, with a burst of 25.</summary>
@@ -34,7 +36,8 @@ namespace Gamemesh.Internal
             foreach (var (build, players) in _queuedByType.Values)
             {
                 if (build() is not { } message || !_connection.Send(message)) continue;
-                var units = 1 + Encoding.UTF8.GetByteCount(message) / BytesPerUnit + (players + PlayersPerUnit - 1) / PlayersPerUnit;
+                var units = 1 + Encoding.UTF8.GetByteCount(message) / BytesPerUnit
+                    + (players + PlayersPerUnit - 1) / PlayersPerUnit;
                 _refilledAtMs += units * MsPerUnit;
                 _nextFlushMs += MinMsPerMessage;
             }

@@ -75,7 +75,8 @@ namespace Gamemesh.Internal
             var hasIndirectRegion = Regions.Any(region => region.Url == null && region.Latency == null);
             int Tier(Server server) => server.Region == null ? (needsMain ? 1 : hasIndirectRegion ? 2 : 3)
                 : server.Region == preferred ? 0 : _listed.ContainsKey(server.Region) ? 2 : 4;
-            return _servers.OrderBy(s => s.HasFailed).ThenBy(Tier).ThenBy(s => s.LatencyMs > 0 ? s.LatencyMs : Time.Forever).ToList();
+            return _servers.OrderBy(s => s.HasFailed).ThenBy(Tier)
+                .ThenBy(s => s.LatencyMs > 0 ? s.LatencyMs : Time.Forever).ToList();
         }
 
         /// <summary>Sends a request that does not use the store.</summary>
@@ -89,7 +90,9 @@ namespace Gamemesh.Internal
         public Task RefreshAsync() =>
             Time.NowMs - _measuredAtMs < MemoryMs ? _refresh : _refresh = Time.WaitAsync(MeasureAsync(), MaxMeasurementWaitMs);
 
-        /// <summary>Keeps the lower of two new samples, because one delayed response could keep a player out of every match.</summary>
+        /// <summary>
+        /// Keeps the lower of two new samples, because one delayed response could keep a player out of every match.
+        /// </summary>
         public Task ConfirmLatenciesAsync()
         {
             var outdated = _servers.FindAll(s =>

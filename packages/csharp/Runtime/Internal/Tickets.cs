@@ -7,8 +7,11 @@ using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
-    /// <summary>A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), or the code of a lobby to join.</summary>
-    internal sealed record TicketRequest(string? Queue, string? Lobby, int? Team, int? Skill, string? Pool, string[]? Party, Json? Data)
+    /// <summary>
+    /// A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), or the code of a lobby to join.
+    /// </summary>
+    internal sealed record TicketRequest(
+        string? Queue, string? Lobby, int? Team, int? Skill, string? Pool, string[]? Party, Json? Data)
     {
         public static TicketRequest Of(string? queue, string? lobby, TicketOptions? options)
         {
@@ -21,7 +24,9 @@ namespace Gamemesh.Internal
         public string Body(long number, Json latencies) => Json.Write(("queue", Queue), ("lobby", Lobby), ("team", Team),
             ("skill", Skill), ("pool", Pool), ("party", Party), ("data", Data), ("latencies_ms", latencies), ("number", number));
 
-        /// <summary>True if the ticket may fulfill this request. Only the server knows which lobby a waiting ticket is for.</summary>
+        /// <summary>
+        /// True if the ticket may fulfill this request. Only the server knows which lobby a waiting ticket is for.
+        /// </summary>
         public bool MayBeFulfilledBy(Json ticket)
         {
             var (match, isOwn) = (ticket["match"], ticket.Exists && !ticket["from_backend"].IsTrue);
@@ -96,7 +101,8 @@ namespace Gamemesh.Internal
             static (long, long) Version(Json snapshot) => (snapshot["version"].Long, snapshot["match"]["version"].Long);
             if (!ticket.IsObject || Version(ticket).CompareTo(Version(_ticket)) < 0) return;
             // A player who rejoins gets a new GameMatch, because the previous one has raised Ended.
-            var isSameMatch = _match != null && ticket["number"].Long == Number && _match.Id == ticket["match"]["match_id"].String;
+            var isSameMatch = _match != null && ticket["number"].Long == Number
+                && _match.Id == ticket["match"]["match_id"].String;
             _ticket = ticket;
             if (isSameMatch) _match!.Apply(ticket["match"]);
             else ReplaceMatch();
@@ -108,19 +114,24 @@ namespace Gamemesh.Internal
         {
             await Task.WhenAny(previous);
             var number = await OpenTicketAsync(request, cancellation);
-            while (Number == number && Status == "waiting" && !cancellation.IsCancellationRequested) await _changed.WaitAsync(cancellation);
+            while (Number == number && Status == "waiting" && !cancellation.IsCancellationRequested)
+                await _changed.WaitAsync(cancellation);
             if (cancellation.IsCancellationRequested) await DeleteAsync(number);
             if (Number == number && _match != null) return _match;
             cancellation.ThrowIfCancellationRequested();
             throw (Number == number ? Status : null) switch
             {
-                "timed_out" => new GamemeshException("ticket_timed_out", "No match was found in time. Call PlayAsync to try again."),
-                "rejected" => new("ticket_rejected", "The allocator or the rules rejected the match. Check the pool and the data."),
+                "timed_out" => new GamemeshException("ticket_timed_out",
+                    "No match was found in time. Call PlayAsync to try again."),
+                "rejected" => new("ticket_rejected",
+                    "The allocator or the rules rejected the match. Check the pool and the data."),
                 _ => new("ticket_canceled", "Another device or an operator canceled the ticket."),
             };
         }
 
-        /// <summary>Creates or resumes a ticket, and returns its number. After a cancellation, that ticket may not exist.</summary>
+        /// <summary>
+        /// Creates or resumes a ticket, and returns its number. After a cancellation, that ticket may not exist.
+        /// </summary>
         private async Task<long> OpenTicketAsync(TicketRequest request, CancellationToken cancellation)
         {
             var measuring = _api.Servers.ConfirmLatenciesAsync();
@@ -164,9 +175,10 @@ namespace Gamemesh.Internal
 
         private async Task<Json> SendAsync(string method, CancellationToken cancellation, string query = "", string? body = null)
         {
+            var path = $"/game/players/{Uri.EscapeDataString(_userId)}/ticket{query}";
             try
             {
-                Apply(await _api.SendAsync(new(method, $"/game/players/{Uri.EscapeDataString(_userId)}/ticket{query}", body), cancellation));
+                Apply(await _api.SendAsync(new(method, path, body), cancellation));
                 return _ticket;
             }
             catch (GamemeshException error)

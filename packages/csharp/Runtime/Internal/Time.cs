@@ -38,7 +38,8 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>Waits for the task, and ignores its failure.</summary>
-        public static Task SettleAsync(Task task, CancellationToken cancellation = default) => WaitAsync(task, Forever, cancellation);
+        public static Task SettleAsync(Task task, CancellationToken cancellation = default) =>
+            WaitAsync(task, Forever, cancellation);
 
         /// <summary>Stops waiting on cancellation, even if the task ignores the token.</summary>
         public static async Task<T> OrCanceled<T>(this Task<T> task, CancellationToken cancellation) =>
