@@ -31,6 +31,7 @@ const PROJECTS = [
   { name: 'own-cluster', pattern: 'cassandra/own-cluster/', setup: 'check-own-cluster.ts' },
   { name: 'cassandra', pattern: 'cassandra/', setup: 'start-cassandra.ts' },
   { name: 'compose', pattern: String.raw`deploy/compose\.deep\.`, setup: 'check-compose.ts' },
+  { name: 'conformance', pattern: `conformance/.*${DEEP}`, setup: 'build-drivers.ts' },
   { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
   {
     name: 'unit',
@@ -49,7 +50,12 @@ function createConfig(ignored, extraWorkers) {
     maxWorkers: availableParallelism() + extraWorkers,
     globalTeardown: `${SUPPORT}/global-teardown.ts`,
     testSequencer: `${SUPPORT}/sequencer.js`,
-    reporters: ['default', `${SUPPORT}/count-reporter.ts`, `${SUPPORT}/hang-reporter.ts`],
+    reporters: [
+      'default',
+      '<rootDir>/test/conformance/table-reporter.ts',
+      `${SUPPORT}/count-reporter.ts`,
+      `${SUPPORT}/hang-reporter.ts`,
+    ],
     projects: PROJECTS.map(({ name, pattern, setup, phase = 'main', setupFiles = [] }, index) => ({
       displayName: name,
       rootDir: import.meta.dirname,

@@ -1,11 +1,8 @@
-// Tests the game client against real servers, over connections with injected faults.
+// Tests the TypeScript client against real servers. The scenarios that apply to every client are in test/conformance.
 import { execFile } from 'node:child_process'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import { mock } from 'node:test'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
@@ -58,39 +55,7 @@ async function bothRegions(): Promise<void> {
     })
 }
 
-const otherThan = (region: string) => (region === 'eu' ? 'us' : 'eu')
-
 describe('the client', () => {
-  it.each<[string, () => void]>([
-    ['drops', () => lines.drop()],
-    ['is cut in the middle of a message', () => lines.cutNextFrame()],
-  ])('[CLIENT-2] reconnects and saves the pending score when the connection %s', async (_what, damage) => {
-    const { session, events, waitForEvent } = await play('ann')
-    damage()
-    for (const score of [1, 2, 3]) session.score(score, { team: 'red' })
-    await waitForEvent('reconnecting')
-    session.score(4)
-    await session.saved()
-    expect(await stored('ann')).toMatchObject({ score: 4, metadata: { team: 'red' } })
-    expect(events).toEqual(['live', 'reconnecting', 'live'])
-  })
-
-  it('[CLIENT-2] reconnects when the connection dies silently', async () => {
-    enableMockTimers({ apis: ['setInterval'] })
-    try {
-      const { session, events, waitForEvent } = await play('ben')
-      lines.silence()
-      session.score(5)
-      mock.timers.tick(60_000)
-      await waitForEvent('reconnecting')
-      await session.saved()
-      expect(await stored('ben')).toMatchObject({ score: 5 })
-      expect(events).toEqual(['live', 'reconnecting', 'live'])
-    } finally {
-      mock.timers.reset()
-    }
-  })
-
   it('[CLIENT-2] does not lose data on a slow connection', async () => {
     lines.delay(300)
     const { session, events } = await play('cat')
@@ -102,40 +67,6 @@ describe('the client', () => {
 })
 
 describe('a player', () => {
-  it('[CLIENT-1, CLIENT-3] continues in another region with the full score when their region is killed', async () => {
-    const { session, events, waitForEvent } = await play('dan')
-    const from = session.region
-    const to = otherThan(from)
-    let pausedMs = 0
-    session.on('moved', (move) => (pausedMs = move.pausedMs))
-    let score = 0
-    const playing = setInterval(() => session.score(++score), 10)
-    cluster.kill(from)
-    await waitForEvent(`${from} -> ${to}`)
-    // This must resolve even though new scores keep arriving.
-    await session.saved()
-    clearInterval(playing)
-    cluster.release(from)
-    await session.saved()
-    expect(await stored('dan')).toMatchObject({ score })
-    expect(events).toEqual(['live', 'reconnecting', 'live', `${from} -> ${to}`])
-    expect(pausedMs).toBeGreaterThan(0)
-    expect(session.region).toBe(to)
-  })
-
-  it('[CLIENT-3] moves without interruption when their region is drained', async () => {
-    await bothRegions()
-    const { session, events, waitForEvent } = await play('eve')
-    const from = session.region
-    const drain = `${cluster.url}/api/regions/${from}/drain`
-    await fetch(drain, { method: 'POST' })
-    await waitForEvent(`${from} -> ${otherThan(from)}`)
-    session.score(6)
-    await session.saved()
-    await fetch(drain, { method: 'DELETE' })
-    expect(events).toEqual(['live', `${from} -> ${otherThan(from)}`])
-  })
-
   it('[CLIENT-2] continues on another server when their region is restarted', async () => {
     await bothRegions()
     const { session, waitForEvent } = await play('ida')
@@ -181,17 +112,6 @@ describe('a page', () => {
 })
 
 describe('ending a session', () => {
-  it('[CLIENT-7] notifies every connected client after the last score', async () => {
-    const { session, events } = await play('gus')
-    session.score(7)
-    await session.exit()
-    expect(await stored('gus')).toMatchObject({ score: 7 })
-    expect(events).toEqual(['live', 'exited'])
-    await expect(session.exit()).resolves.toBeUndefined()
-    session.score(8)
-    expect(await session.saved()).toBe(false)
-  })
-
   it.each(['exit', 'disconnect'])('[CLIENT-7] with %s() lets the process exit', async (leave) => {
     const output = await run(`
       session.score(9)
@@ -208,33 +128,6 @@ describe('a game', () => {
 
   // A client that starts while its region restarts would connect to another server.
   beforeAll(bothRegions)
-
-  it('[CLIENT-7, CLIENT-10] stays connected after passing invalid arguments, and can exit even after disconnect()', async () => {
-    const { session, events } = await play('jan')
-    session.score(1, { team: 'red' })
-    expect(() => session.watch([''])).toThrow('players[0] must')
-    expect(() => session.score(2, { text: 'x'.repeat(5_000) })).toThrow('metadata must')
-    expect(await session.saved()).toBe(true)
-    expect(await stored('jan')).toMatchObject({ score: 1, metadata: { team: 'red' } })
-    expect(events).toEqual(['live'])
-    session.disconnect()
-    await session.exit()
-    const response = await fetch(`${cluster.url}/game/sessions/${session.id}`)
-    expect(await response.json()).toMatchObject({ status: 'exited' })
-  })
-
-  it('[CLIENT-11] stays connected when it calls score() and watch() in every frame', async () => {
-    const { session, events } = await play('kim')
-    const metadata = { text: '€'.repeat(4_000) }
-    for (let frame = 1; frame <= 120; frame++) {
-      session.watch(hundredPlayers(frame))
-      session.score(frame, metadata)
-      await sleep(16)
-    }
-    await session.saved()
-    expect(await stored('kim')).toMatchObject({ score: 120, metadata })
-    expect(events).toEqual(['live'])
-  })
 
   it('[CLIENT-11] reconnects without losing data when another socket exhausts the rate limit', async () => {
     const { session, events } = await play('max')
@@ -254,15 +147,6 @@ describe('a game', () => {
     expect(await session.saved()).toBe(true)
     expect(await stored('max')).toMatchObject({ score: 11 })
     expect(events).toEqual(['live', 'reconnecting', 'live'])
-  })
-
-  it('[CLIENT-12] stops when 8 newer sockets replace it, and can still exit', async () => {
-    const { session, events, waitForEvent } = await play('ned')
-    const tabs = Array.from({ length: 8 }, () => new FeedClient(serverOf(session), session.id))
-    await waitForEvent('replaced')
-    await session.exit()
-    for (const tab of tabs) expect(await tab.ended).toMatch(/^1000 /)
-    expect(events).toEqual(['live', 'replaced'])
   })
 
   it('fails immediately without starting a session if there is no global WebSocket, as on Node 20', async () => {
@@ -304,20 +188,5 @@ describe('a rejected request', () => {
     expect(rejection).toBeInstanceOf(GamemeshError)
     expect(rejection).toMatchObject({ status: 404, code: 'not_found', requestId: expect.any(String) })
     expect(lines.count).toBeLessThanOrEqual(connections + 1)
-  })
-})
-
-describe('two devices in one session', () => {
-  it('[PLAYER-4] the last score wins, even if it comes from the device with the slower clock', async () => {
-    const { session } = await play('two-devices')
-    const otherDevice = new FeedClient(cluster.url, session.id)
-    await otherDevice.next('session')
-    otherDevice.sendJson({ type: 'score', score: 1, write: Date.now() + 3_600_000 })
-    await otherDevice.next('saved')
-    otherDevice.socket.close()
-    session.score(999, { sword: 'epic' })
-    expect(await session.saved()).toBe(true)
-    const response = await fetch(`${cluster.url}/game/players/two-devices`)
-    expect(await response.json()).toMatchObject({ score: 999, metadata: { sword: 'epic' } })
   })
 })

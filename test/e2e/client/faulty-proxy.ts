@@ -5,6 +5,24 @@ import { freePorts } from '../../support/ports.ts'
 
 /** The first byte of a WebSocket text frame from a server. */
 const TEXT_FRAME = 0x81
+const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
+
+/** An HTTP request or a WebSocket handshake. */
+export interface ProxiedRequest {
+  /** The offset of the server's port from the first port. */
+  readonly server: number
+  /** Includes the query. */
+  readonly path: string
+  /** The value of `performance.now()` when the request arrived. */
+  readonly atMs: number
+}
+
+interface LostResponse {
+  readonly pathEnd: string
+  readonly meanwhile: () => unknown
+}
+
+const isHandshake = ({ path }: ProxiedRequest) => /\/live(\?|$)/.test(path)
 
 /**
  * A fault-injecting proxy for consecutive local ports. It rewrites the URLs that servers advertise, so that clients
@@ -17,7 +35,11 @@ export class FaultyProxy {
   readonly #sockets = new Set<Socket>()
   /** The connections that carry WebSockets. */
   readonly #feeds = new Set<Socket>()
-  #delayMs = 0
+  readonly #log: ProxiedRequest[] = []
+  /** The delay of each server. */
+  readonly #delaysMs: number[] = []
+  #socketLifetimeMs: number | undefined
+  #nextLoss: LostResponse | undefined
   #cutsNextFrame = false
   /** How many connections were made. */
   count = 0
@@ -30,7 +52,7 @@ export class FaultyProxy {
   static async open(target: number, count: number): Promise<FaultyProxy> {
     const lines = new FaultyProxy(await freePorts(count), target)
     for (let index = 0; index < count; index++) {
-      const server = createServer((client) => lines.#join(client, target + index))
+      const server = createServer((client) => lines.#join(client, index))
       lines.#servers.push(server.listen(lines.#port + index, '127.0.0.1'))
       await once(server, 'listening')
     }
@@ -56,8 +78,29 @@ export class FaultyProxy {
     this.#cutsNextFrame = true
   }
 
-  delay(ms: number): void {
-    this.#delayMs = ms
+  /** Delays the data in each direction, for one server or for all of them. */
+  delay(ms: number, server?: number): void {
+    for (const index of server === undefined ? this.#servers.keys() : [server]) this.#delaysMs[index] = ms
+  }
+
+  /** Closes each WebSocket this long after its next message from the server. Undefined ends the fault. */
+  closeSocketsAfter(ms: number | undefined): void {
+    this.#socketLifetimeMs = ms
+  }
+
+  /** The server handles the next request whose path ends in `pathEnd`. Then `meanwhile` runs, and the response is lost. */
+  loseResponse(pathEnd: string, meanwhile: () => unknown = () => {}): void {
+    this.#nextLoss = { pathEnd, meanwhile }
+  }
+
+  /** Returns the WebSocket handshakes since a time from `performance.now()`. */
+  sockets(sinceMs = 0): ProxiedRequest[] {
+    return this.#log.filter((request) => request.atMs >= sinceMs && isHandshake(request))
+  }
+
+  /** Returns the other HTTP requests since a time from `performance.now()`. */
+  requests(sinceMs = 0): ProxiedRequest[] {
+    return this.#log.filter((request) => request.atMs >= sinceMs && !isHandshake(request))
   }
 
   close(): void {
@@ -65,22 +108,39 @@ export class FaultyProxy {
     for (const server of this.#servers) server.close()
   }
 
-  #join(client: Socket, port: number): void {
+  #join(client: Socket, index: number): void {
     this.count += 1
-    const server = connect(port, '127.0.0.1')
-    this.#forward(client, server, (data) => data)
-    this.#forward(server, client, (data) => this.#rewritePorts(data))
+    const server = connect({ port: this.#target + index, host: '127.0.0.1', noDelay: true })
+    client.setNoDelay().on('data', (data: Buffer) => {
+      const [, path] = REQUEST_LINE.exec(data.toString('latin1')) ?? []
+      if (path === undefined) return
+      const request = { server: index, path, atMs: performance.now() }
+      this.#log.push(request)
+      if (isHandshake(request)) this.#feeds.add(client).add(server)
+      if (this.#nextLoss && path.endsWith(this.#nextLoss.pathEnd)) this.#lose(client, server, this.#nextLoss)
+    })
+    this.#forward(client, server, index, (data) => data)
+    this.#forward(server, client, index, (data) => this.#rewritePorts(data))
   }
 
-  #forward(from: Socket, to: Socket, change: (data: Buffer) => Buffer): void {
+  #lose(client: Socket, server: Socket, { meanwhile }: LostResponse): void {
+    this.#nextLoss = undefined
+    // Some HTTP libraries resend a request on their own unless a part of the response has arrived.
+    const cut = () => client.end('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{')
+    server.removeAllListeners('data').once('data', () => void Promise.try(meanwhile).then(cut, cut))
+  }
+
+  #forward(from: Socket, to: Socket, index: number, change: (data: Buffer) => Buffer): void {
     this.#sockets.add(from)
     let before = Promise.resolve()
     from.on('data', (data: Buffer) => {
       const isMessage = data[0] === TEXT_FRAME
-      if (isMessage) this.#feeds.add(from).add(to)
+      if (isMessage && this.#socketLifetimeMs !== undefined)
+        setTimeout(() => from.destroy(), this.#socketLifetimeMs).unref()
       const cuts = this.#cutsNextFrame && isMessage
       if (cuts) this.#cutsNextFrame = false
-      const delay = this.#delayMs > 0 && sleep(this.#delayMs, true, { ref: false })
+      const delayMs = this.#delaysMs[index] ?? 0
+      const delay = delayMs > 0 && sleep(delayMs, true, { ref: false })
       before = before.then(async () => {
         await delay
         if (cuts) to.end(data.subarray(0, data.length / 2))

@@ -1,0 +1,132 @@
+import { spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** Exceeds the 30 s for which a client retries a request. Only a failing scenario waits this long. */
+const WAIT_MS = 45_000
+const POLL_MS = 10
+const TRANSCRIPT_LINES = 40
+const TRANSCRIPT_COLUMNS = 200
+
+export type Fields = Readonly<Record<string, unknown>>
+
+interface Results {
+  connect: { regions: string[] }
+  start: { session_id: string; region: string }
+  play: { match_id: string; code?: string; teams: string[][] }
+  create_lobby: Results['play']
+  join_lobby: Results['play']
+}
+
+type Result<Call> = Call extends keyof Results ? Results[Call] : unknown
+
+interface Response {
+  readonly result?: unknown
+  readonly error?: { readonly code: string; readonly message: string }
+}
+
+/** A running driver, which is one player's game. */
+export class DriverProcess implements AsyncDisposable {
+  /** The ID of the latest command. */
+  lastId = 0
+  readonly #child
+  readonly #closed: Promise<unknown>
+  readonly #responses = new Map<unknown, Response>()
+  readonly #events: Fields[] = []
+  readonly #transcript: string[] = []
+  #hasExited = false
+
+  constructor([program = '', ...args]: readonly string[]) {
+    const child = (this.#child = spawn(program, args))
+    this.#closed = new Promise((resolve) => child.once('close', resolve)).then(() => (this.#hasExited = true))
+    child.on('error', ({ message }) => this.#transcript.push(`! ${message}`))
+    // A driver that has exited fails the next wait.
+    child.stdin.on('error', () => {})
+    createInterface({ input: child.stdout }).on('line', (line) => this.#receive(line))
+    createInterface({ input: child.stderr }).on('line', (line) => this.#transcript.push(`! ${line}`))
+  }
+
+  /** The last lines that the driver read and wrote. */
+  get transcript(): string {
+    const lines = this.#transcript.slice(-TRANSCRIPT_LINES)
+    return lines.map((line) => line.slice(0, TRANSCRIPT_COLUMNS)).join('\n')
+  }
+
+  /** The connection's history, such as `['live', 'reconnecting', 'live', 'eu -> us', 'exited']`. */
+  get history(): unknown[] {
+    return this.#events.flatMap(({ event, now, from, to, why }) => {
+      if (event === 'moved') return [[from, to].join(' -> ')]
+      return event === 'state' ? [now] : event === 'ended' ? [why] : []
+    })
+  }
+
+  /** Sends a command. If the command fails, the promise rejects with an error that has the client's `code`. */
+  call<Call extends string>(call: Call, fields: Fields = {}): Promise<Result<Call>> {
+    const id = ++this.lastId
+    const line = JSON.stringify({ id, call, ...fields })
+    this.#transcript.push(`> ${line}`)
+    this.#child.stdin.write(`${line}\n`)
+    const outcome = this.waitFor(`a response to ${call}`, () => this.#responses.get(id)).then(
+      ({ result, error }) => {
+        if (error) throw Object.assign(new Error(error.message), { code: error.code })
+        return result as Result<Call>
+      },
+    )
+    // A scenario can await the outcome later, or fail before it does.
+    outcome.catch(() => {})
+    return outcome
+  }
+
+  /** Sets a score, and resolves to the result of `saved`. */
+  async save(score: number, metadata?: object): Promise<unknown> {
+    await this.call('score', { score, metadata })
+    return this.call('saved')
+  }
+
+  /** Returns the events of one kind so far, without their `event` field. */
+  events(kind: string): Fields[] {
+    return this.#events.flatMap(({ event, ...fields }) => (event === kind ? [fields] : []))
+  }
+
+  /** Resolves to the first matching event, which may have arrived before this call. */
+  event(kind: string, matches: (event: Fields) => boolean = () => true): Promise<Fields> {
+    return this.waitFor(`a matching ${kind} event`, () => this.events(kind).find(matches))
+  }
+
+  /** Polls until `read` returns a truthy value. */
+  async waitFor<T>(what: string, read: () => T | undefined | false): Promise<T> {
+    const deadlineMs = performance.now() + WAIT_MS
+    for (;;) {
+      const value = read()
+      if (value) return value
+      if (this.#hasExited) throw new Error(`The driver exited while the suite waited for ${what}.`)
+      if (performance.now() > deadlineMs) throw new Error(`Waited ${WAIT_MS} ms for ${what}.`)
+      await sleep(POLL_MS)
+    }
+  }
+
+  /** Ends the process as a crash would. */
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL')
+    // If the command is a wrapper script, the driver itself exits when its input closes.
+    this.#child.stdin.destroy()
+    await this.#closed
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.kill()
+  }
+
+  #receive(line: string): void {
+    this.#transcript.push(`< ${line}`)
+    let message: Fields
+    try {
+      message = Object.fromEntries(Object.entries(JSON.parse(line)).filter(([, value]) => value !== null))
+    } catch {
+      // Game engines print their own messages to standard output.
+      return
+    }
+    if ('event' in message) this.#events.push(message)
+    else this.#responses.set(message['id'], message)
+  }
+}
