@@ -28,12 +28,16 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 8.0.x
       # If Docker is running, .ci/run would repeat the compose job within its own time limit.
       - name: Stop Docker
         run: sudo systemctl stop docker.socket docker.service
       # The storage tests need root to mount a tmpfs and to attach strace to a running server. With CI set, they
       # fail instead of being skipped. Root also lets .ci/provide-tools install what the runner lacks.
-      - run: sudo .ci/run
+      # sudo resets PATH, which would hide the .NET SDK.
+      - run: sudo env "PATH=$PATH" .ci/run
 
   compose:
     runs-on: ubuntu-24.04
