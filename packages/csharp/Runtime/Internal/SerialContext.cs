@@ -1,6 +1,6 @@
 #nullable enable
 using System;
-using System.Runtime.ExceptionServices;
+using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -12,24 +12,41 @@ namespace Gamemesh.Internal
     /// </summary>
     internal sealed class SerialContext : SynchronizationContext
     {
-        private readonly TaskScheduler _scheduler;
+        /// <summary>
+        /// The first callback is running or about to run. A task scheduler could replace this queue, but it turns Mono's
+        /// thread aborts at shutdown into fatal exceptions.
+        /// </summary>
+        private readonly Queue<Action> _queue;
 
-        public SerialContext(TaskScheduler? scheduler = null) =>
-            _scheduler = scheduler ?? new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
+        public SerialContext(Queue<Action>? queue = null) => _queue = queue ?? new();
 
-        public override void Post(SendOrPostCallback callback, object? state) =>
-            Task.Factory.StartNew(() => Invoke(callback, state), default, TaskCreationOptions.HideScheduler, _scheduler);
+        public override void Post(SendOrPostCallback callback, object? state)
+        {
+            lock (_queue)
+            {
+                _queue.Enqueue(() => callback(state));
+                if (_queue.Count == 1) ScheduleFirst();
+            }
+        }
 
-        public override SynchronizationContext CreateCopy() => new SerialContext(_scheduler);
+        public override SynchronizationContext CreateCopy() => new SerialContext(_queue);
 
-        private void Invoke(SendOrPostCallback callback, object? state)
+        private void ScheduleFirst() => ThreadPool.UnsafeQueueUserWorkItem(first => Run((Action)first!), _queue.Peek());
+
+        private void Run(Action callback)
         {
             // With a new instance for each callback, completing a task does not run another callback's continuations inline.
             SetSynchronizationContext(CreateCopy());
-            try { callback(state); }
-            // The task would swallow the exception. Report it as unhandled, as a timer does.
-            catch (Exception error) { ThreadPool.QueueUserWorkItem(_ => ExceptionDispatchInfo.Capture(error).Throw()); }
-            finally { SetSynchronizationContext(null); }
+            try { callback(); }
+            finally
+            {
+                SetSynchronizationContext(null);
+                lock (_queue)
+                {
+                    _queue.Dequeue();
+                    if (_queue.Count > 0) ScheduleFirst();
+                }
+            }
         }
     }
 
