@@ -185,7 +185,7 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
       ),
     ]
   const findings = [ok(`${server} is reachable`)]
-  const skewMs = Math.abs(Date.parse(serverInfo.date) - Date.now())
+  const { skewMs } = serverInfo
   if (skewMs > CLOCK_TOLERANCE_MS)
     findings.push(
       failure(
@@ -211,7 +211,7 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
 }
 
 interface ServerInfo {
-  readonly date: string
+  readonly skewMs: number
   readonly version: string
 }
 
@@ -221,14 +221,17 @@ interface ServerDocument {
   readonly detail?: string
 }
 
-/** Returns the server's time and version, or an error message. */
+/** Returns the server's clock skew and version, or an error message. */
 async function fetchServerInfo(url: string): Promise<ServerInfo | string> {
   try {
+    const sentAtMs = Date.now()
     const response = await fetch(`${url}/openapi.json`, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) })
+    // Any time between the request and the response is correct, so a slow response does not count as skew.
+    const serverMs = Date.parse(response.headers.get('date') ?? '')
+    const skewMs = Math.max(0, sentAtMs - serverMs, serverMs - Date.now())
     const document: ServerDocument | null = await response.json().catch(() => null)
     const serverVersion = document?.info?.version
-    if (serverVersion !== undefined)
-      return { date: response.headers.get('date') ?? '', version: serverVersion }
+    if (serverVersion !== undefined) return { skewMs, version: serverVersion }
     return document?.detail ?? `another program is using the port (status ${response.status})`
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error

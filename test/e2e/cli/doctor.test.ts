@@ -104,3 +104,25 @@ it("[CLI-21] doctor detects another program on a server's port", async () => {
   expect(checked.stdout).toMatch(/^ok +us at \S+ is reachable/m)
   expect(ofRegion.stdout).toMatch(/^error +the main server at \S+ is unreachable: another program/m)
 })
+
+it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response for one', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const own = cleanup.adopt(await startCluster(), (started) => started.close())
+  const standIns = [
+    { region: 'eu', port: own.port + 1, skewMs: 0, delayMs: 2_100 },
+    { region: 'us', port: own.port + 2, skewMs: -3_600_000, delayMs: 0 },
+  ]
+  for (const { region, port, skewMs, delayMs } of standIns) {
+    own.kill(region)
+    const server = createServer((_request, response) => {
+      response.writeHead(200, { date: new Date(Date.now() + skewMs).toUTCString() }).flushHeaders()
+      setTimeout(() => response.end('{"info":{"version":"0"}}'), delayMs)
+    })
+    cleanup.defer(() => void server.close())
+    await eventually(`the port of ${region} is free`, () =>
+      once(server.listen(port, '127.0.0.1'), 'listening'),
+    )
+  }
+  const { stdout } = await run(own.folder, 'doctor')
+  expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])
+})
