@@ -48,7 +48,7 @@ var _was_token_rejected := false
 var _failures := 0
 var _open_at := 0
 var _send_at := 0
-var _heard_at := 0
+var _received_at := 0
 ## When the connection attempt or the ping times out, or 0 if neither is in flight.
 var _timeout_at := 0
 var _score := 0
@@ -62,6 +62,8 @@ var _reporting := 0
 
 
 func _ready() -> void:
+	# The connection must keep working while the game is paused.
+	process_mode = Node.PROCESS_MODE_ALWAYS
 	set_process(false)
 
 
@@ -78,6 +80,11 @@ func start(user_id: String) -> String:
 	if started.has("error"):
 		return started.error
 	_session = started
+	_socket = null
+	_is_open = false
+	_is_live = false
+	_was_token_rejected = false
+	_open_at = 0
 	# Load the previous ticket, because each new ticket must use the next ticket number.
 	await _call(HTTPClient.METHOD_GET, _ticket_path())
 	set_process(true)
@@ -178,14 +185,14 @@ func _process(_delta: float) -> void:
 		_is_open = true
 		_send_token()
 	while is_processing() and _socket.get_available_packet_count() > 0:
-		_heard_at = now
+		_received_at = now
 		_timeout_at = 0
 		_set_live(true)
 		_receive(JSON.parse_string(_socket.get_packet().get_string_from_utf8()))
 	if _socket.get_ready_state() == WebSocketPeer.STATE_CLOSED or (_timeout_at > 0 and now > _timeout_at):
 		_handle_close(now)
 	elif _is_live:
-		_talk(now)
+		_send_pending(now)
 
 
 func _open(now: int) -> void:
@@ -213,7 +220,7 @@ func _set_live(is_live: bool) -> void:
 	live_changed.emit(is_live)
 
 
-func _talk(now: int) -> void:
+func _send_pending(now: int) -> void:
 	# A server that accepts the connection and then closes it must not reset the backoff.
 	if now > _open_at + 10_000:
 		_failures = 0
@@ -225,7 +232,7 @@ func _talk(now: int) -> void:
 			_highest_stamp = maxi(_highest_stamp + 1, now + _clock_offset)
 			_write = _highest_stamp
 		_send({"type": "score", "score": _score, "write": _write})
-	if _timeout_at == 0 and now > _heard_at + 1_500:
+	if _timeout_at == 0 and now > _received_at + 1_500:
 		_timeout_at = now + 1_500
 		_send({"type": "ping"})
 
@@ -283,7 +290,7 @@ func _backoff_ms(failures: int) -> int:
 	return int(mini(5_000, 100 << mini(failures, 6)) * randf_range(0.5, 1.0))
 
 
-func _set_saved(message: Dictionary) -> void:
+func _handle_saved(message: Dictionary) -> void:
 	_clock_offset = int(message.time) - Time.get_ticks_msec()
 	_highest_stamp = maxi(_highest_stamp, int(message.get("superseded_by", 0)))
 	if _is_saved or int(message.write) != _write:
@@ -301,7 +308,7 @@ func _receive(message: Dictionary) -> void:
 		"ticket":
 			_set_ticket(message)
 		"saved":
-			_set_saved(message)
+			_handle_saved(message)
 		"error":
 			_is_saved = _is_saved or int(message.get("write", 0)) == _write
 			score_rejected.emit(message.code, message.detail)
@@ -397,7 +404,8 @@ func _request(method: HTTPClient.Method, path: String, body := {}) -> Dictionary
 		# A cooldown can last minutes, and it applies on every server.
 		if code == "cooldown" or (code and reply.http_status < 500 and reply.http_status not in [408, 429]):
 			return reply.json.merged({"error": code})
-		_mark_failed(url)
+		if code != "rate_limited":
+			_mark_failed(url)
 		var wait_ms := maxi(_backoff_ms(failures), int(reply.retry_after * randf_range(1_000, 1_500)))
 		if Time.get_ticks_msec() + wait_ms > deadline:
 			break

@@ -28,6 +28,8 @@ func _initialize() -> void:
 				break
 			for command in commands:
 				run(command)
+	# A player usually quits from the pause menu.
+	paused = true
 	print("exit failed" if await mesh.exit() else "exit succeeded")
 
 
