@@ -41,7 +41,8 @@ namespace Gamemesh.Internal
             lock (_handlers)
             {
                 _handlers.Add(handler);
-                if (HasValue) Post(handler, Value!);
+                // A pending delivery has the latest value already, and an older one must not follow it.
+                if (HasValue && !_waiting.Contains(handler)) Post(handler, Value!);
             }
         }
 
