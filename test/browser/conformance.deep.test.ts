@@ -11,7 +11,7 @@ import { eventually } from '../e2e/gamemesh-process.ts'
 import { ROOT } from '../tidy/project-files.ts'
 import { openBrowser } from './browser.ts'
 
-const BOT_TIMEOUT_MS = 180_000
+const TIMEOUT_MS = 180_000
 
 /** The players count to 10 in turns. This player counts when its button is clicked. */
 const PAGE = `<!doctype html>
@@ -54,22 +54,33 @@ itWithDotnet(
     const [program = '', ...args] = await compileCSharp('Bot', ['packages/csharp/Samples~/Bot/Program.cs'])
     const cluster = cleanup.use(await Cluster.start())
     const browser = cleanup.adopt(await openBrowser(), (opened) => opened.close())
-    // Both players choose the nearest region, so us must be farther away than eu.
-    const network = await cluster.openNetwork(cleanup)
-    network.delay(250, SERVERS.us)
+    // Both players start in eu, because us is drained until they are playing.
+    const drainUs = (method: string) => fetch(`${cluster.url}/api/regions/us/drain`, { method })
+    const waitForRegions = (count: number) =>
+      eventually(`every server lists ${count} regions`, async () => {
+        for (const server of Object.keys(SERVERS)) {
+          const { regions } = await (await fetch(`${cluster.urlOf(server)}/game/regions`)).json()
+          if (regions.length !== count) return undefined
+        }
+        return true
+      })
+    await drainUs('POST')
+    await waitForRegions(1)
 
     const page = await browser.newPage()
-    await page.goto(`${await serveGame(cleanup)}/?url=${network.url}`)
-    const bot = promisify(execFile)(program, [...args, 'bot', network.url], { timeout: BOT_TIMEOUT_MS })
+    page.setDefaultTimeout(TIMEOUT_MS)
+    await page.goto(`${await serveGame(cleanup)}/?url=${cluster.url}`)
+    const bot = promisify(execFile)(program, [...args, 'bot', cluster.url], { timeout: TIMEOUT_MS })
     bot.catch(() => {})
     cleanup.defer(() => void bot.child.kill('SIGKILL'))
 
-    const count = () =>
-      page.getByRole('button', { name: 'Count', disabled: false }).click({ timeout: 60_000 })
+    const count = () => page.getByRole('button', { name: 'Count', disabled: false }).click()
     const regionOf = async (userId: string) =>
       (await cluster.get(`sessions?user_id=${userId}`)).sessions[0].region
     for (let turn = 1; turn <= 2; turn++) await count()
     expect([await regionOf('browser'), await regionOf('bot')]).toEqual(['eu', 'eu'])
+    await drainUs('DELETE')
+    await waitForRegions(2)
     cluster.kill('eu')
     await page.getByText('Moved from eu to us').waitFor()
     await eventually("the bot's session has moved", async () => (await regionOf('bot')) === 'us' || undefined)

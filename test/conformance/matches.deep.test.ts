@@ -25,6 +25,7 @@ beforeAll(async () => {
       brief: { ...DUEL, timeout_seconds: 1 },
       hosted: { ...DUEL, allocator: allocator.url, server_timeout_seconds: 3 },
       'secret-duel': { ...DUEL, rules: SECRET_RULES },
+      doubles: { ...DUEL, team_size: 2 },
       party,
       secrets: { ...party, rules: SECRET_RULES },
     }),
@@ -146,6 +147,43 @@ scenario('[CLIENT-4] Restart in mid-match: the new process resumes the match', a
   expect(await restarted.event('match_ended')).toEqual({ reason: 'finished', result: { winner: 'Zoë' } })
 })
 
+scenario('[CLIENT-4, RULES-10] Restart in mid-match: a game with rules keeps its view', async (context) => {
+  const { player, opponent } = await startMatch(context, 'secret-duel')
+  await player.call('move', { move: 'before' })
+  await player.waitFor('the move', () => latestView(player)?.events.at(-1) === `move ${player.userId}`)
+  await player.kill()
+
+  const restarted = await context.join(cluster.url, { user_id: player.userId })
+  await restarted.event('change')
+  expect(latestView(restarted)).toEqual(latestView(player))
+  await restarted.call('move', { move: { outcome: { result: 'over' } } })
+  expect(await cluster.get(`matches/${opponent.id}`)).toMatchObject({ result: 'over' })
+})
+
+scenario('[CLIENT-4] Restart while waiting: a party member keeps the ticket', async (context) => {
+  const { cleanup, join, unique: pool } = context
+  const [before, friend] = await Promise.all([join(cluster.url), cluster.startOpponent(cleanup)])
+  const request = { queue: 'doubles', pool, party: [before.userId, friend.userId] }
+  before.call('play', request).catch(() => {})
+  await waitForTicket(before.userId, 1)
+  await before.kill()
+
+  const network = await cluster.openNetwork(cleanup)
+  const restarted = await join(network.url, { user_id: before.userId })
+  const othersJoin = async () => {
+    const opponents = await Promise.all([1, 2].map(() => cluster.startOpponent(cleanup)))
+    await Promise.all([
+      friend.play('doubles', request),
+      ...opponents.map((opponent) => opponent.play('doubles', { pool })),
+    ])
+  }
+  const playing = restarted.call('play', request)
+  const ticketRequests = () => network.requests().filter(({ path }) => path.endsWith('/ticket'))
+  await eventually('the GET and the repeated PUT', () => ticketRequests()[1])
+  await Promise.all([playing, othersJoin()])
+  expect(await readTicket(before.userId)).toMatchObject({ number: 1 })
+})
+
 scenario(
   '[MATCH-54] Replaced game server: repeats one report until the new server arrives',
   async (context) => {
@@ -158,7 +196,8 @@ scenario(
     expect(second['server']).toEqual({ host: 'server-2' })
     expect(second['join_token']).not.toBe(first['join_token'])
 
-    // A late report about the first server must not count against the second.
+    // A late report about the first server must not count against the second. The score lets earlier reports arrive.
+    await player.save(1)
     const sent = reports()
     await player.call('report_unreachable', { epoch: 1 })
     await player.call('report_connected')

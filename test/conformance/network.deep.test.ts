@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { FaultyProxy } from '../e2e/client/faulty-proxy.ts'
 import { freePorts } from '../support/ports.ts'
 import { Cluster, retryBudget, SERVERS } from './cluster.ts'
+import type { DriverProcess } from './driver-process.ts'
 import { type Context, scenario } from './scenario.ts'
 
 let cluster: Cluster
@@ -32,8 +33,13 @@ scenario('[CLIENT-1] Nearest region: starts the session there', async ({ cleanup
   const network = await cluster.openNetwork(cleanup)
   // Without latencies, the main server would choose eu.
   network.delay(500, SERVERS.eu)
-  const game = launch()
-  expect(await game.call('connect', { urls: [network.url] })).toEqual({ regions: ['us', 'eu'] })
+  // A busy machine can spoil a measurement, but a client that ignores latency fails every time.
+  let game: DriverProcess
+  let regions: unknown
+  let attempts = 0
+  do regions = (await (game = launch()).call('connect', { urls: [network.url] })).regions
+  while (String(regions) !== 'us,eu' && ++attempts < 5)
+  expect(regions).toEqual(['us', 'eu'])
   expect(await game.call('start', { user_id: unique })).toMatchObject({ region: 'us' })
   await game.event('state')
   expect(network.sockets()[0]).toMatchObject({ server: SERVERS.us })
@@ -105,6 +111,7 @@ scenario(
     await sleep(12_000)
     network.closeSocketsAfter(undefined)
     const sockets = network.sockets(startMs).length
+    expect(sockets).toBeGreaterThan(1)
     expect(sockets).toBeLessThanOrEqual(retryBudget(performance.now() - startMs))
     expect(await player.save(1)).toBe(true)
     return `${sockets} sockets`

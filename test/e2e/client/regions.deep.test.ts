@@ -88,19 +88,22 @@ function nextMove(session: GameSession): Promise<string> {
   return new Promise((resolve) => session.on('moved', ({ to }) => resolve(to)))
 }
 
-it('[CLIENT-2, SITE-34] after the nearest region and main freeze, the player is in the next region within 6 s', async () => {
-  const session = await play('ann')
-  expect(session.region).toBe('us')
-  const moved = nextMove(session)
-  const startMs = performance.now()
-  for (const server of [servers.us, servers.main]) server.signal('SIGSTOP')
-  expect(await moved).toBe('eu')
-  session.score(2)
-  await session.saved()
-  expect(performance.now() - startMs).toBeLessThan(6_000)
-  const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
-  await (await newcomer.start('ben')).exit()
-})
+it.each(['SIGSTOP', 'SIGKILL'] as const)(
+  '[CLIENT-2, SITE-34] after %s of the nearest region and main, the player is in the next region within 6 s',
+  async (signal) => {
+    const session = await play('ann')
+    expect(session.region).toBe('us')
+    const moved = nextMove(session)
+    const startMs = performance.now()
+    for (const server of [servers.us, servers.main]) server.signal(signal)
+    expect(await moved).toBe('eu')
+    session.score(2)
+    await session.saved()
+    expect(performance.now() - startMs).toBeLessThan(6_000)
+    const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
+    await (await newcomer.start('ben')).exit()
+  },
+)
 
 it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it through another server', async () => {
   const session = await play('ann')
