@@ -6,7 +6,7 @@ import { markFailed, type Server, type Servers } from './servers.ts'
 
 const TICK_MS = 500
 /**
- * A score is overdue if it stays unsaved for this many ticks. Jitter keeps a server's players from all switching at
+ * A score is overdue if it stays in flight for this many ticks. Jitter keeps a server's players from all switching at
  * once.
  */
 const MIN_UNSAVED_TICKS = 4
@@ -35,7 +35,7 @@ interface ConnectionHooks {
   region(): string
   /** Returns the URL path of the live feed. The path includes the last session version that the client has seen. */
   path(): string
-  hasUnsavedScore(): boolean
+  isScoreInFlight(): boolean
   /** Returns the unsaved score's message, which the caller must send. */
   unsavedScore(): object | undefined
   opened(): void
@@ -230,7 +230,7 @@ export class Connection {
     const { link } = this.#state
     if (!link) return
     link.tick()
-    if (this.#hooks.hasUnsavedScore() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
+    if (this.#hooks.isScoreInFlight() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
       this.#dispatch({ type: 'scoreOverdue', sinceMs: Date.now() - this.#unsavedTicks * TICK_MS })
     if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
   }

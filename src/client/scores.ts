@@ -45,6 +45,11 @@ export class Scores {
     return this.#pending !== undefined
   }
 
+  /** True if a score has been sent and has no response yet. A score that waits in the outbox does not count. */
+  get isInFlight(): boolean {
+    return this.isUnsaved && this.#sent.size > 0
+  }
+
   set(score: number, metadata?: object): void {
     check(Number.isSafeInteger(score), 'score', 'be a safe integer')
     if (metadata !== undefined) this.#metadata = { value: checkMetadata(metadata), count: this.count + 1 }

@@ -150,7 +150,7 @@ export class GameSession {
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
-      hasUnsavedScore: () => this.#scores.isUnsaved,
+      isScoreInFlight: () => this.#scores.isInFlight,
       unsavedScore: () => this.#scores.message(),
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),

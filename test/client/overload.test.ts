@@ -108,6 +108,21 @@ describe('a score that is not saved', () => {
     expect([newHosts(), states]).toEqual([['us', 'asia'], []])
   })
 
+  it('[CLIENT-11, CLIENT-13] opens no socket while the client itself holds it back', async () => {
+    jest.spyOn(performance, 'now').mockImplementation(() => Date.now())
+    // These messages are so expensive that the client sends them only every 2.3 s.
+    const players = (frame: number) =>
+      Array.from({ length: 100 }, (_, at) => `${frame + at}`.padEnd(128, 'x'))
+    let sentCount = home.sent.length
+    await pass(30_000, () => {
+      if (home.sent.length > sentCount) home.acknowledgeScore()
+      sentCount = home.sent.length
+      session.score(Date.now(), { text: '€'.repeat(4_000) })
+      session.watch(players(Date.now()))
+    })
+    expect([newHosts(), states]).toEqual([[], []])
+  })
+
   it('[CLIENT-2] does not delay a reconnect if the socket drops during the trials', async () => {
     downHosts.push('us', 'asia')
     session.score(1)

@@ -53,8 +53,9 @@ scenario(
     const player = await join(cluster.url)
     const metadata = { text: '€'.repeat(4_000) }
     for (let frame = 1; frame <= 120; frame++) {
+      // Long IDs make the client hold back each score for about as long as it would wait for a response.
       void player.call('watch', {
-        players: Array.from({ length: 100 }, (_, index) => `player-${frame + index}`),
+        players: Array.from({ length: 100 }, (_, index) => `${frame + index}`.padEnd(128, 'x')),
       })
       void player.call('score', { score: frame, metadata })
       await sleep(16)

@@ -165,7 +165,7 @@ namespace Gamemesh.Internal
             _ticker.Set(TickMs, Tick);
             if (_link == null) return;
             _link.Tick();
-            if (_scores.IsUnsaved && ++_unsavedTicks >= _maxUnsavedTicks)
+            if (_scores.IsInFlight && ++_unsavedTicks >= _maxUnsavedTicks)
                 Dispatch(Trigger.ScoreOverdue, sinceMs: Time.NowMs - _unsavedTicks * TickMs);
             if (Time.Random() < ReturnProbability) MoveToRegion();
         }

@@ -28,6 +28,8 @@ namespace Gamemesh.Internal
         public long SavedCount { get; private set; }
         public (long Count, GamemeshException? Error) Rejection { get; private set; }
         public bool IsUnsaved => _pending != null;
+        /// <summary>True if a score has been sent and has no response yet. A score in the outbox does not count.</summary>
+        public bool IsInFlight => IsUnsaved && _sent.Count > 0;
 
         public void Set(long score, Json? metadata)
         {
