@@ -6,8 +6,6 @@ import { execPinnedNode, isNodeTooOld } from './scripts/pinned-node.js'
 if (isNodeTooOld()) await execPinnedNode([...process.execArgv, ...process.argv.slice(1)])
 
 const SUPPORT = '<rootDir>/test/support/jest'
-const DEEP = String.raw`\.deep\.test\.ts$`
-const NOT_DEEP = String.raw`(?<!\.deep)\.test\.ts$`
 
 /** The unit tests are in the folders of `test/` that mirror `src/` and `web/`. */
 const UNIT_FOLDERS = [...readdirSync(new URL('src', import.meta.url)), 'web']
@@ -22,7 +20,7 @@ const PROJECTS = [
   { name: 'sites', pattern: 'cassandra/own-cluster/sites', setup: 'check-own-cluster.ts', phase: 'sites' },
   {
     name: 'simulations',
-    pattern: `(lab/simulator|simulation)/.*${DEEP}`,
+    pattern: '(?<=(deep|full)/)(lab/simulator|simulation)/',
     setup: 'global-setup.ts',
     phase: 'sites',
     setupFiles: [`${SUPPORT}/lower-priority.ts`],
@@ -30,12 +28,12 @@ const PROJECTS = [
   { name: 'own-node', pattern: 'cassandra/own-node/', setup: 'check-own-node.ts' },
   { name: 'own-cluster', pattern: 'cassandra/own-cluster/', setup: 'check-own-cluster.ts' },
   { name: 'cassandra', pattern: 'cassandra/', setup: 'start-cassandra.ts' },
-  { name: 'compose', pattern: String.raw`deploy/compose\.deep\.`, setup: 'check-compose.ts' },
-  { name: 'conformance', pattern: `conformance/.*${DEEP}`, setup: 'build-drivers.ts' },
+  { name: 'compose', pattern: 'deploy/compose', setup: 'check-compose.ts' },
+  { name: 'conformance', pattern: 'conformance/', setup: 'build-drivers.ts' },
   { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
   {
     name: 'unit',
-    pattern: `(${UNIT_FOLDERS.join('|')})/.*${NOT_DEEP}`,
+    pattern: `(?<!(deep|full)/)(${UNIT_FOLDERS.join('|')})/`,
     setup: 'global-setup.ts',
     setupFiles: [`${SUPPORT}/forbid-processes.ts`],
   },
@@ -43,7 +41,7 @@ const PROJECTS = [
 ]
 
 function createConfig(ignored, extraWorkers) {
-  const testFolder = `^${import.meta.dirname.replaceAll('\\', '/').replaceAll(/[^\w/-]/g, String.raw`\$&`)}/test/`
+  const testFolder = `^${import.meta.dirname.replaceAll('\\', '/').replaceAll(/[^\w/-]/g, String.raw`\$&`)}/test/(deep/|full/)?`
   return {
     rootDir: import.meta.dirname,
     // More workers than cores, because many tests spend time waiting for servers.
@@ -52,7 +50,7 @@ function createConfig(ignored, extraWorkers) {
     testSequencer: `${SUPPORT}/sequencer.js`,
     reporters: [
       'default',
-      '<rootDir>/test/conformance/table-reporter.ts',
+      '<rootDir>/test/deep/conformance/table-reporter.ts',
       `${SUPPORT}/count-reporter.ts`,
       `${SUPPORT}/hang-reporter.ts`,
     ],
@@ -74,11 +72,11 @@ function createConfig(ignored, extraWorkers) {
   }
 }
 
-export const deepConfig = createConfig([NOT_DEEP], 1)
+export const deepConfig = createConfig(['/test/(?!deep/)'], 1)
 
 // Deep tests are slow, so they run only when the command line names one, as an editor does.
-const namesDeepTest = process.argv.some((arg) => /\.deep\\*\.test/.test(arg))
-const config = createConfig(namesDeepTest ? [] : [DEEP], 2)
+const namesDeepTest = process.argv.some((arg) => /\b(deep|full)[\\/]/.test(arg))
+const config = createConfig(namesDeepTest ? [] : ['/test/(deep|full)/'], 2)
 export default config
 
 export const unitConfig = {

@@ -1,4 +1,4 @@
-// Page reloads and aborted calls against real servers. The scenarios that apply to every client are in test/conformance.
+// Page reloads and aborted calls against real servers. The scenarios that apply to every client are in test/deep/conformance.
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

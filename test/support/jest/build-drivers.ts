@@ -1,11 +1,11 @@
-import { CLIENTS, CSHARP } from '../../conformance/clients.ts'
-import { findSdk } from '../../conformance/dotnet.ts'
+import { CLIENTS, CSHARP } from '../../deep/conformance/clients.ts'
+import { findSdk } from '../../deep/conformance/dotnet.ts'
 import globalSetup from './global-setup.ts'
 import { skipProject } from './skip-project.ts'
 
 /** The files that test only C#. The scenarios skip just their C# tests. */
 const CSHARP_FILES = {
-  testRegex: [String.raw`/test/conformance/csharp/.*\.deep\.test\.ts$`],
+  testRegex: [String.raw`/test/deep/conformance/csharp/.*\.test\.ts$`],
   testPathIgnorePatterns: [],
 }
 

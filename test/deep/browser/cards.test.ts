@@ -1,0 +1,182 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
+import type { Browser, Page } from 'playwright-core'
+import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
+import { eventually } from '../../e2e/gamemesh-process.ts'
+import { openBrowser } from '../../browser/browser.ts'
+import { click, openAs, PHONE, SLEEPER, status, writeCardsQueue } from '../../browser/cards-table.ts'
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
+const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
+
+const folder = mkdtempSync(join(tmpdir(), 'gamemesh-cards-'))
+let cluster: LocalCluster
+let browser: Browser
+
+beforeAll(async () => {
+  const environment = { MATCH_QUEUES: writeCardsQueue(folder) }
+  ;[cluster, browser] = await Promise.all([startCluster(environment), openBrowser()])
+})
+
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close()
+})
+
+afterAll(async () => {
+  await browser.close()
+  await cluster.close()
+  rmSync(folder, { recursive: true })
+})
+
+const newPage = () => browser.newPage({ ...PHONE, reducedMotion: 'reduce' })
+const open = async (name: string, url: string) => openAs(await newPage(), name, url)
+
+interface Screen {
+  readonly status: string
+  readonly hand: string[]
+  readonly top: string
+  /** Changes with every move. */
+  readonly counts: string
+}
+
+const readScreen = (page: Page) =>
+  page.evaluate<Screen>(`({
+    status: document.getElementById('status').textContent,
+    hand: [...document.querySelectorAll('#hand button')].map((card) => card.ariaLabel),
+    top: document.querySelector('#pile span')?.ariaLabel.replace('Top card: ', ''),
+    counts: [...document.querySelectorAll('[data-cards]')].map((seat) => seat.textContent).join(),
+  })`)
+
+/** Records every response body and WebSocket frame that the page receives. */
+function record(page: Page) {
+  const bodies: Promise<string>[] = []
+  const frames: string[] = []
+  // A redirect, a preflight or an aborted request has no body.
+  page.on('response', (response) => bodies.push(response.text().catch(() => '')))
+  page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => frames.push(String(payload))))
+  const cardsIn = (texts: string[]) => new Set(texts.join('\n').match(CARD))
+  return async () => ({ http: cardsIn(await Promise.all(bodies)), socket: cardsIn(frames) })
+}
+
+/** Waits until the pages show the same table, and it is the turn of one of them or the game is over. */
+function settle(pages: Page[], previous?: Screen[]): Promise<Screen[]> {
+  return eventually('all players see the same table', async () => {
+    const screens = await Promise.all(pages.map(readScreen))
+    const total = ({ hand, counts }: Screen) => counts.split(',').reduce((sum, n) => sum + +n, hand.length)
+    const tables = new Set(screens.map((screen) => `${screen.top} ${total(screen)}`))
+    const isReady = screens.some((screen) => /^Your turn|^You win/.test(screen.status))
+    const isNew = JSON.stringify(screens) !== JSON.stringify(previous)
+    return tables.size === 1 && isReady && isNew ? screens : undefined
+  })
+}
+
+async function playCardOrDraw(page: Page): Promise<void> {
+  const card = page.locator('#hand button:enabled').first()
+  if ((await card.count()) === 0) return click(page, 'Draw')
+  const isEight = (await card.getAttribute('data-rank')) === '8'
+  // The next card covers the rest of this one.
+  await card.click({ position: { x: 15, y: 15 } })
+  if (isEight) await page.getByRole('dialog').getByRole('button', { name: 'Hearts' }).click()
+}
+
+async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(AXE)
+  const { violations } = await page.evaluate<{ violations: readonly { id: string }[] }>('axe.run()')
+  expect(violations.map(({ id }) => id)).toEqual([])
+  expect(await page.evaluate('document.documentElement.scrollWidth > innerWidth')).toBe(false)
+}
+
+it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, timeouts and a replacement, and no hand leaks', async () => {
+  const ann = await newPage()
+  const received = record(ann)
+  await openAs(ann, 'Ann', `${cluster.url}/cards?region=eu`)
+  await ann.getByRole('link', { name: 'Play with friends' }).click()
+  await status(ann, 'Invite your friends')
+  const invite = (await ann.locator('#code').getAttribute('href')) ?? ''
+  const joinAs = async (name: string) => {
+    const page = await open(name, invite)
+    await ann.getByRole('listitem').getByText(name).waitFor()
+    return page
+  }
+  const [bob, cat, dee] = [await joinAs('Bob'), await joinAs('Cat'), await joinAs(SLEEPER)]
+  await bob.reload()
+  await status(bob, 'Waiting for Ann')
+  await expectAccessible(ann)
+  await click(ann, 'Start the game')
+
+  const pages = [ann, bob, cat]
+  const played = new Set<string>()
+  let screens = await settle(pages)
+  /** Checks all that Ann has received so far. A card that was played is public, even if a reshuffle deals it again. */
+  const expectNoLeak = async () => {
+    const own = screens[0]?.hand ?? []
+    for (const { top } of screens) played.add(top)
+    const { http, socket } = await received()
+    expect([...http.union(socket).difference(played).difference(new Set(own))]).toEqual([])
+  }
+  const takeTurn = async (act: (page: Page) => Promise<void>) => {
+    await expectNoLeak()
+    await act(pages[screens.findIndex((screen) => screen.status === 'Your turn')] as Page)
+    screens = await settle(pages, screens)
+  }
+  // Nobody can win by drawing, so the game lasts until Dee has missed three turns.
+  const drawRound = async () => {
+    for (const _ of pages) await takeTurn((page) => click(page, 'Draw'))
+  }
+
+  await drawRound()
+  await status(ann, 'Dee ran out of time.')
+  await cat.reload()
+  expect(await settle(pages)).toEqual(screens)
+  for (const page of pages) await page.getByText('Region: eu').waitFor()
+  cluster.kill('eu')
+  await drawRound()
+  for (const page of [...pages, dee]) await page.getByText('Region: us').waitFor()
+  await eventually('Dee has drawn twice', async () => (await readScreen(dee)).hand.length === 7 || undefined)
+  const { hand: abandoned } = await readScreen(dee)
+  await drawRound()
+  await status(dee, 'You missed too many turns.')
+  await ann.getByText('Open seat').waitFor()
+
+  pages.push(await joinAs('Eve'))
+  screens = await settle(pages)
+  expect(screens[3]?.hand).toEqual(expect.arrayContaining(abandoned))
+  await expectAccessible(ann)
+  while (screens.some((screen) => screen.status === 'Your turn')) await takeTurn(playCardOrDraw)
+
+  const winner = ['Ann', 'Bob', 'Cat', 'Eve'][screens.findIndex(({ hand }) => hand.length === 0)]
+  for (const page of pages) await status(page, new RegExp(`You win!|${winner} wins`))
+  const result = await readScreen(ann)
+  await expectNoLeak()
+  await ann.reload()
+  await status(ann, result.status)
+  expect(await readScreen(ann)).toEqual(result)
+  await expectNoLeak()
+  await expectAccessible(ann)
+  // An empty recording would pass too, so check that both channels have cards.
+  for (const cards of Object.values(await received())) expect(cards.size).toBeGreaterThan(5)
+})
+
+it('[GAME-3] quick play fills the seat of a player who left, and a wrong code is explained', async () => {
+  const url = `${cluster.url}/cards?region=us`
+  const ivy = await open('Ivy', `${url}#0000-0000`)
+  await status(ivy, 'No lobby has this code.')
+  await ivy.getByRole('link', { name: 'Quick play' }).click()
+  await status(ivy, 'Looking for players')
+  await ivy.reload()
+  await status(ivy, 'Looking for players')
+
+  const fay = await open('Fay', `${url}#new`)
+  await status(fay, 'Invite your friends')
+  const gus = await open('Gus', fay.url())
+  await click(fay, 'Start the game')
+  await status(gus, 'Fay’s turn')
+  const { hand } = await readScreen(gus)
+  await click(gus, 'Leave')
+  await status(gus, 'You left the game.')
+  await status(ivy, 'Fay’s turn')
+  expect((await readScreen(ivy)).hand).toEqual(hand)
+})

@@ -1,0 +1,22 @@
+import { it } from '@jest/globals'
+import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { runtime, testKeyspace } from '../../../cassandra/keyspaces.ts'
+import { noStoreEvents } from '../../../support/no-events.ts'
+import { checkSessionAudit } from '../../../contract/session-audit-contract.ts'
+
+it('[CON-44] the Cassandra audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
+  const keyspace = await testKeyspace()
+  const open = () => openCassandraSessionStore(keyspace.options, runtime, noStoreEvents, silentLogger)
+  const stores = [await open(), await open()] as const
+  try {
+    await checkSessionAudit(stores, async ({ userId, sessionId }) => {
+      // Gamemesh rebuilds either row from the other, so a loss requires deleting both.
+      await keyspace.cql('DELETE FROM KS.user_sessions WHERE user_id = ?', [userId])
+      await keyspace.cql('DELETE FROM KS.sessions WHERE session_id = ?', [sessionId])
+    })
+  } finally {
+    for (const store of stores) await store.close()
+    await keyspace.drop()
+  }
+})

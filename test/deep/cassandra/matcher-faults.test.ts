@@ -1,0 +1,87 @@
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { eventually } from '../../e2e/gamemesh-process.ts'
+import { DUEL_QUEUES, MatchCluster } from '../../support/match-cluster.ts'
+import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
+import { testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
+
+const MAX_RESUME_MS = 10_000
+const MAX_PLAYERS = 800
+
+let keyspace: TestKeyspace
+
+beforeAll(async () => {
+  keyspace = await testKeyspace()
+})
+afterAll(() => keyspace.drop())
+
+function createCluster(): MatchCluster {
+  return new MatchCluster({
+    STORAGE: 'cassandra',
+    CASSANDRA_HOSTS: testHosts().join(','),
+    CASSANDRA_KEYSPACE: keyspace.name,
+  })
+}
+
+const readMatches = () => keyspace.cql('SELECT data FROM KS.matches')
+
+async function connect(stack: DisposableStack, count: number, urls: (index: number) => string[]) {
+  const players = Array.from({ length: count }, (_, index) => WaitingPlayer.connect(urls(index)))
+  return (await Promise.all(players)).map((player) => stack.use(player))
+}
+
+it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => {
+  await using cluster = createCluster()
+  using stack = new DisposableStack()
+  // A server offers tickets only to servers that have the same queue file, so each of these is its own matcher.
+  const a = await cluster.addServer({ INSTANCE_ID: 'a' })
+  const b = await cluster.addServer({ INSTANCE_ID: 'b' }, { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel })
+  const players: WaitingPlayer[] = []
+  const countVoided = async () =>
+    (await readMatches()).filter((row) => JSON.parse(row['data']).status === 'void').length
+  const voidedBefore = await countVoided()
+
+  // A void match shows that both matchers claimed the same ticket.
+  while ((await countVoided()) === voidedBefore && players.length < MAX_PLAYERS) {
+    const wave = await connect(stack, 40, (index) => [index % 2 === 0 ? a.url : b.url])
+    for (const [index, player] of wave.entries()) stack.use(player.openTab(index % 2 === 0 ? b.url : a.url))
+    await Promise.all(wave.map((player) => player.play()))
+    await allMatched(wave)
+    players.push(...wave)
+  }
+  expect(matchErrors(players, await readMatches())).toEqual([])
+  expect(await countVoided()).toBeGreaterThan(voidedBefore)
+})
+
+it('[MATCH-37] matching resumes within 10 seconds after the matcher is killed, and no ticket is lost', async () => {
+  await using cluster = createCluster()
+  using stack = new DisposableStack()
+  const main = await cluster.addServer()
+  const [eu, us] = await Promise.all([
+    cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url }),
+    cluster.addServer({ REGION: 'us', MAIN_SERVER_URL: main.url }),
+  ])
+  const [waiting, partners, racing] = await Promise.all([
+    connect(stack, 6, (index) => (index % 2 === 0 ? [eu.url] : [main.url, eu.url])),
+    connect(stack, 6, () => [us.url]),
+    connect(stack, 30, (index) => [index % 2 === 0 ? eu.url : us.url]),
+  ])
+  await Promise.all(waiting.map((player) => player.play({ pool: player.userId })))
+  await eventually('main is the matcher of every waiting ticket', async () => {
+    const { queues } = await sendWithRetries('GET', `${us.url}/api/queues`)
+    return (queues[0].matcher?.region === 'main' && queues[0].waiting === waiting.length) || undefined
+  })
+
+  // Main dies right after its first match, while other claims are in flight.
+  const played = Promise.all(racing.map((player) => player.play()))
+  await Promise.any(racing.map((player) => player.matched))
+  const killedAtMs = performance.now()
+  await main.kill()
+  await Promise.all(partners.map((player, index) => player.play({ pool: waiting[index]?.userId })))
+  await played
+
+  const players = [...waiting, ...partners, ...racing]
+  await allMatched(players)
+  expect(matchErrors(players, await readMatches())).toEqual([])
+  const resumedAtMs = await Promise.any(partners.map((player) => player.matched))
+  expect(resumedAtMs - killedAtMs).toBeLessThan(MAX_RESUME_MS)
+})

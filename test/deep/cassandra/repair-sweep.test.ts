@@ -1,0 +1,74 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { connect } from '../../../src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
+import { SessionRepository } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
+
+const DEADLINE_MS = 20_000
+const EVENTUALLY_MS = 20_000
+const POLL_MS = 50
+const FAST = { pageSize: 3, concurrency: 2, pauseMs: 1, passIntervalMs: 10 }
+const RULES = { policy: 'resume', ttlMs: 60_000 } as const
+const SESSIONS = 10
+
+describe('the repair sweep on Cassandra', () => {
+  let keyspace: TestKeyspace
+
+  beforeAll(async () => {
+    keyspace = await testKeyspace()
+  })
+  afterAll(() => keyspace.drop())
+
+  it('[CAS-12] repairs the incomplete writes of a crashed server and ends expired sessions, page by page', async () => {
+    const store = await keyspace.open({ rules: RULES })
+    const nowMs = Math.floor(runtime.wallNowMs())
+    const sessions = await Promise.all(
+      Array.from({ length: SESSIONS }, async (_, index) => {
+        const startedAtMs = index % 2 === 0 ? nowMs : nowMs - 2 * RULES.ttlMs
+        const command = {
+          sessionId: runtime.newId(),
+          userId: `user-${runtime.newId()}`,
+          region: 'eu',
+          nowMs: startedAtMs,
+          idFrom: 'here' as const,
+          mayRepeat: false,
+        }
+        return (await inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))).session
+      }),
+    )
+    await store.close()
+    await keyspace.cql('TRUNCATE KS.sessions')
+
+    let expired = 0
+    const options = { ...keyspace.options, rules: RULES }
+    const connection = await connect(options, runtime, silentLogger)
+    const repository = new SessionRepository({
+      tables: new DriverTables(connection, keyspace.name, consistencyLevels(options)),
+      rules: RULES,
+      runtime,
+      events: { sessionExpired: () => (expired += 1) },
+      log: silentLogger,
+      sweep: FAST,
+    })
+    repository.run()
+    try {
+      const endMs = runtime.monotonicNowMs() + EVENTUALLY_MS
+      const statuses = async () => {
+        const rows = await keyspace.cql('SELECT session_id, status FROM KS.sessions')
+        return new Map(rows.map((row) => [row['session_id'], row['status']]))
+      }
+      while ((await statuses()).size < SESSIONS && runtime.monotonicNowMs() < endMs)
+        await runtime.sleep(POLL_MS)
+      const wanted = sessions.map(({ sessionId, startedAtMs }): [string, string] => [
+        sessionId,
+        startedAtMs === nowMs ? 'active' : 'expired',
+      ])
+      expect(await statuses()).toEqual(new Map(wanted))
+      expect(expired).toBe(SESSIONS / 2)
+    } finally {
+      await repository.close()
+    }
+  })
+})

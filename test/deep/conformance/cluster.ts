@@ -1,0 +1,110 @@
+import { spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect, type GameSession } from '../../../src/client/index.ts'
+import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
+import { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
+import { eventually } from '../../e2e/gamemesh-process.ts'
+import { writeQueueFile } from '../../support/match-cluster.ts'
+import { WEBHOOK_ENV } from '../../support/studio-server.ts'
+
+const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
+
+/** The offset of each server's port from the main server's port. */
+export const SERVERS = { main: 0, eu: 1, us: 2 }
+
+/** The latency limits are wide, because a busy machine distorts the measurements. */
+export const DUEL = { teams: 2, team_size: 1, latency_ms: [60_000, 60_000] }
+
+/** The main, eu and us servers, and the faults that a scenario can cause in them. */
+export class Cluster implements AsyncDisposable {
+  readonly url: string
+  readonly #servers: LocalCluster
+  readonly #cleanup = new AsyncDisposableStack()
+
+  private constructor(servers: LocalCluster) {
+    this.url = servers.url
+    this.#servers = servers
+    this.#cleanup.defer(() => servers.close())
+  }
+
+  static async start(queues: object = { duel: DUEL }): Promise<Cluster> {
+    const folder = mkdtempSync(join(tmpdir(), 'gamemesh-conformance-'))
+    const cluster = new Cluster(
+      await startCluster({
+        ...WEBHOOK_ENV,
+        MATCH_QUEUES: writeQueueFile(folder, queues),
+        // With this policy, only the idempotency key keeps a retried start from creating a second session.
+        ACTIVE_SESSION_POLICY: 'allow',
+      }),
+    )
+    cluster.#cleanup.defer(() => rmSync(folder, { recursive: true }))
+    for (const region of ['eu', 'us'])
+      await eventually(`${region} lists both regions`, async () => {
+        const { regions } = await (await fetch(`${cluster.urlOf(region)}/game/regions`)).json()
+        return regions.length === 2 || undefined
+      })
+    return cluster
+  }
+
+  urlOf(server: string): string {
+    return `http://127.0.0.1:${this.#servers.port + SERVERS[server as keyof typeof SERVERS]}`
+  }
+
+  /** Reads a path under `/game` from the main server. */
+  async get(path: string) {
+    return (await fetch(`${this.url}/game/${path}`)).json()
+  }
+
+  /** Opens a separate network path to all servers, for one player. */
+  async openNetwork(cleanup: AsyncDisposableStack): Promise<FaultyProxy> {
+    return cleanup.adopt(await FaultyProxy.open(this.#servers.port, 3), (proxy) => proxy.close())
+  }
+
+  /** Starts the session of a player who is not under test. It runs in this process, which is cheaper than a driver. */
+  async startOpponent(cleanup: AsyncDisposableStack): Promise<GameSession> {
+    const session = await (await connect(this.url)).start(randomUUID(), { region: 'us' })
+    return cleanup.adopt(session, () => session.disconnect())
+  }
+
+  /** Sends SIGKILL to a region's server, and keeps the server down. */
+  kill(region: string): void {
+    this.#servers.kill(region)
+  }
+
+  /** Sends SIGSTOP to a region's server. */
+  async freeze(region: string): Promise<void> {
+    // A server that froze while it held the write lock would stall the store for all regions.
+    const resumeStore = await this.stallStore()
+    this.#cleanup.defer(this.#servers.freeze(region))
+    await resumeStore()
+  }
+
+  /** Holds the store's write lock in another process. Resolves to a function that releases the lock. */
+  async stallStore(): Promise<() => Promise<void>> {
+    const holder = spawn(process.execPath, [LOCK_HOLDER, join(this.#servers.folder, 'data')], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
+    const closed = once(holder, 'close')
+    const resume = async () => {
+      holder.stdin.end()
+      await closed
+    }
+    this.#cleanup.defer(resume)
+    await Promise.race([once(holder.stdout, 'data'), closed])
+    if (holder.exitCode !== null) throw new Error('The process that holds the write lock has exited.')
+    return resume
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanup.disposeAsync()
+  }
+}
+
+/** Returns the most retries and connection attempts that a client's retry budget allows in this time. */
+export function retryBudget(elapsedMs: number): number {
+  return 10 + Math.ceil(elapsedMs / 5_000)
+}

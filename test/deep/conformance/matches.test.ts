@@ -1,0 +1,271 @@
+// Tickets, matches and lobbies.
+import { afterAll, beforeAll, expect } from '@jest/globals'
+import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
+import { eventually } from '../../e2e/gamemesh-process.ts'
+import { SECRET_RULES } from '../../support/match-cluster.ts'
+import type { View } from '../../support/secret-rules.ts'
+import { startStudioServer } from '../../support/studio-server.ts'
+import { Cluster, DUEL } from './cluster.ts'
+import type { DriverProcess } from './driver-process.ts'
+import { type Context, scenario } from './scenario.ts'
+
+const services = new AsyncDisposableStack()
+let cluster: Cluster
+
+beforeAll(async () => {
+  const allocator = services.use(
+    await startStudioServer(({ epoch }: AllocationRequest, response) =>
+      response.end(JSON.stringify({ server: { host: `server-${epoch}` } })),
+    ),
+  )
+  const party = { ...DUEL, teams: 4, min_players: 2 }
+  cluster = services.use(
+    await Cluster.start({
+      duel: DUEL,
+      brief: { ...DUEL, timeout_seconds: 1 },
+      hosted: { ...DUEL, allocator: allocator.url, server_timeout_seconds: 3 },
+      'secret-duel': { ...DUEL, rules: SECRET_RULES },
+      doubles: { ...DUEL, team_size: 2 },
+      party,
+      secrets: { ...party, rules: SECRET_RULES },
+    }),
+  )
+})
+
+afterAll(() => services.disposeAsync())
+
+/** Matches the client under test with an opponent. */
+async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'duel') {
+  const network = await cluster.openNetwork(cleanup)
+  // The slash and the accent need escaping in the ticket's URL.
+  const player = await join(network.url, { user_id: `zoë/${pool}` })
+  const session = await cluster.startOpponent(cleanup)
+  const [match, opponent] = await Promise.all([
+    player.call('play', { queue, pool }),
+    session.play<unknown[]>(queue, { pool }),
+  ])
+  expect(match).toMatchObject({ match_id: opponent.id, teams: opponent.teams })
+  const append = (item: string) => opponent.update((items) => [...(items ?? []), item])
+  return { network, player, opponent, append }
+}
+
+const readTicket = (userId: string) => cluster.get(`players/${encodeURIComponent(userId)}/ticket`)
+const waitForTicket = (userId: string, number: number) =>
+  eventually(`ticket ${number} is waiting`, async () => {
+    const ticket = await readTicket(userId)
+    return (ticket.status === 'waiting' && ticket.number === number) || undefined
+  })
+const waitForState = (player: DriverProcess, expected: unknown) =>
+  player.event('change', ({ state }) => JSON.stringify(state) === JSON.stringify(expected))
+const latestView = (player: DriverProcess) => player.events('change').at(-1)?.['state'] as View | undefined
+const expectFailure = (outcome: Promise<unknown>, code: string) =>
+  expect(outcome).rejects.toMatchObject({ code })
+
+scenario(
+  '[MATCH-51] Ticket: can be canceled, is canceled by an exit, and times out',
+  async ({ join, unique: pool }) => {
+    const player = await join(cluster.url)
+    await expectFailure(player.call('play', { queue: 'brief', pool }), 'ticket_timed_out')
+
+    const first = player.call('play', { queue: 'duel', pool })
+    const target = player.lastId
+    await waitForTicket(player.userId, 2)
+    await expectFailure(player.call('play', { queue: 'duel', pool }), 'ticket_open')
+    await player.call('cancel', { target })
+    const second = player.call('play', { queue: 'duel', pool })
+    await expectFailure(first, 'canceled')
+
+    await waitForTicket(player.userId, 3)
+    await player.call('exit')
+    await expectFailure(second, 'session_ended')
+    expect(await readTicket(player.userId)).toMatchObject({ number: 3, status: 'canceled' })
+  },
+)
+
+scenario(
+  '[MATCH-10] Lost response: an update is applied once, although the opponent writes next',
+  async (context) => {
+    const { network, player, opponent, append } = await startMatch(context)
+    network.loseResponse('/state', () => append('theirs'))
+    await player.call('append', { item: 'mine' })
+    await waitForState(player, ['mine', 'theirs'])
+    expect(network.requests().filter(({ path }) => path.endsWith('/state')).length).toBeGreaterThan(1)
+    expect(await cluster.get(`matches/${opponent.id}`)).toMatchObject({ state: ['mine', 'theirs'] })
+  },
+)
+
+scenario('[RULES-10] Lost response: a move is applied once', async (context) => {
+  const { network, player, opponent } = await startMatch(context, 'secret-duel')
+  network.loseResponse('/moves')
+  await player.call('move', { move: 'mine' })
+  await opponent.move('theirs')
+  expect(network.requests().filter(({ path }) => path.endsWith('/moves')).length).toBeGreaterThan(1)
+  const { events } = opponent.state as unknown as View
+  expect(events.filter((event) => event === `move ${player.userId}`)).toHaveLength(1)
+})
+
+scenario(
+  '[MATCH-10] Shared state: concurrent updates are applied once each and in order',
+  async (context) => {
+    const { player, opponent, append } = await startMatch(context)
+    await Promise.all(
+      [1, 2, 3, 4].flatMap((turn) => [player.call('append', { item: `a${turn}` }), append(`b${turn}`)]),
+    )
+    expect([
+      await player.call('end', { result: 'first' }),
+      await player.call('end', { result: 'second' }),
+    ]).toEqual(['first', 'first'])
+    const { state }: { state: string[] } = await cluster.get(`matches/${opponent.id}`)
+    expect(state.toSorted((a, b) => a.charCodeAt(0) - b.charCodeAt(0)).join()).toBe('a1,a2,a3,a4,b1,b2,b3,b4')
+    await expectFailure(player.call('append', { item: 'late' }), 'match_ended')
+  },
+)
+
+scenario('[MATCH-53] Shared state: the match continues after the opponent leaves', async (context) => {
+  const { player, opponent } = await startMatch(context)
+  await opponent.leave()
+  await player.event('change', ({ left }) => String(left) === String(opponent.left))
+  await player.call('append', { item: 'alone' })
+  await player.call('leave')
+  expect(await player.event('match_ended')).toEqual({ reason: 'left' })
+})
+
+scenario('[CLIENT-4] Restart in mid-match: the new process resumes the match', async (context) => {
+  const { player, opponent, append } = await startMatch(context)
+  await player.call('append', { item: 'before' })
+  await player.kill()
+  await append('meanwhile')
+
+  const restarted = await context.join(cluster.url, { user_id: player.userId })
+  expect(await restarted.event('match')).toEqual({ match_id: opponent.id })
+  await waitForState(restarted, ['before', 'meanwhile'])
+  await expectFailure(restarted.call('play', { queue: 'brief' }), 'ticket_open')
+  expect(await restarted.call('play', { queue: 'duel' })).toMatchObject({ match_id: opponent.id })
+  await restarted.call('append', { item: 'after' })
+  await waitForState(restarted, ['before', 'meanwhile', 'after'])
+  await opponent.end({ winner: 'Zoë' })
+  expect(await restarted.event('match_ended')).toEqual({ reason: 'finished', result: { winner: 'Zoë' } })
+})
+
+scenario('[CLIENT-4, RULES-10] Restart in mid-match: a game with rules keeps its view', async (context) => {
+  const { player, opponent } = await startMatch(context, 'secret-duel')
+  await player.call('move', { move: 'before' })
+  await player.waitFor('the move', () => latestView(player)?.events.at(-1) === `move ${player.userId}`)
+  await player.kill()
+
+  const restarted = await context.join(cluster.url, { user_id: player.userId })
+  await restarted.event('change')
+  expect(latestView(restarted)).toEqual(latestView(player))
+  await restarted.call('move', { move: { outcome: { result: 'over' } } })
+  expect(await cluster.get(`matches/${opponent.id}`)).toMatchObject({ result: 'over' })
+})
+
+scenario('[CLIENT-4] Restart while waiting: a party member keeps the ticket', async (context) => {
+  const { cleanup, join, unique: pool } = context
+  const [before, friend] = await Promise.all([join(cluster.url), cluster.startOpponent(cleanup)])
+  const request = { queue: 'doubles', pool, party: [before.userId, friend.userId] }
+  before.call('play', request).catch(() => {})
+  await waitForTicket(before.userId, 1)
+  await before.kill()
+
+  const network = await cluster.openNetwork(cleanup)
+  const restarted = await join(network.url, { user_id: before.userId })
+  const othersJoin = async () => {
+    const opponents = await Promise.all([1, 2].map(() => cluster.startOpponent(cleanup)))
+    await Promise.all([
+      friend.play('doubles', request),
+      ...opponents.map((opponent) => opponent.play('doubles', { pool })),
+    ])
+  }
+  const playing = restarted.call('play', request)
+  const ticketRequests = () => network.requests().filter(({ path }) => path.endsWith('/ticket'))
+  await eventually('the GET and the repeated PUT', () => ticketRequests()[1])
+  await Promise.all([playing, othersJoin()])
+  expect(await readTicket(before.userId)).toMatchObject({ number: 1 })
+})
+
+scenario(
+  '[MATCH-54] Replaced game server: repeats one report until the new server arrives',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'hosted')
+    const reports = () => network.requests().filter(({ path }) => path.endsWith('/unreachable')).length
+    const first = await player.event('server')
+    expect(first).toEqual({ server: { host: 'server-1' }, join_token: expect.any(String), epoch: 1 })
+    await player.call('report_unreachable', { epoch: 1 })
+    const second = await player.event('server', ({ epoch }) => epoch === 2)
+    expect(second['server']).toEqual({ host: 'server-2' })
+    expect(second['join_token']).not.toBe(first['join_token'])
+
+    // A late report about the first server must not count against the second. The score lets earlier reports arrive.
+    await player.save(1)
+    const sent = reports()
+    await player.call('report_unreachable', { epoch: 1 })
+    await player.call('report_connected')
+    await player.call('leave')
+    expect(reports()).toBe(sent)
+  },
+)
+
+scenario('[LOBBY-10, RULES-10] Lobby: two friends restart, and then play with rules', async ({ join }) => {
+  const before = await Promise.all([join(cluster.url), join(cluster.url)])
+  const { code = '', match_id } = await before[0].call('create_lobby', { queue: 'secrets' })
+  await expectFailure(before[1].call('join_lobby', { code: '0000-0000' }), 'lobby_not_found')
+  await before[1].call('join_lobby', { code })
+
+  await Promise.all(before.map((player) => player.kill()))
+  const [host, guest] = await Promise.all([
+    join(cluster.url, { user_id: before[0].userId }),
+    join(cluster.url, { user_id: before[1].userId }),
+  ])
+  expect(await host.call('create_lobby', { queue: 'secrets' })).toMatchObject({ match_id, code })
+  expect(await guest.call('join_lobby', { code: code.toLowerCase() })).toMatchObject({ match_id })
+  expect(await guest.event('roster')).toMatchObject({ host: host.userId })
+  await expectFailure(guest.call('start_match'), 'forbidden')
+  await expectFailure(guest.call('create_lobby', { queue: 'party' }), 'ticket_open')
+  expect(guest.events('started')).toEqual([])
+  await host.call('start_match')
+  await guest.event('started')
+
+  await expect(guest.call('move', { move: 'illegal' })).rejects.toMatchObject({
+    code: 'illegal_move',
+    message: 'That move is illegal.',
+  })
+  await expectFailure(guest.call('move', { move: 'throw' }), 'rules_failed')
+  await guest.call('move', { move: { outcome: { timerAtMs: Date.now() } } })
+  for (const player of [host, guest])
+    await player.waitFor('the timer', () => latestView(player)?.events.at(-1) === 'timer')
+  expect(latestView(host)?.events).toContain(`move ${guest.userId}`)
+  expect(latestView(host)?.secret).not.toBe(latestView(guest)?.secret)
+  await host.call('move', { move: { outcome: { result: 'the host wins' } } })
+  expect(await guest.event('match_ended')).toEqual({ reason: 'finished', result: 'the host wins' })
+})
+
+scenario(
+  '[LOBBY-10] Lobby: a player rejoins, another is removed, and backfill replaces them',
+  async (context) => {
+    const { cleanup, join, unique: pool } = context
+    const [host, guest, friend, replacement] = await Promise.all([
+      join(cluster.url),
+      join(cluster.url),
+      cluster.startOpponent(cleanup),
+      cluster.startOpponent(cleanup),
+    ])
+    const { code = '', match_id: id } = await host.call('create_lobby', { queue: 'party', pool })
+    await guest.call('join_lobby', { code })
+    await guest.call('leave')
+    await guest.event('match_ended', ({ reason }) => reason === 'left')
+    expect((await guest.call('join_lobby', { code, team: 2 })).teams[2]).toEqual([guest.userId])
+
+    await host.call('remove', { user_id: guest.userId })
+    await guest.event('match_ended', ({ reason }) => reason === 'removed')
+    await expectFailure(guest.call('join_lobby', { code }), 'lobby_closed')
+
+    await friend.joinLobby(code)
+    await host.call('start_match')
+    await host.call('append', { item: 'first move' })
+    await host.call('backfill', { open: true })
+    const match = await replacement.play('party', { pool })
+    expect([match.id, match.state]).toEqual([id, ['first move']])
+    await host.event('roster', ({ teams }) => (teams as string[][]).flat().includes(replacement.userId))
+  },
+)

@@ -1,0 +1,119 @@
+// Faults in the network between one player and healthy servers.
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, beforeAll, expect } from '@jest/globals'
+import type { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
+import { freePorts } from '../../support/ports.ts'
+import { Cluster, retryBudget, SERVERS } from './cluster.ts'
+import type { DriverProcess } from './driver-process.ts'
+import { type Context, scenario } from './scenario.ts'
+
+let cluster: Cluster
+
+beforeAll(async () => {
+  cluster = await Cluster.start()
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+async function joinThroughProxy({ cleanup, join }: Context) {
+  const network = await cluster.openNetwork(cleanup)
+  return { network, player: await join(network.url) }
+}
+
+async function expectStart({ launch, unique }: Context, urls: readonly string[]): Promise<void> {
+  const game = launch()
+  await game.call('connect', { urls })
+  await game.call('start', { user_id: unique })
+  expect(await game.save(1)).toBe(true)
+}
+
+scenario('[CLIENT-1] Nearest region: starts the session there', async ({ cleanup, launch, unique }) => {
+  const network = await cluster.openNetwork(cleanup)
+  // Without latencies, the main server would choose eu.
+  network.delay(500, SERVERS.eu)
+  // A busy machine can spoil a measurement, but a client that ignores latency fails every time.
+  let game: DriverProcess
+  let regions: unknown
+  let attempts = 0
+  do regions = (await (game = launch()).call('connect', { urls: [network.url] })).regions
+  while (String(regions) !== 'us,eu' && ++attempts < 5)
+  expect(regions).toEqual(['us', 'eu'])
+  expect(await game.call('start', { user_id: unique })).toMatchObject({ region: 'us' })
+  await game.event('state')
+  expect(network.sockets()[0]).toMatchObject({ server: SERVERS.us })
+})
+
+scenario('[SITE-30] Dead first address: refuses connections', async (context) => {
+  await expectStart(context, [`http://127.0.0.1:${await freePorts(1)}`, cluster.url])
+})
+
+scenario('[SITE-30] Dead first address: accepts connections and never responds', async (context) => {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume())
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  context.cleanup.defer(() => void silent.close())
+  await expectStart(context, [`http://127.0.0.1:${(silent.address() as AddressInfo).port}`, cluster.url])
+})
+
+scenario('[CLIENT-6] Lost response: a start creates one session', async ({ cleanup, join }) => {
+  const network = await cluster.openNetwork(cleanup)
+  network.loseResponse('/game/start')
+  const { userId, sessionId } = await join(network.url)
+  expect(network.requests().filter(({ path }) => path === '/game/start').length).toBeGreaterThan(1)
+  expect(await cluster.get(`sessions?user_id=${userId}`)).toMatchObject({
+    sessions: [{ session_id: sessionId }],
+  })
+})
+
+const DAMAGE: Record<string, (network: FaultyProxy) => void> = {
+  'is reset': (network) => network.drop(),
+  'is cut in the middle of a message': (network) => network.cutNextFrame(),
+  'goes silent': (network) => network.silence(),
+}
+
+for (const [what, damage] of Object.entries(DAMAGE))
+  scenario(`[CLIENT-2] Broken connection: ${what}, and the pending score is saved`, async (context) => {
+    const { network, player } = await joinThroughProxy(context)
+    damage(network)
+    for (const score of [1, 2, 3]) await player.call('score', { score, metadata: { team: 'red' } })
+    await player.event('state', ({ now }) => now === 'reconnecting')
+    expect(await player.save(4)).toBe(true)
+    expect(await cluster.get(`players/${player.userId}`)).toMatchObject({
+      score: 4,
+      metadata: { team: 'red' },
+    })
+    expect(player.history).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+scenario('[CLIENT-2] Server closes every socket at once: backs off for 3 s', async (context) => {
+  const { network, player } = await joinThroughProxy(context)
+  const startMs = performance.now()
+  network.closeSocketsAfter(0)
+  network.drop()
+  await sleep(3_000)
+  network.closeSocketsAfter(undefined)
+  const sockets = network.sockets(startMs)
+  // The shortest backoffs allow 4 sockets in the first 500 ms, or 6 if one socket lasts long enough to reset them.
+  expect(sockets.filter(({ atMs }) => atMs < startMs + 500).length).toBeLessThanOrEqual(6)
+  expect(await player.save(1)).toBe(true)
+  return `${sockets.length} sockets`
+})
+
+scenario(
+  '[CLIENT-14] Server closes every socket after 0.6 s: keeps to the retry budget for 12 s',
+  async (context) => {
+    const { network, player } = await joinThroughProxy(context)
+    const startMs = performance.now()
+    // Each socket lasts long enough to reset the backoff, so only the budget limits the attempts.
+    network.closeSocketsAfter(600)
+    network.drop()
+    await sleep(12_000)
+    network.closeSocketsAfter(undefined)
+    const sockets = network.sockets(startMs).length
+    expect(sockets).toBeGreaterThan(1)
+    expect(sockets).toBeLessThanOrEqual(retryBudget(performance.now() - startMs))
+    expect(await player.save(1)).toBe(true)
+    return `${sockets} sockets`
+  },
+)

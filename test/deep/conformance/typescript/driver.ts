@@ -1,0 +1,113 @@
+// The conformance driver of the TypeScript client. ../README.md describes the commands and events.
+import { createInterface } from 'node:readline'
+import { connect, type Gamemesh, type GameSession, type Match } from '../../../../src/client/index.ts'
+
+/** The fields of all commands. Each command has only some of them, and the client validates their values. */
+interface Command {
+  readonly id: number
+  readonly call: string
+  readonly urls: string[]
+  readonly token_url?: string
+  readonly user_id: string
+  readonly region?: string
+  readonly score: number
+  readonly metadata?: object
+  readonly players: 'top' | string[]
+  readonly queue: string
+  readonly code: string
+  readonly target: number
+  readonly item: unknown
+  readonly move: unknown
+  readonly open: boolean
+  readonly result?: unknown
+  readonly epoch: number
+}
+
+let mesh: Gamemesh
+let session: GameSession
+let match: Match
+let isWatching = false
+const knownMatches = new WeakSet<Match>()
+const pendingPlays = new Map<number, AbortController>()
+
+const print = (line: object) => console.log(JSON.stringify(line))
+const forward = (event: string) => (fields: object) => print({ event, ...fields })
+
+function follow(next: Match) {
+  match = next
+  if (!knownMatches.has(match)) {
+    knownMatches.add(match)
+    match.on('change', forward('change'))
+    match.on('started', forward('started'))
+    match.on('ended', forward('match_ended'))
+    match.on('placing', ({ waitingFor }) => print({ event: 'placing', waiting_for: waitingFor }))
+    match.on('roster', ({ teams, host, startError }) =>
+      print({ event: 'roster', teams, host, start_error: startError }),
+    )
+    match.on('server', ({ server, joinToken, epoch }) =>
+      print({ event: 'server', server, join_token: joinToken, epoch }),
+    )
+  }
+  return { match_id: match.id, code: match.code, teams: match.teams }
+}
+
+const commands: Record<string, (command: Command) => unknown> = {
+  async connect({ urls, token_url: tokenUrl }) {
+    mesh = await connect(urls, tokenUrl ? { token: async () => (await fetch(tokenUrl)).text() } : {})
+    return { regions: mesh.regions.map(({ region }) => region) }
+  },
+  async start({ user_id: userId, region }) {
+    session = await mesh.start(userId, region === undefined ? {} : { region })
+    for (const event of ['state', 'moved', 'ended'] as const) session.on(event, forward(event))
+    session.on('error', ({ code }) => print({ event: 'score_rejected', code }))
+    session.on('match', (next) => print({ event: 'match', match_id: follow(next).match_id }))
+    return { session_id: session.id, region: session.region }
+  },
+  score: ({ score, metadata }) => session.score(score, metadata),
+  saved: () => session.saved(),
+  watch({ players }) {
+    session.watch(players)
+    if (isWatching) return
+    isWatching = true
+    session.on('player', ({ id, score, metadata }) => print({ event: 'player', player: id, score, metadata }))
+    session.on('removed', ({ id }) => print({ event: 'removed', player: id }))
+  },
+  exit: () => session.exit(),
+  disconnect: () => session.disconnect(),
+  async play({ id, queue, ...options }) {
+    const controller = new AbortController()
+    pendingPlays.set(id, controller)
+    try {
+      return follow(await session.play(queue, { ...options, signal: controller.signal }))
+    } finally {
+      pendingPlays.delete(id)
+    }
+  },
+  create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options as object)),
+  join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options as object)),
+  cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
+  append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
+  move: ({ move }) => match.move(move),
+  start_match: () => match.start(),
+  leave: () => match.leave(),
+  remove: ({ user_id: userId }) => match.remove(userId),
+  backfill: ({ open }) => match.backfill(open),
+  end: ({ result }) => match.end(result),
+  report_connected: () => match.reportConnected(),
+  report_unreachable: ({ epoch }) => match.reportUnreachable(epoch),
+}
+
+async function run(command: Command): Promise<void> {
+  const { id, call } = command
+  try {
+    const handle = commands[call]
+    if (!handle) throw new Error(`Unknown command: ${call}`)
+    print({ id, result: await handle(command) })
+  } catch (error) {
+    const { code = 'driver_failed', message } = error as { code?: string; message: string }
+    print({ id, error: { code, message } })
+  }
+}
+
+for await (const line of createInterface({ input: process.stdin })) void run(JSON.parse(line))
+process.exit()

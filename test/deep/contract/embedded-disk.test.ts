@@ -1,0 +1,121 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, describe, expect, it as always } from '@jest/globals'
+import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
+import { freePorts } from '../../support/ports.ts'
+import { FLUSH_CALLS } from '../../contract/support/flush-order.ts'
+import { RecordedServer } from '../../contract/support/recorded-server.ts'
+import { SmallDisk, smallDiskSkipReason } from '../../contract/support/small-disk.ts'
+import { failing, straceSkipReason } from '../../contract/support/strace.ts'
+
+const DISK_KIB = 1024
+/** The data file still has free pages when the disk fills up. This many starts is enough to use them all. */
+const MAX_STARTS_ON_FULL_DISK = 500
+const DISK_ERRORS = ['EIO', 'ENOSPC']
+
+const skipReasons = { disk: await smallDiskSkipReason(), tracer: await straceSkipReason() }
+/** Skips the test with a reason if the requirement is missing. In CI, the test fails instead. */
+function itRequiring(need: keyof typeof skipReasons): typeof always | typeof always.skip {
+  if (skipReasons[need] !== undefined) console.warn(`a failing disk was not tested: ${skipReasons[need]}`)
+  return skipReasons[need] === undefined || process.env['CI'] ? always : always.skip
+}
+
+describe('a server whose disk fails', () => {
+  const opened: (() => Promise<void>)[] = []
+
+  afterEach(async () => {
+    for (const close of opened.splice(0).toReversed()) await close()
+  })
+
+  async function startServer(dataDir: string): Promise<RecordedServer> {
+    const created = new RecordedServer(dataDir, await freePorts(1))
+    opened.push(() => created.kill())
+    return created
+  }
+
+  async function folder(): Promise<string> {
+    const path = await mkdtemp(join(tmpdir(), 'gamemesh-disk-'))
+    opened.push(() => rm(path, { recursive: true }))
+    return path
+  }
+
+  itRequiring('disk')(
+    '[DSK-2] returns 503 for writes while the disk is full, keeps serving reads, and recovers when space is freed',
+    async () => {
+      expect(skipReasons.disk).toBeUndefined()
+      const disk = await SmallDisk.mount(DISK_KIB)
+      opened.push(() => disk.unmount())
+      const server = await startServer(join(disk.folder, 'data'))
+      await server.serve()
+      await server.starts(20)
+
+      await disk.fill()
+      let starts = 0
+      while (await server.start()) expect(++starts).toBeLessThan(MAX_STARTS_ON_FULL_DISK)
+      for (let index = 0; index < 5; index++) await server.start()
+      await server.expectConsistentHistory()
+      expect((await fetch(`${server.url}/health`)).status).toBe(200)
+
+      await disk.makeRoom()
+      await server.expectWritesResume()
+      await server.expectSurvivesRestart()
+    },
+  )
+
+  itRequiring('disk')('[DSK-2] does not start on a full disk, and explains what to do', async () => {
+    expect(skipReasons.disk).toBeUndefined()
+    const disk = await SmallDisk.mount(DISK_KIB)
+    opened.push(() => disk.unmount())
+    const server = await startServer(join(disk.folder, 'data'))
+    await server.serve()
+    await server.starts(5)
+    await server.kill()
+    await disk.fill()
+    const { status, stderr } = await server.launch().finished
+    expect(status).toBe(1)
+    expect(stderr).toMatch(/^gamemesh: cannot write to the data folder .*ENOSPC.*free space\n$/)
+
+    await disk.makeRoom()
+    await server.serve()
+    await server.expectWritesResume()
+  })
+
+  itRequiring('tracer')(
+    '[DSK-2] returns 503 after a failed flush, and does not treat the unflushed data as written',
+    async () => {
+      expect(skipReasons.tracer).toBeUndefined()
+      const server = await startServer(join(await folder(), 'data'))
+      await server.serve()
+      await server.starts(5)
+      for (const error of DISK_ERRORS) {
+        const restore = await failing(server.pid, { calls: FLUSH_CALLS, error })
+        for (let index = 0; index < 3; index++) expect(await server.start()).toBe(false)
+        expect(await server.readiness()).toBe(503)
+        await server.expectConsistentHistory()
+        expect((await fetch(`${server.url}/health`)).status).toBe(200)
+        await restore()
+        await server.expectWritesResume()
+      }
+      await server.expectSurvivesRestart()
+    },
+  )
+
+  itRequiring('tracer')(
+    '[DSK-2] returns 503 while the meta page cannot be written, and recovers automatically',
+    async () => {
+      expect(skipReasons.tracer).toBeUndefined()
+      const server = await startServer(join(await folder(), 'data'))
+      await server.serve()
+      await server.starts(5)
+      const path = join(server.dataDir, DATA_FILE)
+      for (const error of DISK_ERRORS) {
+        const restore = await failing(server.pid, { calls: ['pwrite64'], error, path })
+        for (let index = 0; index < 3; index++) expect(await server.start()).toBe(false)
+        await restore()
+        await server.expectWritesResume()
+      }
+      await server.expectSurvivesRestart()
+    },
+  )
+})

@@ -1,0 +1,113 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { type LocalCluster, startCluster } from '../../../e2e/backend/live-server.ts'
+import { eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+
+let cluster: LocalCluster
+
+beforeAll(async () => {
+  cluster = await startCluster()
+})
+
+afterAll(() => cluster.close())
+
+function run(command: string) {
+  return runGamemesh(['regions', ...command.split(' ')], { folder: cluster.folder }).finished
+}
+
+async function startIn(region: string, userId: string): Promise<void> {
+  await eventually(`${region} accepts a session`, async () => {
+    const response = await fetch(
+      `http://127.0.0.1:${cluster.port + ['main', 'eu', 'us'].indexOf(region)}/game/start`,
+      {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ user_id: userId }),
+      },
+    )
+    return response.ok || undefined
+  })
+}
+
+describe('gamemesh regions', () => {
+  it('[CLI-27] drains a region, waits until it is empty, and undrains it', async () => {
+    await startIn('eu', 'ann')
+    const before = await run('list')
+    expect(before).toMatchObject({ status: 0, stderr: '' })
+    expect(before.stdout).toMatch(
+      /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +[1-9] +-\nmain +available/,
+    )
+
+    expect(await run('drain eu --wait')).toMatchObject({
+      status: 0,
+      stdout: 'Region eu is drained and has no active sessions.\n',
+    })
+    expect(JSON.parse((await run('list --json')).stdout).regions).toContainEqual({
+      region: 'eu',
+      status: 'draining',
+      drained: true,
+      servers: 1,
+      active_sessions: 0,
+    })
+    expect(JSON.parse((await run('undrain eu --json')).stdout)).toMatchObject({
+      region: 'eu',
+      drained: false,
+    })
+  })
+
+  it('[CLI-27] --wait fails after --timeout if no other region can accept the sessions', async () => {
+    await startIn('us', 'bob')
+    const setDrained = (region: string, method: string) =>
+      fetch(`${cluster.url}/api/regions/${region}/drain`, { method })
+    await Promise.all(['main', 'eu'].map((region) => setDrained(region, 'POST')))
+    const result = await run('drain us --wait --timeout 100ms')
+    await Promise.all(['main', 'eu', 'us'].map((region) => setDrained(region, 'DELETE')))
+    expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('timed out with') })
+  })
+
+  it("[CLI-27] a drain request to a regional server fails with an error that includes main's URL", async () => {
+    const { status, stderr } = await run(`drain eu --url http://127.0.0.1:${cluster.port + 1}`)
+    expect([status, stderr]).toEqual([1, expect.stringContaining(`such as ${cluster.url}\n`)])
+  })
+
+  it('[CON-42] removes a region only after its servers have stopped', async () => {
+    expect(await run('remove us')).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('still has a live server'),
+    })
+    cluster.kill('us')
+    try {
+      await eventually(
+        'us is removed',
+        async () => (await run('remove us')).stdout.startsWith('Region us was removed') || undefined,
+      )
+      const doctor = await runGamemesh(['doctor'], { folder: cluster.folder }).finished
+      expect(doctor.stdout).toMatch(/ok +eu at/)
+      expect(doctor.stdout).not.toMatch(/\bus at/)
+    } finally {
+      cluster.release('us')
+    }
+    await eventually(
+      'us is listed again',
+      async () => /\nus +available/.test((await run('list')).stdout) || undefined,
+    )
+  })
+
+  it('[CLI-27] exits with status 3 for an unknown region', async () => {
+    const { status, stderr } = await run('drain mars')
+    expect([status, stderr]).toEqual([3, expect.stringContaining('the known regions are eu, main, us')])
+  })
+
+  it('[CLI-27] uses a regional server while main does not respond', async () => {
+    const resume = cluster.freeze('main')
+    const listed = await run('list').finally(resume)
+    expect(listed).toMatchObject({ status: 0, stdout: expect.stringMatching(/^eu +\w+ +1 /m) })
+    await eventually('main and eu see all servers again', async () => {
+      const views = await Promise.all(
+        [cluster.port, cluster.port + 1].map(async (port) =>
+          (await fetch(`http://127.0.0.1:${port}/api/regions/status`)).text(),
+        ),
+      )
+      return views.every((view) => view.match(/"available"/g)?.length === 3) || undefined
+    })
+  })
+})

@@ -1,0 +1,86 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { type Finished, eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+
+const run = promisify(execFile)
+
+let folder: string
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
+})
+
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function rules(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['rules', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
+    .finished
+}
+
+describe('gamemesh rules', () => {
+  it("[CAS-4] shows the stored rules and the environment's rules, and applies the environment's rules", async () => {
+    const wanted = { ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '90' }
+    const output = await rules([], wanted)
+    expect([output.status, output.stderr]).toEqual([0, ''])
+    expect(output.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
+    expect(output.stdout).toContain('run this again with --apply')
+
+    const applied = await rules(['--apply'], wanted)
+    expect(applied.status).toBe(0)
+    expect(applied.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+
+    const back = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'reject' })
+    expect(back.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
+    expect(back.stdout).toContain('previous rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+  })
+
+  it('[CAS-4] exits with status 2 for an invalid configuration, and reports a store that it cannot open', async () => {
+    const wrong = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'maybe' })
+    expect([wrong.status, wrong.stdout]).toEqual([2, ''])
+    expect(wrong.stderr).toContain('ACTIVE_SESSION_POLICY: "maybe"')
+    const unusable = await rules([], { DATA_DIR: '/dev/null' })
+    expect(unusable.status).toBe(1)
+    expect(unusable.stderr).toContain('cannot write to the data folder /dev/null')
+  })
+
+  it('[CAS-4] appears as a ready-to-paste command in the error of a server whose rules differ from the stored rules', async () => {
+    const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, "ann's data"), PORT: '0' }
+    await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })
+    const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '60' }
+    const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(rejected).toMatchObject({ status: 1, stdout: '' })
+    const [, command = ''] = / run: (.+)\n$/.exec(rejected.stderr) ?? []
+    const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
+    expect(stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
+    const server = runGamemesh(['serve'], { folder, environment: wanted })
+    await eventually('it serves', () => server.written().stdout.includes('"serving"') || undefined)
+    server.signal('SIGTERM')
+    expect((await server.finished).status).toBe(0)
+  })
+
+  it('[ACC-13] requires --open before a server without PLAYER_KEY can join a protected cluster', async () => {
+    const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, 'protected'), PORT: '0' }
+    const key = { PLAYER_KEY: 'the secret of the login service 01' }
+    const first = runGamemesh(['serve'], { folder, environment: { ...environment, ...key } })
+    await eventually('it serves', () => first.written().stdout.includes('"serving"') || undefined)
+    first.signal('SIGTERM')
+    await first.finished
+    expect((await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })).stdout).toContain(
+      'is protected',
+    )
+    const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'reject' }
+    const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(rejected.status).toBe(1)
+    const [, command = ''] = / turn off authentication: (.+)\n$/.exec(rejected.stderr) ?? []
+    const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
+    expect(stdout).toContain('is open')
+    const open = runGamemesh(['serve'], { folder, environment: wanted })
+    await eventually('it serves', () => open.written().stdout.includes('"serving"') || undefined)
+    open.signal('SIGTERM')
+    expect((await open.finished).status).toBe(0)
+  })
+})

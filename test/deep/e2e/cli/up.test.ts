@@ -1,0 +1,300 @@
+import { execFileSync } from 'node:child_process'
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import {
+  type Running,
+  closed,
+  eventually,
+  listenOn,
+  pidOf,
+  runGamemesh,
+  serverPids,
+} from '../../../e2e/gamemesh-process.ts'
+import { snapshotFolder } from '../../../support/folder-snapshot.ts'
+import { freePorts } from '../../../support/ports.ts'
+
+let folder: string
+let port: number
+const running: Running[] = []
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-up-'))
+  port = await freePorts(3)
+})
+
+afterEach(async () => {
+  for (const gamemesh of running.splice(0)) {
+    gamemesh.signal('SIGTERM')
+    await gamemesh.finished
+  }
+  rmSync(folder, { recursive: true })
+})
+
+function up(environment: Record<string, string> = {}): Running {
+  const gamemesh = runGamemesh(['up', '--port', String(port)], { folder, environment })
+  running.push(gamemesh)
+  return gamemesh
+}
+
+async function upAndReady(environment?: Record<string, string>): Promise<Running> {
+  const gamemesh = up(environment)
+  await eventually('the addresses are shown', () => gamemesh.written().stdout.includes('Ctrl-C') || undefined)
+  return gamemesh
+}
+
+function url(index: number, path: string): string {
+  return `http://127.0.0.1:${port + index}${path}`
+}
+
+interface SessionBody {
+  readonly session_id: string
+  readonly user_id: string
+  readonly region: string
+  readonly status: string
+}
+
+async function post(path: string, body: unknown, index = 0): Promise<SessionBody> {
+  const response = await fetch(url(index, path), {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
+  return (await response.json()) as SessionBody
+}
+
+/** A zombie counts as dead, because it has exited and is only waiting to be reaped. */
+function isAlive(pid: number): boolean {
+  try {
+    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
+  } catch {
+    return false
+  }
+}
+
+async function portIsFree(wanted: number): Promise<true> {
+  await closed(await listenOn(wanted))
+  return true
+}
+
+/** Sends the sample request from the banner. A shell expands the token. */
+async function sendSampleRequest(gamemesh: Running): Promise<SessionBody> {
+  const line = /^ {2}curl .*$/m.exec(gamemesh.written().stdout)?.[0] ?? ''
+  const [, target = '', body = ''] = /-X POST (\S+) .* -d '(.*)'$/.exec(line) ?? []
+  const [, authorization] = /-H "Authorization: ([^"]*)"/.exec(line) ?? []
+  const token =
+    authorization && execFileSync('sh', ['-c', `printf %s "${authorization}"`], { encoding: 'utf8' })
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: token }) }
+  const response = await fetch(target, { method: 'POST', headers, body })
+  return (await response.json()) as SessionBody
+}
+
+const onLinux = process.platform === 'linux' ? describe : describe.skip
+
+onLinux('gamemesh up', () => {
+  it("[CLI-2, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, and keeps the session across a restart", async () => {
+    const gamemesh = await upAndReady()
+    const session = await sendSampleRequest(gamemesh)
+    expect(session).toMatchObject({ user_id: 'alice', region: 'eu', status: 'active' })
+    const pids = serverPids(gamemesh.pid)
+    expect(pids).toHaveLength(3)
+    gamemesh.signal('SIGINT')
+    expect(await gamemesh.finished).toMatchObject({ status: 0, stderr: expect.stringContaining('stopped') })
+    expect(pids.filter(isAlive)).toEqual([])
+    for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
+    expect(readdirSync(join(folder, 'data', 'logs'))).toEqual([
+      `eu-${port + 1}.log`,
+      `main-${port}.log`,
+      `us-${port + 2}.log`,
+    ])
+
+    await upAndReady()
+    expect(await post('/game/start', { user_id: 'alice', region: 'eu' })).toEqual(session)
+  })
+
+  it('[CLI-2] includes a token in the sample request if the cluster is protected', async () => {
+    const gamemesh = await upAndReady({
+      PLAYER_KEY: 'the secret of the login service 01',
+      DATA_DIR: 'protected data',
+    })
+    await expect(post('/game/start', { user_id: 'alice', region: 'eu' })).rejects.toThrow('401')
+    expect(await sendSampleRequest(gamemesh)).toMatchObject({
+      user_id: 'alice',
+      region: 'eu',
+      status: 'active',
+    })
+  })
+
+  it('[CLI-7] restarts a killed server with its data', async () => {
+    const gamemesh = await upAndReady()
+    const session = await post('/game/start', { user_id: 'carol', region: 'eu' })
+    const killed = pidOf(gamemesh.pid, 'eu')
+    process.kill(killed, 'SIGKILL')
+    await eventually(
+      'the restart is printed',
+      () => /eu is running again/.test(gamemesh.written().stderr) || undefined,
+    )
+    expect(gamemesh.written().stderr).toContain('eu exited (killed by SIGKILL); restarting')
+    expect(await post('/game/exit', { session_id: session.session_id }, 1)).toMatchObject({
+      status: 'exited',
+    })
+    expect(pidOf(gamemesh.pid, 'eu')).not.toBe(killed)
+  })
+
+  it('[CLI-2] keeps eu stopped while eu.down exists, and main keeps serving', async () => {
+    const gamemesh = await upAndReady()
+    const session = await post('/game/start', { user_id: 'dora', region: 'eu' })
+    const file = join(folder, 'data', 'eu.down')
+    writeFileSync(file, '')
+    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr) || undefined)
+    await eventually('the port of eu is free', () => portIsFree(port + 1))
+    expect(await post('/game/start', { user_id: 'emil', region: 'eu' })).toMatchObject({ status: 'active' })
+    expect(gamemesh.written().stderr).not.toContain('eu is running again')
+    rmSync(file)
+    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr) || undefined)
+    expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(session)
+  })
+
+  it('[CLI-2] keeps running if eu.down cannot be written', async () => {
+    const gamemesh = await upAndReady()
+    const [data, moved] = [join(folder, 'data'), join(folder, 'moved')]
+    renameSync(data, moved)
+    await post('/api/demo', { do: 'kill', region: 'eu' })
+    await eventually(
+      'the reason is printed',
+      () => /cannot kill eu: ENOENT/.test(gamemesh.written().stderr) || undefined,
+    )
+    renameSync(moved, data)
+    expect(await post('/game/start', { user_id: 'fay', region: 'eu' })).toMatchObject({ region: 'eu' })
+  })
+
+  it('[CLI-2] reports a busy port, stops all its processes, and exits with status 1', async () => {
+    const blocker = await listenOn(port + 1)
+    const finished = await up().finished
+    await closed(blocker)
+    expect(finished).toMatchObject({ status: 1, stdout: '' })
+    expect(finished.stderr.trim().split('\n')).toEqual([
+      expect.stringMatching(new RegExp(`port ${port + 1} is busy: .*: /.*/bin/gamemesh.js up --port 9080$`)),
+    ])
+    expect(readdirSync(folder)).toEqual([])
+    for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
+  })
+
+  it.each(['0', 'abc'])('[CLI-2] rejects PORT=%s with status 2, as does "start"', async (badPort) => {
+    for (const command of ['up', 'start']) {
+      const rejected = await runGamemesh([command], { folder, environment: { PORT: badPort } }).finished
+      expect(rejected).toMatchObject({ status: 2, stdout: '' })
+      expect(rejected.stderr.trim().split('\n')).toEqual([
+        expect.stringMatching(
+          new RegExp(`^gamemesh: PORT: "${badPort}" is not a whole number from 1 to 65533`),
+        ),
+      ])
+    }
+  })
+
+  it('[CFG-3] lists all configuration errors together', async () => {
+    writeFileSync(join(folder, '.env'), 'LOG_LEVEL=loud\nthis is not an assignment\n')
+    const rejected = await runGamemesh(['up'], { folder, environment: { PORT: 'abc', HOST: '999.1.1.1' } })
+      .finished
+    expect(rejected.status).toBe(2)
+    expect(rejected.stderr.trim().split('\n')).toEqual([
+      'gamemesh: .env: line 2 is not NAME=value',
+      expect.stringMatching(/^gamemesh: HOST: "999\.1\.1\.1" is not a hostname/),
+      expect.stringMatching(/^gamemesh: PORT: "abc"/),
+      expect.stringMatching(/^gamemesh: LOG_LEVEL: "loud"/),
+    ])
+  })
+
+  it('[CLI-2] rejects a non-local HOST with status 1', async () => {
+    const environment = { HOST: '192.0.2.1', PORT: String(port) }
+    const rejected = await runGamemesh(['up'], { folder, environment }).finished
+    expect([rejected.status, rejected.stderr]).toEqual([
+      1,
+      'gamemesh: HOST=192.0.2.1 is not an address of this machine (EADDRNOTAVAIL): ' +
+        'set HOST to one of its addresses, or unset HOST to use 127.0.0.1\n',
+    ])
+  })
+
+  it('[CLI-12] rejects a data folder that has unrelated files, and does not write to it', async () => {
+    writeFileSync(join(folder, 'photo.jpg'), '')
+    const args = ['up', '--port', String(port), '--data-dir', '.']
+    const rejected = await runGamemesh(args, { folder }).finished
+    expect(rejected.status).toBe(1)
+    expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* contains other files \(photo\.jpg\).*\n$/)
+    expect(readdirSync(folder)).toEqual(['photo.jpg'])
+  })
+
+  it('[EMB-4] rejects a data folder in another format, says what to do, and does not write to it', async () => {
+    const dataDir = join(folder, 'data')
+    mkdirSync(dataDir)
+    writeFileSync(join(dataDir, 'data-v2.mdb'), 'sessions')
+    const before = snapshotFolder(dataDir)
+    const rejected = await up().finished
+    expect(rejected.status).toBe(1)
+    expect(rejected.stderr).toMatch(/^gamemesh: .* another version of Gamemesh .* delete the folder .*\n$/)
+    expect(snapshotFolder(dataDir)).toEqual(before)
+  })
+
+  it('[CLI-12] reports an unwritable log file, suggests a fix, and exits with status 1', async () => {
+    mkdirSync(join(folder, 'data', 'logs', `main-${port}.log`), { recursive: true })
+    const rejected = await up().finished
+    expect(rejected).toMatchObject({ status: 1, stdout: '' })
+    expect(rejected.stderr).toMatch(
+      /^gamemesh: the data folder cannot be used: EISDIR.*; choose another with --data-dir\n$/,
+    )
+  })
+
+  it('warns that the local servers ignore STORAGE=cassandra', async () => {
+    const environment = { STORAGE: 'cassandra', PORT: String(port) }
+    const gamemesh = runGamemesh(['start'], { folder, environment })
+    running.push(gamemesh)
+    await eventually(
+      'the warning is printed',
+      () => /STORAGE is set, but/.test(gamemesh.written().stderr) || undefined,
+    )
+    // The Ctrl-C handler is certain to be installed once the banner appears.
+    await eventually('the servers run', () => /Ctrl-C/.test(gamemesh.written().stdout) || undefined)
+    gamemesh.signal('SIGINT')
+    expect((await gamemesh.finished).status).toBe(0)
+  })
+
+  it('[CLI-8] stops all servers if the supervisor is killed', async () => {
+    const gamemesh = await upAndReady()
+    const pids = serverPids(gamemesh.pid)
+    gamemesh.signal('SIGKILL')
+    await gamemesh.finished
+    try {
+      await eventually('the servers end', () => pids.every((pid) => !isAlive(pid)) || undefined)
+      for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
+    } finally {
+      for (const pid of pids.filter(isAlive)) process.kill(pid, 'SIGKILL')
+    }
+  })
+
+  it('[CLI-8] stops if a signal kills the npm process that started it', async () => {
+    const npmsShell = runGamemesh(['up', '--port', String(port)], {
+      folder,
+      environment: { npm_lifecycle_event: 'start' },
+      under: ['/bin/sh', '-c', '"$@"; exit $?', 'sh'],
+    })
+    running.push(npmsShell)
+    await eventually('the addresses', () => npmsShell.written().stdout.includes('Ctrl-C') || undefined)
+    npmsShell.signal('SIGTERM')
+    // The output stream closes when the last process that shares it exits.
+    expect((await npmsShell.finished).stderr).toContain('gamemesh: stopped')
+  })
+
+  it('[CLI-8] stops all its processes if it is interrupted during startup', async () => {
+    const gamemesh = up()
+    const pids = await eventually('the first server is launched', () => {
+      const found = serverPids(gamemesh.pid).filter((pid) => pid > 0)
+      return found.length > 0 ? found : undefined
+    })
+    gamemesh.signal('SIGINT')
+    expect((await gamemesh.finished).status).toBe(0)
+    expect(pids.filter(isAlive)).toEqual([])
+    expect(readFileSync(join(folder, 'data', 'logs', `us-${port + 2}.log`), 'utf8')).toBe('')
+  })
+})

@@ -1,0 +1,138 @@
+// A player in us, who is 80 ms from eu and 220 ms from asia. Real servers, with the default placement policy.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
+import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { noStoreEvents } from '../../../support/no-events.ts'
+import { freePorts } from '../../../support/ports.ts'
+import { eventually, type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { FaultyProxy } from '../../../e2e/client/faulty-proxy.ts'
+
+const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }
+const US_CAPACITY = 3
+type Name = keyof typeof ROUND_TRIPS_MS
+
+let folder: string
+let mainUrl: string
+let mesh: Gamemesh
+const servers = {} as Record<Name, Running>
+const proxies = {} as Record<Name, FaultyProxy>
+const sessions: GameSession[] = []
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-client-regions-'))
+  const firstPort = await freePorts(4)
+  mainUrl = `http://127.0.0.1:${firstPort}`
+  for (const [index, name] of (Object.keys(ROUND_TRIPS_MS) as Name[]).entries()) {
+    const port = firstPort + index
+    proxies[name] = await FaultyProxy.open(port, 1)
+    proxies[name].delay(ROUND_TRIPS_MS[name] / 2)
+    const environment = {
+      HOST: '127.0.0.1',
+      STORAGE: 'embedded',
+      PORT: String(port),
+      ...(name !== 'main' && { REGION: name, MAIN_SERVER_URL: mainUrl, PLAYER_URL: proxies[name].url }),
+      ...(name === 'us' && { REGION_CAPACITY: String(US_CAPACITY) }),
+    }
+    servers[name] = runGamemesh(['serve'], { folder, environment })
+  }
+  for (const { url } of Object.values(proxies))
+    await eventually('the server knows all regions', async () => {
+      const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
+      return regions.length === 3 || undefined
+    })
+  // A busy machine can distort a measurement.
+  mesh = await eventually('the expected order of regions', async () => {
+    const client = await connect([proxies.main.url, proxies.asia.url])
+    await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs) || undefined)
+    return client.regions.map(({ region }) => region).join() === 'us,eu,asia' ? client : undefined
+  })
+})
+
+afterEach(async () => {
+  for (const session of sessions.splice(0)) session.disconnect()
+  for (const proxy of Object.values(proxies)) proxy.close()
+  for (const server of Object.values(servers)) server.signal('SIGKILL')
+  await Promise.all(Object.values(servers).map(({ finished }) => finished))
+  rmSync(folder, { recursive: true })
+})
+
+async function play(userId: string): Promise<GameSession> {
+  const session = await mesh.start(userId)
+  sessions.push(session)
+  session.score(1)
+  await session.saved()
+  return session
+}
+
+/** A drain lets a region move its own connected players only if the region's lease says that it has live feeds. */
+async function waitForFeedsInLease(region: Name): Promise<void> {
+  const options = { dataDir: join(folder, 'data'), rules: DEFAULT_RULES }
+  const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
+  try {
+    await eventually('the lease reports live feeds', async () => {
+      const { servers: leases } = await store.serverRegistry.read()
+      return leases.find(({ descriptor }) => descriptor.region === region && descriptor.hasFeeds)
+    })
+  } finally {
+    await store.close()
+  }
+}
+
+function nextMove(session: GameSession): Promise<string> {
+  return new Promise((resolve) => session.on('moved', ({ to }) => resolve(to)))
+}
+
+it.each(['SIGSTOP', 'SIGKILL'] as const)(
+  '[CLIENT-2, SITE-34] after %s of the nearest region and main, the player is in the next region within 6 s',
+  async (signal) => {
+    const session = await play('ann')
+    expect(session.region).toBe('us')
+    const moved = nextMove(session)
+    const startMs = performance.now()
+    for (const server of [servers.us, servers.main]) server.signal(signal)
+    expect(await moved).toBe('eu')
+    session.score(2)
+    await session.saved()
+    expect(performance.now() - startMs).toBeLessThan(6_000)
+    const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
+    await (await newcomer.start('ben')).exit()
+  },
+)
+
+it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it through another server', async () => {
+  const session = await play('ann')
+  proxies.us.delay(60_000)
+  session.score(2)
+  expect(await session.saved()).toBe(true)
+  session.score(3)
+  await session.saved()
+  const response = await fetch(`${mainUrl}/game/sessions/${session.id}`)
+  expect(await response.json()).toEqual(expect.not.objectContaining({ epoch: expect.anything() }))
+})
+
+it('[SITE-30] a full or drained region sends its players to the next nearest region', async () => {
+  const players: GameSession[] = []
+  for (let index = 0; index <= US_CAPACITY; index++) players.push(await play(`player-${index}`))
+  expect(players.map(({ region }) => region)).toEqual(['us', 'us', 'us', 'eu'])
+  expect((await play('player-0')).id).toBe(players[0]?.id)
+
+  await waitForFeedsInLease('us')
+  const moves = Promise.all(players.slice(0, US_CAPACITY).map(nextMove))
+  await fetch(`${mainUrl}/api/regions/us/drain`, { method: 'POST' })
+  expect(await moves).toEqual(['eu', 'eu', 'eu'])
+  expect((await play('newcomer')).region).toBe('eu')
+  const startInUs = (userId: string) =>
+    fetch(`${proxies.us.url}/game/start`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ user_id: userId }),
+    }).then((response) => response.json())
+  expect(await startInUs('another')).toMatchObject({ status: 429, code: 'region_draining' })
+  expect(await startInUs('player-0')).toMatchObject({ session_id: players[0]?.id, region: 'eu' })
+})

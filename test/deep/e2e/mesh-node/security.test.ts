@@ -1,0 +1,201 @@
+import { X509Certificate } from 'node:crypto'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ConnectionOptions, connect } from 'node:tls'
+import { fileURLToPath } from 'node:url'
+import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { eventually } from '../../../e2e/gamemesh-process.ts'
+import { freePorts } from '../../../support/ports.ts'
+import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
+
+const TIMEOUT_MS = 90_000
+const CERTIFICATES = fileURLToPath(new URL('../../../contract/mesh-transport/certificates/', import.meta.url))
+const mesh = new MeshNodes()
+
+afterEach(() => mesh.stopAll(), TIMEOUT_MS)
+afterAll(() => mesh.remove())
+
+function secret(name: string, text: string): readonly string[] {
+  const file = join(mesh.folder, name)
+  writeFileSync(file, `${text}\n`)
+  return [`--secret-file=${file}`]
+}
+
+function certificates(name: string, authority = 'authority'): readonly string[] {
+  const file = (kind: string) => join(CERTIFICATES, kind)
+  return [
+    `--tls-key=${file(`${name}-key.pem`)}`,
+    `--tls-cert=${file(`${name}.pem`)}`,
+    `--tls-ca=${file(`${authority}.pem`)}`,
+  ]
+}
+
+async function rejection(port: number, seed: string, ...more: readonly string[]): Promise<string> {
+  const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port}`, `-routes=${seed}`, ...more]
+  const { status, stderr, stdout } = await mesh.run(args).finished
+  expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
+  return stderr
+}
+
+/** Attempts a TLS handshake as an outside client and returns the outcome. */
+function tryHandshake(port: number, options: ConnectionOptions): Promise<string> {
+  return new Promise((resolve) => {
+    const socket = connect({ port, host: '127.0.0.1', checkServerIdentity: () => undefined, ...options })
+    socket.once('error', (error) => resolve(error.message)).once('close', () => resolve('closed'))
+    socket.resume()
+  })
+}
+
+async function waitForLog(node: MeshNode, text: string): Promise<void> {
+  await eventually(`${node.name} says "${text}"`, () => node.written().stderr.includes(text) || undefined)
+}
+
+describe('a node without a secret or certificates', () => {
+  it('[NODE-21] warns once that it is exposed, and names the flags that secure it', async () => {
+    const port = await freePorts(1)
+    const address = `localhost:${port}`
+    const open = ['-clusterNetwork=PUBLIC', `--advertise=203.0.113.7:${port}`]
+    const args = ['node', '-mode=seed', '-name=open', `-nodeAddr=${address}`, ...open]
+    const node = await mesh.start('open', address, args)
+    expect(node.written().stderr.match(/warning: .*--tls-key.*--secret-file/g)).toHaveLength(1)
+  })
+})
+
+describe('a cluster with a secret', () => {
+  it('[TLS-1] rejects plaintext, certificates and other clusters, and reports the reason', async () => {
+    const port = await freePorts(2)
+    const right = secret('right', 'a secret of the whole cluster')
+    const seed = await mesh.seed('seed', port, ...right)
+    for (const flags of [[], certificates('one'), [...right, '--cluster=other']]) {
+      const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port + 1}`, `-routes=${seed.address}`]
+      const stranger = mesh.run([...args, ...flags])
+      await Promise.race([
+        stranger.finished,
+        eventually(
+          'the warning is logged',
+          () => stranger.written().stderr.includes('no seed node has responded') || undefined,
+        ),
+      ])
+      stranger.signal('SIGKILL')
+      expect((await stranger.finished).stdout).toBe('')
+    }
+    for (const reason of ['not_tls', 'tls_failed', 'wrong_cluster'])
+      await waitForLog(seed, `rejected a connection: ${reason}`)
+    expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
+  })
+
+  it('[TLS-1] accepts a node with the right secret, and a node with the wrong secret exits with status 1', async () => {
+    const port = await freePorts(3)
+    const right = secret('right', 'a secret of the whole cluster')
+    const seed = await mesh.seed('seed', port, ...right)
+    const node = await mesh.node('node', port + 1, seed.address, ...right)
+    await node.waitForMember('seed', 'alive')
+    const wrong = secret('wrong', 'another secret altogether')
+    expect(await rejection(port + 2, seed.address, ...wrong)).toContain('uses a different cluster secret')
+    expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
+  })
+
+  it('[CTL-1] requires the secret even for local commands, and names the missing flag', async () => {
+    const port = await freePorts(1)
+    const right = secret('right', 'a secret of the whole cluster')
+    const seed = await mesh.seed('seed', port, ...right)
+    expect(await seed.cli('set', 'key', '1', ...right)).toMatchObject({ status: 0 })
+    expect(await seed.cli('get', 'key', ...right)).toMatchObject({ status: 0, stdout: '1\n' })
+    for (const args of [['get', 'key'], ['set', 'key', '2'], ['leave'], ['watch']]) {
+      const without = await mesh.run([...args, `--addr=${seed.address}`]).finished
+      expect(without).toMatchObject({ status: 1, stdout: '' })
+      expect(without.stderr).toContain('this node requires a secret; pass --secret-file FILE')
+    }
+    const wrong = await seed.cli('get', 'key', ...secret('wrong', 'another secret altogether'))
+    expect(wrong).toMatchObject({ status: 1, stdout: '' })
+    expect(wrong.stderr).toContain('uses a different cluster secret')
+  })
+})
+
+describe('a cluster with certificates', () => {
+  it('[TLS-1] accepts certificates from its CA and rejects other CAs, secrets and plaintext', async () => {
+    const port = await freePorts(3)
+    const seed = await mesh.seed('seed', port, ...certificates('one'))
+    const node = await mesh.node('node', port + 1, seed.address, ...certificates('two'))
+    await node.waitForMember('seed', 'alive')
+    // The client trusts the cluster's CA, but the cluster does not trust the client, which sees only a disconnect.
+    for (const flags of [certificates('foreign'), []]) {
+      const stranger = await mesh.node('stranger', port + 2, seed.address, ...flags)
+      await eventually('the client is rejected', () =>
+        stranger.written().stderr.includes('no seed node has responded yet') ? true : undefined,
+      )
+      stranger.signal('SIGKILL')
+      await stranger.finished
+      expect(stranger.written().stdout).toBe('')
+    }
+    expect(seed.written().stderr).toContain('rejected a connection: foreign_certificate')
+    expect(seed.written().stderr).toContain('rejected a connection: not_tls')
+    const distrustful = certificates('foreign', 'other-authority')
+    expect(await rejection(port + 2, seed.address, ...distrustful)).toContain(
+      "rejected this node's certificate",
+    )
+    expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
+    expect((await seed.cli('members', '--lines', ...certificates('two'))).stdout).toContain('Member: node')
+  })
+
+  it('[TLS-1] rejects a client without a certificate and reports the reason', async () => {
+    const port = await freePorts(1)
+    const seed = await mesh.seed('seed', port, ...certificates('one'))
+    const ca = readFileSync(join(CERTIFICATES, 'authority.pem'))
+    expect(await tryHandshake(port, { ca })).toMatch(/certificate required|closed|ECONNRESET/i)
+    await waitForLog(seed, 'rejected a connection: no_certificate')
+    expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
+  })
+
+  it('[TLS-2] reloads certificates on SIGHUP for new links, and ignores invalid files', async () => {
+    const port = await freePorts(3)
+    const local = (kind: string) => join(mesh.folder, `own-${kind}.pem`)
+    const install = (name: string, authority: string) => {
+      copyFileSync(join(CERTIFICATES, `${name}.pem`), local('cert'))
+      copyFileSync(join(CERTIFICATES, `${name}-key.pem`), local('key'))
+      copyFileSync(join(CERTIFICATES, `${authority}.pem`), local('ca'))
+    }
+    install('one', 'authority')
+    const flags = [`--tls-key=${local('key')}`, `--tls-cert=${local('cert')}`, `--tls-ca=${local('ca')}`]
+    const seed = await mesh.seed('seed', port, ...flags)
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('one'))
+    writeFileSync(local('cert'), 'not a certificate')
+    seed.signal('SIGHUP')
+    await waitForLog(seed, 'cannot reload the TLS files')
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('one'))
+    expect((await seed.cli('status', ...certificates('two'))).status).toBe(0)
+
+    install('foreign', 'other-authority')
+    seed.signal('SIGHUP')
+    await waitForLog(seed, 'reloaded the TLS files')
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('foreign'))
+    const moved = certificates('foreign', 'other-authority')
+    const node = await mesh.node('node', port + 1, seed.address, ...moved)
+    await node.waitForMember('seed', 'alive')
+    expect(await rejection(port + 2, seed.address, ...certificates('two'))).toContain(
+      "rejected this node's certificate",
+    )
+  })
+})
+
+/** Connects with the named client certificate and returns the certificate that the server presents. */
+function servedCertificate(port: number, name: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const [cert, key] = [`${name}.pem`, `${name}-key.pem`].map((file) =>
+      readFileSync(join(CERTIFICATES, file)),
+    )
+    const clientCertificate = { ...(cert && { cert }), ...(key && { key }) }
+    const socket = connect(
+      { port, host: '127.0.0.1', rejectUnauthorized: false, ...clientCertificate },
+      () => {
+        resolve(socket.getPeerX509Certificate()?.fingerprint256 ?? '')
+        socket.destroy()
+      },
+    )
+    socket.once('error', reject)
+  })
+}
+
+function fingerprint(name: string): string {
+  return new X509Certificate(readFileSync(join(CERTIFICATES, `${name}.pem`))).fingerprint256
+}

@@ -1,0 +1,21 @@
+import { randomInt } from 'node:crypto'
+import { backend } from '../../fuzz/backend.ts'
+import { fuzz } from '../../fuzz/harness.ts'
+import { matches } from '../../fuzz/matches.ts'
+import { mesh } from '../../fuzz/mesh.ts'
+import { peers } from '../../fuzz/peers.ts'
+
+const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
+const campaign = {
+  title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
+  isExhaustive: false,
+  randomInputs: 250,
+  seed,
+  // Low enough that the strictest target, which accepts about 5% of inputs, never fails by chance.
+  minShare: 0.005,
+}
+
+fuzz(backend, campaign)
+fuzz(peers, campaign)
+fuzz(matches, campaign)
+fuzz(mesh, campaign)

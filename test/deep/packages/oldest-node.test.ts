@@ -1,0 +1,35 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, it } from '@jest/globals'
+import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+
+const run = promisify(execFile)
+const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
+
+const OLDEST_NODE = '22'
+
+/** The slow tests of the simulator, which run many seeds. */
+const CAMPAIGNS = [
+  'cluster/(chaos|found-by-seeds)\\.',
+  'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies|theory)\\.',
+].map((pattern) => `test/lab/simulator/${pattern}`)
+
+/** `packages.deep.test.ts` covers the versions between this one and the pinned one. */
+it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
+  const selection = ['--config', 'test/support/jest/unit.config.js', `^(?!.*(${CAMPAIGNS.join('|')}))`]
+  const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
+  const npx = (...args: string[]) =>
+    run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
+  // On a Node that is too old, jest.config.js would switch to the pinned one.
+  const { stdout: tooOld } = await npx('--print', "require('./scripts/pinned-node.js').isNodeTooOld()")
+  expect(tooOld).toContain('false')
+  const { stdout } = await npx('node_modules/jest/bin/jest.js', ...selection).catch(
+    (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
+  )
+  expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed\s*$/m)
+})
+
+it('the tested Node version is the oldest that package.json allows', () => {
+  const { engines }: { engines: { node: string } } = JSON.parse(readProjectFile('package.json'))
+  expect(engines.node).toMatch(new RegExp(`^\\^${OLDEST_NODE}\\.`))
+})

@@ -1,0 +1,170 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { pathToFileURL } from 'node:url'
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { eventually } from '../../../e2e/gamemesh-process.ts'
+import { ROOT } from '../../../tidy/project-files.ts'
+import type { ProjectConfig } from '../../../support/jest/skip-project.ts'
+
+interface Config {
+  readonly projects: readonly (Omit<ProjectConfig, 'testRegex'> & {
+    displayName: string
+    testRegex: string
+  })[]
+}
+
+const configs: Record<'default' | 'deepConfig' | 'unitConfig', Config> = await import(
+  pathToFileURL(join(ROOT, 'jest.config.js')).href
+)
+
+describe('the project of a test file', () => {
+  const findProjects = ({ projects }: Config, file: string) => {
+    const matches = (pattern: string) => new RegExp(pattern).test(join(ROOT, 'test', file))
+    return projects
+      .filter(
+        ({ testRegex, testPathIgnorePatterns }) =>
+          matches(testRegex) && !testPathIgnorePatterns.some(matches),
+      )
+      .map(({ displayName }) => displayName)
+  }
+
+  it.each([
+    ['cassandra/faults/a', 'cassandra'],
+    ['cassandra/own-node/a', 'own-node'],
+    ['cassandra/own-cluster/a', 'own-cluster'],
+    ['browser/a', 'browser'],
+    ['e2e/backend/a', 'node'],
+    ['support/external-cassandra', 'node'],
+  ])('%s belongs to %s, and only a deep file is in the deep suite', (name, project) => {
+    expect(findProjects(configs.default, `${name}.test.ts`)).toEqual([project])
+    expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toEqual([project])
+    expect(findProjects(configs.deepConfig, `${name}.test.ts`)).toEqual([])
+  })
+
+  it.each(['backend/storage/cassandra/a', 'lab/simulator/a', 'web/a'])(
+    '%s is a unit test, unless it is deep',
+    (name) => {
+      expect(findProjects(configs.unitConfig, `${name}.test.ts`)).toEqual(['unit'])
+      expect(findProjects(configs.default, `${name}.test.ts`)).toEqual(['unit'])
+      expect(findProjects(configs.unitConfig, `${name}.deep.test.ts`)).toEqual([])
+      expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toHaveLength(1)
+    },
+  )
+})
+
+describe('a Jest run', () => {
+  let folder: string
+  beforeEach(() => void (folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-fixtures-')))))
+  afterEach(() => rmSync(folder, { recursive: true }))
+
+  /** Runs the given files as one of our projects. */
+  function runJest(projectName: string, files: Record<string, string>, env: NodeJS.ProcessEnv = {}) {
+    const project = configs.default.projects.find(({ displayName }) => displayName === projectName)
+    const config = {
+      ...configs.default,
+      projects: undefined,
+      ...project,
+      roots: [folder],
+      testRegex: String.raw`\.test\.ts$`,
+    }
+    for (const [name, source] of Object.entries(files)) writeFileSync(join(folder, `${name}.test.ts`), source)
+    const args = [
+      'node_modules/jest/bin/jest.js',
+      '--config',
+      JSON.stringify(config),
+      '--cacheDirectory',
+      join(folder, 'cache'),
+    ]
+    const { PATH, NODE_COMPILE_CACHE } = process.env
+    const child = spawn(process.execPath, args, {
+      cwd: ROOT,
+      env: { PATH, NODE_COMPILE_CACHE, ...env },
+      stdio: ['ignore', 'pipe', 'ignore'],
+    })
+    const result = Promise.all([text(child.stdout), once(child, 'exit')]).then(([stdout, [status]]) => ({
+      stdout,
+      status,
+    }))
+    return { child, result }
+  }
+
+  it('counts a file that cannot load as a failure', async () => {
+    const { result } = runJest('node', {
+      mixed: "it('passes', () => {}); it('fails', () => expect(1).toBe(2))",
+      broken: "import './missing.ts'",
+    })
+    expect(await result).toEqual({ stdout: '1 passed, 2 failed\n', status: 1 })
+  })
+
+  it('fails a unit test that starts a process', async () => {
+    const files = {
+      starts: "import { execSync } from 'node:child_process'; it('starts', () => execSync('true'))",
+    }
+    expect(await runJest('node', files).result).toEqual({ stdout: '1 passed, 0 failed\n', status: 0 })
+    expect(await runJest('unit', files).result).toEqual({ stdout: '0 passed, 1 failed\n', status: 1 })
+  })
+
+  it('skips the files that need an unavailable Cassandra and says why, except in CI', async () => {
+    const files = { store: "it('connects', () => expect('Cassandra').toBe('available'))" }
+    const env = { CASSANDRA_TEST_HOSTS: '127.0.0.1:1' }
+    expect(await runJest('cassandra', files, env).result).toEqual({
+      stdout: expect.stringMatching(/need Cassandra:\n.*127\.0\.0\.1:1.*\n0 passed, 0 failed\n$/),
+      status: 0,
+    })
+    expect(await runJest('cassandra', files, { ...env, CI: 'true' }).result).toEqual({
+      stdout: '0 passed, 1 failed\n',
+      status: 1,
+    })
+  })
+
+  it('skips the Compose test with an explanation if Docker is unavailable, unless a Compose command is configured', async () => {
+    const files = { stack: "it('starts', () => expect('Docker').toBe('available'))" }
+    const env = { DOCKER_HOST: 'tcp://127.0.0.1:1', CI: 'true' }
+    expect(await runJest('compose', files, env).result).toEqual({
+      stdout: expect.stringMatching(
+        /need a Docker engine and Compose:\n {2}docker version: [^]+\n0 passed, 0 failed\n$/,
+      ),
+      status: 0,
+    })
+    expect(
+      await runJest('compose', files, { ...env, GAMEMESH_TEST_COMPOSE: 'docker compose' }).result,
+    ).toEqual({
+      stdout: '0 passed, 1 failed\n',
+      status: 1,
+    })
+  })
+
+  it.each(['SIGTERM', 'SIGKILL'] as const)(
+    'stops the servers that its tests started after %s',
+    async (signal) => {
+      const report = join(folder, 'server.json')
+      const server = `
+      const server = require('net').createServer().listen(0, '127.0.0.1', () => require('fs').writeFileSync(
+        ${JSON.stringify(report)}, JSON.stringify({ port: server.address().port, runFolder: process.env.GAMEMESH_TEST_FOLDER })))
+      setTimeout(() => process.exit(), 300_000)`
+      const hangs = `
+      import { spawn } from 'node:child_process'
+      it('hangs', () => new Promise(() => spawn(process.execPath, ['-e', ${JSON.stringify(server)}], { detached: true })))`
+      const { child, result } = runJest('node', { hangs }, { TMPDIR: folder })
+      const { port, runFolder } = await eventually('the server', () =>
+        JSON.parse(readFileSync(report, 'utf8')),
+      )
+      child.kill(signal)
+      await result
+      await eventually('a closed port', async () => {
+        const socket = connect(port, '127.0.0.1')
+        return once(socket, 'connect').then(
+          () => void socket.destroy(),
+          () => true,
+        )
+      })
+      // Only a signal that can be handled lets Jest delete its temporary folder.
+      expect(existsSync(runFolder)).toBe(signal === 'SIGKILL')
+    },
+  )
+})
