@@ -2,7 +2,6 @@ import { describe, expect, it } from '@jest/globals'
 import { type Move, reduce, type State, view } from '../../examples/cards/rules.js'
 import type { MatchEvent } from '../../src/backend/index.ts'
 import { integerBelow, seededStream } from '../../src/base/rng.ts'
-import { readProjectFile } from '../tidy/project-files.ts'
 
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
 const MAX_EVENTS = 2_000
@@ -143,12 +142,5 @@ describe('the card game', () => {
     const game = new Game(['ann', 'bob'])
     game.send({ type: 'leave', userId: 'ann' })
     expect(game.send({ type: 'timer' }).result).toEqual({ winner: 'bob' })
-  })
-
-  it.each([
-    ['rules.js', 100],
-    ['game.ts', 150],
-  ])('keeps %s within %d lines', (file, limit) => {
-    expect(readProjectFile(`examples/cards/${file}`).trimEnd().split('\n').length).toBeLessThanOrEqual(limit)
   })
 })

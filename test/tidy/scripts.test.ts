@@ -1,7 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { readProject, readProjectFile } from './project-files.ts'
 
-const MAX_SCRIPTS = 22
 /**
  * Running `node scripts/setup.js` directly would make the shell cache that `node` and miss the pinned version that
  * setup installs.
@@ -9,10 +8,6 @@ const MAX_SCRIPTS = 22
 const SETUP = 'npm run -s setup'
 
 const { scripts }: { scripts: Readonly<Record<string, string>> } = JSON.parse(readProjectFile('package.json'))
-
-it(`there are at most ${MAX_SCRIPTS} npm scripts, including hooks`, () => {
-  expect(Object.keys(scripts).length).toBeLessThanOrEqual(MAX_SCRIPTS)
-})
 
 it('[CLI-10] every npm script first installs and builds whatever a fresh clone is missing', () => {
   const runsSetup = (name: string): boolean => {

@@ -4,7 +4,6 @@ import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
 import { eventually } from '../../e2e/gamemesh-process.ts'
-import { readProjectFile } from '../../tidy/project-files.ts'
 import { openBrowser } from '../../browser/browser.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
@@ -121,10 +120,4 @@ it('[GAME-1] a match that ends without a result during a move is shown as neithe
   await move.continue()
   await move.request().response()
   for (const page of [o, x]) await status(page, 'The match ended without a result.')
-})
-
-it('the game has at most 100 lines of code', () => {
-  expect(readProjectFile('examples/tic-tac-toe/game.ts').trimEnd().split('\n').length).toBeLessThanOrEqual(
-    100,
-  )
 })

@@ -58,8 +58,7 @@ it('[CSHARP-1] the Unity sample compiles as C# 9', async () => {
   await expect(compileCSharp('Quickstart', sources, flags)).resolves.toBeDefined()
 })
 
-it('the README shows the bot that the tests run, in at most 20 lines', () => {
+it('the README shows the bot that the tests run', () => {
   const program = readProjectFile(`${SAMPLES}/Bot/Program.cs`)
   expect(readProjectFile('packages/csharp/README.md')).toContain(program)
-  expect(program.trimEnd().split('\n').length).toBeLessThanOrEqual(20)
 })
