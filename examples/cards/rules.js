@@ -4,6 +4,8 @@
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
+ * @typedef {import('gamemesh').RulesContext} Context
+ * @typedef {import('gamemesh').RulesOutcome<State>} Outcome
  */
 const TURN_MS = 20_000
 const REPLACEMENT_MS = 60_000
@@ -12,89 +14,214 @@ const MAX_MISSES = 3
 const SUITS = ['spades', 'hearts', 'clubs', 'diamonds']
 const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
-
-const rankOf = (card = '') => card.split(' of ')[0] ?? ''
-const suitOf = (card = '') => card.split(' of ')[1] ?? ''
-/** @type {(state: State, card: string) => boolean} */
-const fits = ({ pile, suit }, card) => suitOf(card) === suit || ['8', rankOf(pile[0])].includes(rankOf(card))
-const isPaused = (/** @type {State} */ { seats }) => seats.filter((seat) => !seat.isOpen).length < 2
-
-/** Lists the seats clockwise, ending with this player's. @param {State} state @param {string} userId */
-function seatsAfter({ seats }, userId) {
-  const next = seats.findIndex((seat) => seat.userId === userId) + 1
-  return [...seats.slice(next), ...seats.slice(0, next)]
-}
+const NO_SEAT = { error: 'You have no seat.' }
 
 /** @type {import('gamemesh').Rules<State, Move>['reduce']} */
-export function reduce(state, event, { players, nowMs, random }) {
-  state ??= { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0 }
-  const { seats, deck, pile } = state
-  const draw = (/** @type {number} */ count) =>
-    Array.from({ length: count }).flatMap(() => {
-      if (deck.length === 0) deck.push(...pile.splice(1))
-      return deck.splice(Math.floor(random() * deck.length), 1)
-    })
-  const deal = (/** @type {string} */ userId) => seats.push({ userId, hand: draw(HAND_SIZE), misses: 0 })
-  const nextSeat = () => seatsAfter(state, state.turn).find((seat) => !seat.isOpen)
-  const passTurn = () => (state.turn = nextSeat()?.userId ?? '')
-  const userId = 'userId' in event ? event.userId : state.turn
-  const seat = seats.find((other) => other.userId === userId)
-  const [previousTurn, wasPaused] = [state.turn, isPaused(state)]
-  const report = (/** @type {string} */ action) => (state.last = { userId, action })
-
-  if (event.type === 'start') {
-    for (const player of players) deal(player.userId)
-    pile.push(...draw(1))
-    state.suit = suitOf(pile[0])
-    passTurn()
-  } else if (event.type === 'join') {
-    const openSeat = seat ?? seats.find((other) => other.isOpen)
-    if (openSeat) Object.assign(openSeat, { userId, misses: 0, isOpen: false })
-    else deal(userId)
-    report('joined the game')
-  } else if (!seat) {
-    return { error: 'You have no seat.' }
-  } else if (event.type === 'leave') {
-    seat.isOpen = true
-    report('left the game')
-    if (userId === state.turn) passTurn()
-  } else if (event.type === 'move') {
-    if (userId !== state.turn || wasPaused) return { error: 'It is not your turn.' }
-    // A modified page can send any JSON value, so nothing about the move is trusted.
-    const { card, suit } = Object(event.move)
-    if (event.move === 'draw') seat.hand.push(...draw(1))
-    else if (!seat.hand.includes(card) || !fits(state, card)) return { error: 'You cannot play that card.' }
-    else if (rankOf(card) === '8' && !SUITS.includes(suit)) return { error: 'Choose a suit.' }
-    else pile.unshift(...seat.hand.splice(seat.hand.indexOf(card), 1))
-    if (card) state.suit = rankOf(card) === '8' ? suit : suitOf(card)
-    seat.misses = 0
-    report(card ? `played the ${card}` : 'drew a card')
-    if (card && seat.hand.length === 0) return { state, result: { winner: userId } }
-    if (rankOf(card) === '2') nextSeat()?.hand.push(...draw(2))
-    if (rankOf(card) === 'Q') passTurn()
-    passTurn()
-  } else {
-    if (wasPaused) return { state, result: { winner: userId } }
-    seat.hand.push(...draw(1))
-    seat.isOpen = ++seat.misses >= MAX_MISSES
-    report(seat.isOpen ? `missed ${MAX_MISSES} turns and lost the seat` : 'ran out of time')
-    passTurn()
+export function reduce(state, event, context) {
+  switch (event.type) {
+    case 'start':
+      return onStart(context)
+    case 'join':
+      return onJoin(state, event.userId, context)
+    case 'leave':
+      return onLeave(state, event.userId, context)
+    case 'move':
+      return onMove(state, event.userId, event.move, context)
+    case 'timer':
+      return onTimer(state, context)
   }
-  // A player who joins or leaves must not give the current player more time.
-  if (event.type === 'move' || state.turn !== previousTurn || isPaused(state) !== wasPaused)
-    state.deadlineMs = nowMs + (isPaused(state) ? REPLACEMENT_MS : TURN_MS)
-  const remove = event.type === 'timer' && seat?.isOpen ? [userId] : []
-  return { state, timerAtMs: state.deadlineMs, remove, backfill: seats.some(({ isOpen }) => isOpen) }
 }
 
-/** Players receive only this, so it must never contain another hand. @param {State} state @param {string} me */
+/**
+ * Players receive only this, so it must never contain another hand.
+ * @param {State} state
+ * @param {string} me
+ */
 export function view(state, me) {
   const { pile, suit, deadlineMs, last } = state
   const turn = isPaused(state) ? null : state.turn
   const seats = seatsAfter(state, me)
   const own = seats.pop()
+
   const hand = CARDS.filter((card) => own?.hand.includes(card))
   const playable = hand.filter((card) => turn === me && fits(state, card))
-  const opponents = seats.map(({ userId, isOpen, hand: { length } }) => ({ userId, isOpen, cards: length }))
+  const opponents = seats.map((seat) => ({
+    userId: seat.userId,
+    isOpen: seat.isOpen,
+    cards: seat.hand.length,
+  }))
   return { hand, playable, opponents, top: pile[0] ?? '', suit, turn, deadlineMs, last }
+}
+
+/** @type {(context: Context) => Outcome} */
+function onStart(context) {
+  /** @type {State} */
+  const state = { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0 }
+  for (const { userId } of context.players) addSeat(state, userId, context)
+
+  drawInto(state, state.pile, 1, context)
+  state.suit = suitOf(state.pile[0])
+
+  passTurn(state, context)
+  return keepPlaying(state)
+}
+
+/** @type {(state: State, userId: string, context: Context) => Outcome} */
+function onJoin(state, userId, context) {
+  const wasPaused = isPaused(state)
+  const openSeat = seatOf(state, userId) ?? state.seats.find((seat) => seat.isOpen)
+  if (openSeat) Object.assign(openSeat, { userId, misses: 0, isOpen: false })
+  else addSeat(state, userId, context)
+  state.last = { userId, action: 'joined the game' }
+
+  // A player who joins a running game must not give the current player more time.
+  if (wasPaused) restartClock(state, context)
+  return keepPlaying(state)
+}
+
+/** @type {(state: State, userId: string, context: Context) => Outcome} */
+function onLeave(state, userId, context) {
+  const seat = seatOf(state, userId)
+  if (!seat) return NO_SEAT
+
+  seat.isOpen = true
+  state.last = { userId, action: 'left the game' }
+
+  if (userId === state.turn) passTurn(state, context)
+  else if (isPaused(state)) restartClock(state, context)
+  return keepPlaying(state)
+}
+
+/** @type {(state: State, userId: string, move: Move, context: Context) => Outcome} */
+function onMove(state, userId, move, context) {
+  const seat = seatOf(state, userId)
+  if (!seat) return NO_SEAT
+  if (userId !== state.turn || isPaused(state)) return { error: 'It is not your turn.' }
+
+  // If the move is rejected, Gamemesh discards this change.
+  seat.misses = 0
+  return move === 'draw' ? drawCard(state, seat, context) : playCard(state, seat, move, context)
+}
+
+/** @type {(state: State, context: Context) => Outcome} */
+function onTimer(state, context) {
+  const userId = state.turn
+  const seat = seatOf(state, userId)
+  if (!seat) return NO_SEAT
+  if (isPaused(state)) return { state, result: { winner: userId } }
+
+  drawInto(state, seat.hand, 1, context)
+  seat.misses += 1
+  seat.isOpen = seat.misses >= MAX_MISSES
+  const action = seat.isOpen ? `missed ${MAX_MISSES} turns and lost the seat` : 'ran out of time'
+  state.last = { userId, action }
+
+  passTurn(state, context)
+  return { ...keepPlaying(state), remove: seat.isOpen ? [userId] : [] }
+}
+
+/** @type {(state: State, seat: Seat, context: Context) => Outcome} */
+function drawCard(state, { userId, hand }, context) {
+  drawInto(state, hand, 1, context)
+  state.last = { userId, action: 'drew a card' }
+
+  passTurn(state, context)
+  return keepPlaying(state)
+}
+
+/** @type {(state: State, seat: Seat, move: unknown, context: Context) => Outcome} */
+function playCard(state, { userId, hand }, move, context) {
+  // A modified page can send any JSON value, so nothing about the move is trusted.
+  const { card, suit } = Object(move)
+  if (!hand.includes(card) || !fits(state, card)) return { error: 'You cannot play that card.' }
+  const rank = rankOf(card)
+  if (rank === '8' && !SUITS.includes(suit)) return { error: 'Choose a suit.' }
+
+  hand.splice(hand.indexOf(card), 1)
+  state.pile.unshift(card)
+  state.suit = rank === '8' ? suit : suitOf(card)
+  state.last = { userId, action: `played the ${card}` }
+  if (hand.length === 0) return { state, result: { winner: userId } }
+
+  const next = nextSeat(state)
+  if (rank === '2' && next) drawInto(state, next.hand, 2, context)
+  if (rank === 'Q') passTurn(state, context)
+
+  passTurn(state, context)
+  return keepPlaying(state)
+}
+
+/** @type {(state: State) => Outcome} */
+function keepPlaying(state) {
+  return { state, timerAtMs: state.deadlineMs, backfill: state.seats.some((seat) => seat.isOpen) }
+}
+
+/** @type {(state: State, userId: string, context: Context) => void} */
+function addSeat(state, userId, context) {
+  const seat = { userId, hand: [], misses: 0 }
+  drawInto(state, seat.hand, HAND_SIZE, context)
+  state.seats.push(seat)
+}
+
+/**
+ * Moves random cards from the deck to `target`. The pile refills an empty deck, but keeps its top card.
+ * @type {(state: State, target: string[], count: number, context: Context) => void}
+ */
+function drawInto(state, target, count, { random }) {
+  for (let drawn = 0; drawn < count; drawn++) {
+    if (state.deck.length === 0) state.deck = state.pile.splice(1)
+
+    const index = Math.floor(random() * state.deck.length)
+    const [card] = state.deck.splice(index, 1)
+    if (card) target.push(card)
+  }
+}
+
+/** @type {(state: State, context: Context) => void} */
+function passTurn(state, context) {
+  state.turn = nextSeat(state)?.userId ?? ''
+  restartClock(state, context)
+}
+
+/** @type {(state: State, context: Context) => void} */
+function restartClock(state, { nowMs }) {
+  state.deadlineMs = nowMs + (isPaused(state) ? REPLACEMENT_MS : TURN_MS)
+}
+
+/** @type {(state: State) => boolean} */
+function isPaused({ seats }) {
+  return seats.filter((seat) => !seat.isOpen).length < 2
+}
+
+/** @type {(state: State, userId: string) => Seat | undefined} */
+function seatOf({ seats }, userId) {
+  return seats.find((seat) => seat.userId === userId)
+}
+
+/** @type {(state: State) => Seat | undefined} */
+function nextSeat(state) {
+  return seatsAfter(state, state.turn).find((seat) => !seat.isOpen)
+}
+
+/**
+ * Lists the seats clockwise, ending with this player's.
+ * @type {(state: State, userId: string) => Seat[]}
+ */
+function seatsAfter({ seats }, userId) {
+  const next = seats.findIndex((seat) => seat.userId === userId) + 1
+  return [...seats.slice(next), ...seats.slice(0, next)]
+}
+
+/** @type {(state: State, card: string) => boolean} */
+function fits({ pile, suit }, card) {
+  const rank = rankOf(card)
+  return rank === '8' || rank === rankOf(pile[0]) || suitOf(card) === suit
+}
+
+function rankOf(card = '') {
+  return card.split(' of ')[0] ?? ''
+}
+
+function suitOf(card = '') {
+  return card.split(' of ')[1] ?? ''
 }
