@@ -40,7 +40,6 @@ export interface Campaign {
 
 /** The valid sample is repeated to show that hostile inputs have not broken or throttled anything. */
 const SAMPLE_EVERY = 25
-const TIMEOUT_MS = 300_000
 
 let inputs = 0
 
@@ -48,10 +47,9 @@ export function fuzz<S extends Servers>(suite: Suite<S>, campaign: Campaign): vo
   describe(`${suite.name} ${campaign.title}`, () => {
     let servers: S
     const [before, after] = suite.isInProcess ? [beforeEach, afterEach] : [beforeAll, afterAll]
-    before(async () => void (servers = await suite.start()), TIMEOUT_MS)
-    after(() => servers.stop(), TIMEOUT_MS)
-    for (const [name, target] of Object.entries(suite.targets))
-      it(name, () => run(servers, target, campaign), TIMEOUT_MS)
+    before(async () => void (servers = await suite.start()))
+    after(() => servers.stop())
+    for (const [name, target] of Object.entries(suite.targets)) it(name, () => run(servers, target, campaign))
   })
 }
 

@@ -4,10 +4,11 @@ import { matches } from '../../fuzz/matches.ts'
 import { mesh } from '../../fuzz/mesh.ts'
 import { peers } from '../../fuzz/peers.ts'
 
+// The seed is fixed, so that a commit always gets the same result. `test/full/fuzz` tries a new seed in every run.
 const campaign = {
   title: '[FUZZ-1] survives each hostile value in each field of',
   isExhaustive: true,
-  randomInputs: 0,
+  randomInputs: 25,
   seed: 1,
   minShare: 0.04,
 }

@@ -1,1 +1,3 @@
-export { deepConfig as default } from '../../../jest.config.js'
+import { createConfig } from './create-config.js'
+
+export default createConfig(['deep'])

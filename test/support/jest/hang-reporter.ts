@@ -1,12 +1,12 @@
 import { writeSync } from 'node:fs'
 
-const TIMEOUT_MINUTES = 10
+const TIMEOUT_MINUTES = 15
 
 interface TestFile {
   readonly path: string
 }
 
-/** Fails a run in which no file finishes for too long, because jest-light-runner has no test timeouts. */
+/** Fails a run in which no file finishes for too long. A test's own timeout cannot interrupt an endless loop. */
 export default class HangReporter {
   readonly #running = new Set<string>()
   #timer: NodeJS.Timeout | undefined

@@ -1,7 +1,7 @@
 // JavaScript, because this package's type declarations do not match its ES module.
 import DefaultSequencer from '@jest/test-sequencer'
 
-const SLOW_FOLDERS = /[\\/]test[\\/](browser|cassandra|conformance|contract|e2e|fuzz)[\\/]/
+const SLOW_FOLDERS = /[\\/]test[\\/]((deep|full)[\\/])?(browser|cassandra|conformance|contract|e2e|fuzz)[\\/]/
 
 const isLikelySlow = ({ path, duration }) => duration === undefined && SLOW_FOLDERS.test(path)
 

@@ -1,1 +1,8 @@
-export { unitConfig as default } from '../../../jest.config.js'
+import { createConfig } from './create-config.js'
+
+const config = createConfig(['quick'])
+
+export default {
+  ...config,
+  projects: config.projects.filter(({ displayName }) => displayName === 'unit'),
+}

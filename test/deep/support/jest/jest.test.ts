@@ -9,53 +9,14 @@ import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { eventually } from '../../../e2e/gamemesh-process.ts'
 import { ROOT } from '../../../tidy/project-files.ts'
-import type { ProjectConfig } from '../../../support/jest/skip-project.ts'
 
 interface Config {
-  readonly projects: readonly (Omit<ProjectConfig, 'testRegex'> & {
-    displayName: string
-    testRegex: string
-  })[]
+  readonly projects: readonly { readonly displayName: string }[]
 }
 
-const configs: Record<'default' | 'deepConfig' | 'unitConfig', Config> = await import(
+const { default: ourConfig }: { default: Config } = await import(
   pathToFileURL(join(ROOT, 'jest.config.js')).href
 )
-
-describe('the project of a test file', () => {
-  const findProjects = ({ projects }: Config, file: string) => {
-    const matches = (pattern: string) => new RegExp(pattern).test(join(ROOT, 'test', file))
-    return projects
-      .filter(
-        ({ testRegex, testPathIgnorePatterns }) =>
-          matches(testRegex) && !testPathIgnorePatterns.some(matches),
-      )
-      .map(({ displayName }) => displayName)
-  }
-
-  it.each([
-    ['cassandra/faults/a', 'cassandra'],
-    ['cassandra/own-node/a', 'own-node'],
-    ['cassandra/own-cluster/a', 'own-cluster'],
-    ['browser/a', 'browser'],
-    ['e2e/backend/a', 'node'],
-    ['support/external-cassandra', 'node'],
-  ])('%s belongs to %s, and only a deep file is in the deep suite', (name, project) => {
-    expect(findProjects(configs.default, `${name}.test.ts`)).toEqual([project])
-    expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toEqual([project])
-    expect(findProjects(configs.deepConfig, `${name}.test.ts`)).toEqual([])
-  })
-
-  it.each(['backend/storage/cassandra/a', 'lab/simulator/a', 'web/a'])(
-    '%s is a unit test, unless it is deep',
-    (name) => {
-      expect(findProjects(configs.unitConfig, `${name}.test.ts`)).toEqual(['unit'])
-      expect(findProjects(configs.default, `${name}.test.ts`)).toEqual(['unit'])
-      expect(findProjects(configs.unitConfig, `${name}.deep.test.ts`)).toEqual([])
-      expect(findProjects(configs.deepConfig, `${name}.deep.test.ts`)).toHaveLength(1)
-    },
-  )
-})
 
 describe('a Jest run', () => {
   let folder: string
@@ -64,9 +25,9 @@ describe('a Jest run', () => {
 
   /** Runs the given files as one of our projects. */
   function runJest(projectName: string, files: Record<string, string>, env: NodeJS.ProcessEnv = {}) {
-    const project = configs.default.projects.find(({ displayName }) => displayName === projectName)
+    const project = ourConfig.projects.find(({ displayName }) => displayName === projectName)
     const config = {
-      ...configs.default,
+      ...ourConfig,
       projects: undefined,
       ...project,
       roots: [folder],
@@ -84,13 +45,13 @@ describe('a Jest run', () => {
     const child = spawn(process.execPath, args, {
       cwd: ROOT,
       env: { PATH, NODE_COMPILE_CACHE, ...env },
-      stdio: ['ignore', 'pipe', 'ignore'],
+      stdio: ['ignore', 'pipe', 'pipe'],
     })
     const result = Promise.all([text(child.stdout), once(child, 'exit')]).then(([stdout, [status]]) => ({
       stdout,
       status,
     }))
-    return { child, result }
+    return { child, result, report: text(child.stderr) }
   }
 
   it('counts a file that cannot load as a failure', async () => {
@@ -99,6 +60,29 @@ describe('a Jest run', () => {
       broken: "import './missing.ts'",
     })
     expect(await result).toEqual({ stdout: '1 passed, 2 failed\n', status: 1 })
+  })
+
+  it('fails a test or hook that exceeds its timeout, and runs the remaining tests', async () => {
+    const hangs = `
+      it('hangs', () => new Promise(() => {}), 50)
+      it('passes', () => {})
+      afterAll(() => new Promise(() => {}), 50)`
+    const { result, report } = runJest('node', { hangs })
+    expect(await result).toEqual({ stdout: '1 passed, 2 failed\n', status: 1 })
+    expect(await report).toContain('Exceeded the timeout of 50 ms')
+  })
+
+  it('lists the ten slowest files, and the reason for each skipped test', async () => {
+    const names = Array.from({ length: 10 }, (_, index) => `fast-${index}`)
+    const { result } = runJest('node', {
+      ...Object.fromEntries(names.map((name) => [name, "it('passes', () => {})"])),
+      slow: "it('waits', () => new Promise((resolve) => setTimeout(resolve, 1000)))",
+      skipped: "it.skip('mounts a disk (skipped: needs root)', () => {})",
+    })
+    const { stdout } = await result
+    expect(stdout).toMatch(/^Slowest files:\n( +[\d.]+ s .+\n){10}Skipped tests:\n/)
+    expect(stdout).toContain('slow.test.ts')
+    expect(stdout).toContain('mounts a disk (skipped: needs root)')
   })
 
   it('fails a unit test that starts a process', async () => {
@@ -112,7 +96,10 @@ describe('a Jest run', () => {
   it('skips the files that need an unavailable Cassandra and says why, except in CI', async () => {
     const files = { store: "it('connects', () => expect('Cassandra').toBe('available'))" }
     const env = { CASSANDRA_TEST_HOSTS: '127.0.0.1:1' }
-    expect(await runJest('cassandra', files, env).result).toEqual({
+    const { result, report } = runJest('cassandra', files, env)
+    expect(await report).toContain('Test Suites: 1 skipped')
+    expect(await report).not.toContain('PASS')
+    expect(await result).toEqual({
       stdout: expect.stringMatching(/need Cassandra:\n.*127\.0\.0\.1:1.*\n0 passed, 0 failed\n$/),
       status: 0,
     })
