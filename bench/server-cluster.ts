@@ -1,41 +1,29 @@
-import { mkdtempSync } from 'node:fs'
-import { join } from 'node:path'
 import { SERVER_V8_FLAGS } from '../src/cli/v8-flags.ts'
-import { DUEL_QUEUES, writeQueueFile } from '../test/support/match-cluster.ts'
+import { ProcessCluster } from '../test/support/cluster.ts'
+import { eventually } from '../test/support/eventually.ts'
+import { DUEL_QUEUES } from '../test/support/queues.ts'
+import type { Env, ServerProcess } from '../test/support/server-process.ts'
 import { WaitingPlayer } from '../test/support/waiting-player.ts'
-import { type ServerProcess, startServer, waitUntil } from './server-process.ts'
+import { USAGE_FLAGS } from './server-usage.ts'
 
-const GAMEMESH = join(import.meta.dirname, '../src/cli/main.ts')
 const CONNECTIONS = 64
 
-export type Env = Readonly<Record<string, string>>
-
-/** Server processes that share one store, and the players who are connected to them. */
-export class Cluster implements AsyncDisposable {
-  readonly #directory: string
-  readonly #store: Env
-  readonly #servers: ServerProcess[] = []
+/** Server processes with production settings, and the players who are connected to them. */
+export class Cluster extends ProcessCluster {
   #players: WaitingPlayer[] = []
 
   constructor(directory: string, store: Env) {
-    this.#directory = mkdtempSync(join(directory, 'cluster-'))
-    this.#store = store
-  }
-
-  async addServer(name: string, env: Env = {}, queues: object = DUEL_QUEUES): Promise<ServerProcess> {
-    const directory = this.#directory
-    const MATCH_QUEUES = writeQueueFile(directory, queues, name)
-    const args = [...SERVER_V8_FLAGS, GAMEMESH, 'serve']
-    const server = await startServer({ name, directory, args, env: { ...this.#store, MATCH_QUEUES, ...env } })
-    this.#servers.push(server)
-    return server
+    super(
+      { NODE_ENV: 'production', MATCH_QUEUES: DUEL_QUEUES, ...store },
+      { parentFolder: directory, nodeFlags: [...USAGE_FLAGS, ...SERVER_V8_FLAGS] },
+    )
   }
 
   /** Starts the main server, which runs the matcher, and a regional server for `eu`. */
   async addMainAndRegion(): Promise<{ main: ServerProcess; eu: ServerProcess }> {
-    const main = await this.addServer('main')
-    const eu = await this.addServer('eu', { REGION: 'eu', MAIN_SERVER_URL: main.url })
-    await waitUntil('eu has selected main as the matcher', async () =>
+    const main = await this.addServer()
+    const eu = await this.addRegion(main, 'eu')
+    await eventually('eu has selected main as the matcher', async () =>
       /"matcher":\{[^}]*"region":"main"/.test(await (await fetch(`${eu.url}/api/queues`)).text()),
     )
     return { main, eu }
@@ -50,9 +38,9 @@ export class Cluster implements AsyncDisposable {
     return this.#players
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  override close(): Promise<void> {
     this.#disconnectPlayers()
-    await Promise.all(this.#servers.map((server) => server.stop()))
+    return super.close()
   }
 
   #disconnectPlayers(): void {

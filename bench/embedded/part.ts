@@ -1,12 +1,13 @@
 import { join } from 'node:path'
-import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
+import { freePorts } from '../../test/support/ports.ts'
+import { ServerProcess } from '../../test/support/server-process.ts'
 import type { Part } from '../part.ts'
-import { type ServerOptions, type ServerProcess, startServer, waitUntil } from '../server-process.ts'
+import { Cluster } from '../server-cluster.ts'
+import { cpuMicros, USAGE_FLAGS } from '../server-usage.ts'
 import { createReport, LOAD_NAMES, type LoadName, type Sample } from './report.ts'
 import { assertWrkInstalled, runWrk } from './wrk.ts'
 
 const BARE_EXPRESS = join(import.meta.dirname, 'bare-express.ts')
-const GAMEMESH = join(import.meta.dirname, '../../src/cli/main.ts')
 
 /** V8 needs about this many requests to finish optimizing a server. */
 const WARM_UP_REQUESTS = 20_000
@@ -18,21 +19,17 @@ type Servers = readonly [ServerProcess, ...ServerProcess[]]
 /** Compares the CPU time of a durable start on the embedded store with that of a bare Express handler. */
 export const embedded: Part = async ({ directory, rounds, seconds }) => {
   assertWrkInstalled()
-  const running: ServerProcess[] = []
-  const start = async (options: Omit<ServerOptions, 'directory'>) => {
-    const server = await startServer({ ...options, directory })
-    running.push(server)
-    return server
-  }
+  await using cluster = new Cluster(directory, { MATCH_QUEUES: '' })
+  const main = await cluster.addServer()
+  const eu = await cluster.addRegion(main, 'eu')
+  const bare = new ServerProcess({
+    name: 'bare',
+    folder: directory,
+    args: [...USAGE_FLAGS, BARE_EXPRESS],
+    env: { NODE_ENV: 'production', HOST: '127.0.0.1', PORT: String(await freePorts(1)) },
+  })
   try {
-    const args = [...SERVER_V8_FLAGS, GAMEMESH, 'serve']
-    const env = { STORAGE: 'embedded', DATA_DIR: join(directory, 'data'), LOG_LEVEL: 'info' }
-    const bare = await start({ name: 'bare', args: [BARE_EXPRESS] })
-    const main = await start({ name: 'main', args, env })
-    const eu = await start({ name: 'eu', args, env: { ...env, REGION: 'eu', MAIN_SERVER_URL: main.url } })
-    await waitUntil('eu has registered with main', async () =>
-      (await (await fetch(`${main.url}/game/regions`)).text()).includes('"eu"'),
-    )
+    await bare.waitUntilReady()
     const servers: Record<LoadName, Servers> = { bare: [bare], direct: [eu], through_main: [main, eu] }
 
     for (const load of LOAD_NAMES) await warmUp(load, servers[load])
@@ -47,7 +44,7 @@ export const embedded: Part = async ({ directory, rounds, seconds }) => {
     }
     return createReport(samples)
   } finally {
-    await Promise.all(running.map((server) => server.stop()))
+    await bare.kill()
   }
 }
 
@@ -68,6 +65,6 @@ async function measure(load: LoadName, servers: Servers, seconds: number): Promi
 }
 
 async function totalCpuMicros(servers: Servers): Promise<number> {
-  const values = await Promise.all(servers.map((server) => server.cpuMicros()))
+  const values = await Promise.all(servers.map(cpuMicros))
   return values.reduce((sum, value) => sum + value, 0)
 }

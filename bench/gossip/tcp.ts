@@ -4,13 +4,13 @@ import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { summarizeSpread, type Spread } from '../../src/lab/simulator/cluster/run/watches.ts'
+import { eventually } from '../../test/support/eventually.ts'
 import type { Command, Report } from './tcp-node.ts'
 
 const NODES = 16
 const UPDATES = 50
 const DEATHS = 8
 const NODE = fileURLToPath(new URL('tcp-node.ts', import.meta.url))
-const TIMEOUT_MS = 30_000
 const BETWEEN_UPDATES_MS = 230
 const SETTLE_MS = 3000
 
@@ -41,14 +41,6 @@ class NodeProcess {
   }
 }
 
-async function waitUntil(subject: string, done: () => boolean): Promise<void> {
-  const endMs = performance.now() + TIMEOUT_MS
-  while (!done()) {
-    if (performance.now() > endMs) throw new Error(`timed out after ${TIMEOUT_MS} ms waiting for ${subject}`)
-    await pause(5)
-  }
-}
-
 function lastMs(processes: readonly NodeProcess[], subject: string): number {
   return Math.max(...processes.map(({ eventTimes }) => eventTimes.get(subject) ?? Number.NaN))
 }
@@ -61,7 +53,7 @@ async function measureUpdates(processes: readonly NodeProcess[]): Promise<Spread
     if (!writer) break
     writer.send({ kind: 'set', key })
     const others = processes.filter((member) => member !== writer)
-    await waitUntil(key, () => others.every(({ eventTimes }) => eventTimes.has(`key ${key}`)))
+    await eventually(key, () => others.every(({ eventTimes }) => eventTimes.has(`key ${key}`)))
     samples.push(lastMs(others, `key ${key}`) - (writer.eventTimes.get(`set ${key}`) ?? Number.NaN))
     await pause(BETWEEN_UPDATES_MS)
   }
@@ -75,15 +67,15 @@ async function measureDeaths(processes: NodeProcess[], seed: NodeProcess): Promi
     if (!victim) break
     const killedMs = Number(process.hrtime.bigint() / 1000n) / 1000
     victim.child.kill('SIGKILL')
-    await waitUntil(`death of ${victim.name}`, () =>
+    await eventually(`death of ${victim.name}`, () =>
       processes.every(({ eventTimes }) => eventTimes.has(`dead ${victim.name}`)),
     )
     samples.push(lastMs(processes, `dead ${victim.name}`) - killedMs)
     const next = new NodeProcess(`late-${death}`)
-    await waitUntil('the replacement node', () => next.address !== '')
+    await eventually('the replacement node', () => next.address !== '')
     next.send({ kind: 'join', addresses: [seed.address] })
     processes.unshift(next)
-    await waitUntil('all views', () => processes.every(({ live }) => live === NODES))
+    await eventually('all views', () => processes.every(({ live }) => live === NODES))
     await pause(SETTLE_MS)
   }
   return summarizeSpread(samples)
@@ -93,11 +85,11 @@ export async function measureTcp(): Promise<TcpResult> {
   const processes = Array.from({ length: NODES }, (_, index) => new NodeProcess(`node-${index}`))
   const initialProcesses = new Set(processes)
   try {
-    await waitUntil('addresses', () => processes.every(({ address }) => address !== ''))
+    await eventually('addresses', () => processes.every(({ address }) => address !== ''))
     const [seed, ...others] = processes
     if (!seed) throw new Error('no node process was started')
     for (const member of others) member.send({ kind: 'join', addresses: [seed.address] })
-    await waitUntil('all views', () => processes.every(({ live }) => live === NODES))
+    await eventually('all views', () => processes.every(({ live }) => live === NODES))
     await pause(SETTLE_MS)
     const update = await measureUpdates(processes)
     return { update, death: await measureDeaths(processes, seed) }

@@ -40,7 +40,7 @@ export const statements: Scenario = async (directory) => {
     return population.scores.length - scoresBefore
   })
   const perMove = await measure(async () => {
-    await eu.stop()
+    await eu.kill()
     await sleep(20_000)
     return population.players.filter(({ movedAtMs }) => movedAtMs !== undefined).length
   })
@@ -100,7 +100,7 @@ export const abandonedSessions: Scenario = async (directory) => {
   await store.close()
   // Seeding has just changed every hour, which real abandoned sessions do not. Such hours are recounted for 30 s.
   await sleep(30_000)
-  const main = await proxied.cluster.addServer('main')
+  const main = await proxied.cluster.addServer()
   await sleep(20_000)
   const perSecond = await measureStatements(proxied.proxy, 30)
   const counted = await sumMetric(main, /active_sessions/)

@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CapacityProxy, sumCounts } from '../../test/support/capacity-proxy.ts'
+import { eventually } from '../../test/support/eventually.ts'
+import { freePorts } from '../../test/support/ports.ts'
+import type { Env } from '../../test/support/server-process.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
-import { Cluster, type Env } from '../server-cluster.ts'
-import { findFreePort, waitUntil } from '../server-process.ts'
+import { Cluster } from '../server-cluster.ts'
 import { Population, type PopulationOptions } from './population.ts'
 
 /** Matches every statement except each server's lease and token polls. */
@@ -33,15 +35,15 @@ export async function startDeployment(directory: string, players: PopulationOpti
 }
 
 export async function startServers(cluster: Cluster) {
-  const main = await cluster.addServer('main', {}, QUEUES)
+  const main = await cluster.addServer({ MATCH_QUEUES: QUEUES })
   const addServer = async (name: string, REGION: string) => {
-    const PORT = await findFreePort()
+    const PORT = String(await freePorts(1))
     const addresses = { PORT, PLAYER_URL: `http://127.0.0.1:${PORT}`, MAIN_SERVER_URL: main.url }
-    return cluster.addServer(name, { REGION, INSTANCE_ID: name, ...addresses }, QUEUES)
+    return cluster.addServer({ REGION, INSTANCE_ID: name, ...addresses, MATCH_QUEUES: QUEUES })
   }
   const [eu, us] = await Promise.all([addServer('eu', 'eu'), addServer('us', 'us')])
   const urls = [main.url, eu.url, us.url]
-  await waitUntil('every server lists both regions', async () => {
+  await eventually('every server lists both regions', async () => {
     const lists = await Promise.all(urls.map(async (url) => (await fetch(`${url}/game/regions`)).text()))
     return lists.every((list) => list.includes(eu.url) && list.includes(us.url))
   })

@@ -71,7 +71,7 @@ export function regionLoss(fault: 'killed' | 'frozen', load: number): Scenario {
     const { population, eu } = deployment
     await limitCapacity(deployment, await measureSteadyLoad(deployment), load)
     const startMs = performance.now()
-    if (fault === 'killed') await eu.stop()
+    if (fault === 'killed') await eu.kill()
     else eu.freeze()
     await sleep(AFTER_REGION_LOSS_MS)
     const title = `A region is ${fault} at ${100 * load}% load`

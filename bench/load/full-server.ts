@@ -4,10 +4,11 @@ import { once } from 'node:events'
 import { cpus } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
+import type { Env, ServerProcess } from '../../test/support/server-process.ts'
 import { createApi } from '../../test/support/sites/api.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
-import { Cluster, type Env, inParallel } from '../server-cluster.ts'
-import type { ServerProcess } from '../server-process.ts'
+import { Cluster, inParallel } from '../server-cluster.ts'
+import { cpuMicros, peakMemoryMiB } from '../server-usage.ts'
 import { percentile } from '../statistics.ts'
 import { Pacer } from './pacer.ts'
 import { SCORE_INTERVAL_MS } from './population.ts'
@@ -43,7 +44,7 @@ export const fullCassandra: Scenario = async (directory) => {
 
 async function fillServer(directory: string, env: Env, size: number, storeName: string) {
   await using cluster = new Cluster(directory, { ...env, SESSION_TTL_SECONDS: '300' })
-  const server = await cluster.addServer('main')
+  const server = await cluster.addServer()
   const players: Player[] = []
   const scores: Score[] = []
   const join = async (index: number) => {
@@ -83,7 +84,7 @@ async function fillServer(directory: string, env: Env, size: number, storeName: 
       report(`${title}: score p99`, percentile(latenciesMs, 0.99), ' ms'),
       report(`${title}: server CPU`, (after.server - before.server) / MEASURE_MS, ' cores'),
       report(`${title}: other CPU`, Math.max(0, after.other - before.other) / MEASURE_MS, ' cores'),
-      report(`${title}: server memory`, await server.peakMemoryMiB(), ' MiB'),
+      report(`${title}: server memory`, await peakMemoryMiB(server), ' MiB'),
     ],
   }
 }
@@ -106,7 +107,7 @@ async function connectPlayer(url: string, index: number): Promise<Player> {
 
 /** `other` excludes the server and this process. On an idle machine, it is Cassandra and the kernel. */
 async function readCpuMs(serverProcess: ServerProcess): Promise<{ server: number; other: number }> {
-  const server = (await serverProcess.cpuMicros()) / 1_000
+  const server = (await cpuMicros(serverProcess)) / 1_000
   const { user, system } = process.cpuUsage()
   const machine = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0)
   return { server, other: machine - server - (user + system) / 1_000 }

@@ -22,7 +22,7 @@ export const massMove: Scenario = async (directory) => {
   await inParallel([...Array(PLAYERS).keys()], start, 16)
 
   const startMs = performance.now()
-  await eu.stop()
+  await eu.kill()
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   setMaxListeners(0, signal)
   const players = await Promise.all(sessionIds.map((sessionId) => reconnect(us.url, sessionId, signal)))

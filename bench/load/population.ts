@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { connect, type GameSession, type Match } from '../../src/client/index.ts'
+import { eventually } from '../../test/support/eventually.ts'
 import { inParallel } from '../server-cluster.ts'
-import { waitUntil } from '../server-process.ts'
 import { Pacer } from './pacer.ts'
 
 export const SCORE_INTERVAL_MS = 10_000
@@ -75,7 +75,7 @@ export class Population implements Disposable {
     const joined: Player[] = []
     await inParallel(indexes, async (index) => (joined[index] = await this.#connect(index)), CONCURRENCY)
     this.players.push(...joined.flat())
-    await waitUntil('every player is connected', async () => this.players.every(({ isLive }) => isLive))
+    await eventually('every player is connected', async () => this.players.every(({ isLive }) => isLive))
     const pairs = Math.round((size * inMatches) / 2)
     await Promise.all(
       this.players.slice(0, 2 * pairs).map(async (player, index) => {
@@ -169,7 +169,7 @@ export class Population implements Disposable {
   /** Retries until the main server responds, because it may still be recovering. */
   async #get<Body>(path: string): Promise<Body> {
     let body = ''
-    await waitUntil(`${path} can be read`, async () => {
+    await eventually(`${path} can be read`, async () => {
       const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
       const response = await fetch(this.#urls[0] + path, { signal }).catch(() => undefined)
       body = (await response?.text()) ?? ''

@@ -1,6 +1,7 @@
+import type { Env } from '../../test/support/server-process.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
 import type { Part } from '../part.ts'
-import { Cluster, type Env } from '../server-cluster.ts'
+import { Cluster } from '../server-cluster.ts'
 import { createReport, type Row } from './report.ts'
 import { measureBackfillRound, measureBusyQueue, measureFullRound, measureQuietQueue } from './rounds.ts'
 import {

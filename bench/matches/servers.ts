@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TestKeyspace } from '../../test/cassandra/keyspaces.ts'
-import { DUEL_QUEUES } from '../../test/support/match-cluster.ts'
+import { DUEL_QUEUES } from '../../test/support/queues.ts'
+import type { ServerProcess } from '../../test/support/server-process.ts'
 import { allMatched, matchErrors, type WaitingPlayer } from '../../test/support/waiting-player.ts'
-import type { ServerProcess } from '../server-process.ts'
 import { percentile } from '../statistics.ts'
 import { type Cluster, inParallel, sumMetric } from '../server-cluster.ts'
 import type { Row } from './report.ts'
@@ -67,7 +67,7 @@ export async function measureMatcherLoss(
   const pairs = await queueOpponents(cluster, eu)
   await sleep(POLL_WAIT_MS)
   const killedAtMs = performance.now()
-  await main.stop()
+  await main.kill()
   await inParallel(pairs, ({ player, pool }) => player.play({ pool }))
   const players = pairs.flatMap(({ player, opponent }) => [player, opponent])
   // After a timeout, the unmatched tickets are reported as lost.
@@ -90,12 +90,11 @@ export async function measureMatcherLoss(
 
 export async function measureTwoMatchers(cluster: Cluster, keyspace: TestKeyspace): Promise<Row> {
   // A server offers tickets only to servers that have the same queue file, so different files give us two matchers.
-  const first = await cluster.addServer('first', { INSTANCE_ID: 'first' })
-  const second = await cluster.addServer(
-    'second',
-    { INSTANCE_ID: 'second' },
-    { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel },
-  )
+  const first = await cluster.addServer({ INSTANCE_ID: 'first' })
+  const second = await cluster.addServer({
+    INSTANCE_ID: 'second',
+    MATCH_QUEUES: { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel },
+  })
   const players = await cluster.replacePlayers(CONTESTED_TICKETS, first)
   using tabs = new DisposableStack()
   for (const player of players) tabs.use(player.openTab(second.url))
@@ -117,7 +116,7 @@ export async function measureTwoMatchers(cluster: Cluster, keyspace: TestKeyspac
 
 /** Counts store operations instead of measuring time, because the count does not depend on the machine. */
 export async function measureStartsWithoutQueues(cluster: Cluster): Promise<Row> {
-  const server = await cluster.addServer('main', { MATCH_QUEUES: '' })
+  const server = await cluster.addServer({ MATCH_QUEUES: '' })
   const { length: starts } = await cluster.replacePlayers(PAIRS, server)
   await sleep(POLL_WAIT_MS)
   const operations = await sumMetric(server, /store_duration_seconds_count.*(ticket|matches|report)/)

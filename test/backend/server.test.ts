@@ -4,14 +4,15 @@ import request from 'supertest'
 import { signPlayerToken } from '../../src/backend/auth/player-tokens.ts'
 import { ConfigError, loadConfig, type ServerOptions } from '../../src/backend/index.ts'
 import { closed, listenOn } from '../e2e/gamemesh-process.ts'
-import { httpError, LibraryServers } from '../support/library-servers.ts'
+import { InProcessCluster } from '../support/cluster.ts'
+import { httpError } from '../support/http-error.ts'
 import { freePorts } from '../support/ports.ts'
 
 const PLAYER_KEY = 'a-secret-of-32-characters-or-more'
 const bearer = (userId: string) => ({ authorization: `Bearer ${signPlayerToken(PLAYER_KEY, userId)}` })
 
-let servers: LibraryServers
-beforeEach(() => void (servers = new LibraryServers()))
+let servers: InProcessCluster
+beforeEach(() => void (servers = new InProcessCluster()))
 afterEach(() => servers.close())
 
 describe('custom routes', () => {
@@ -27,7 +28,7 @@ describe('custom routes', () => {
   }
 
   it('[EXT-1] authenticate the caller, parse the body and read sessions', async () => {
-    const { app } = await servers.create({ routes }, { PLAYER_KEY })
+    const { app } = await servers.createServer({ PLAYER_KEY }, { routes })
     const { body: started } = await request(app)
       .post('/game/start')
       .set(bearer('bob'))
@@ -49,7 +50,7 @@ describe('custom routes', () => {
   })
 
   it("[EXT-1] count against the player's rate limit", async () => {
-    const url = await servers.listen({ routes }, { PLAYER_KEY })
+    const url = (await servers.addServer({ PLAYER_KEY }, { routes })).url
     const send = () =>
       request(url)
         .post('/game/reports/x')
@@ -60,13 +61,13 @@ describe('custom routes', () => {
   })
 
   it('[EXT-1] turn an error with a 4xx status into a problem document', async () => {
-    const { app } = await servers.create({ routes })
+    const { app } = await servers.createServer({}, { routes })
     const { body } = await request(app).get('/game/closed').expect(423).expect('retry-after', '9')
     expect(body).toMatchObject({ code: 'rejected', status: 423, detail: 'the shop is closed' })
   })
 
   it('[EXT-1] can be called from a browser', async () => {
-    const { app } = await servers.create({ routes }, { PLAYER_KEY })
+    const { app } = await servers.createServer({ PLAYER_KEY }, { routes })
     await request(app)
       .options('/game/reports/1')
       .set({ origin: 'https://game.example', 'access-control-request-method': 'POST' })
@@ -75,12 +76,15 @@ describe('custom routes', () => {
   })
 
   it('[EXT-1] can be added asynchronously, or later through server.app', async () => {
-    const { app } = await servers.create({
-      async routes(target) {
-        await new Promise(setImmediate)
-        target.get('/early', (_req, res) => void res.json('early'))
+    const { app } = await servers.createServer(
+      {},
+      {
+        async routes(target) {
+          await new Promise(setImmediate)
+          target.get('/early', (_req, res) => void res.json('early'))
+        },
       },
-    })
+    )
     app.get('/late', (_req, res) => void res.json('late'))
     await request(app).get('/early').expect(200)
     await request(app).get('/late').expect(200)
@@ -89,7 +93,7 @@ describe('custom routes', () => {
 
   it('[EXT-1] do not change the built-in routes, even with a body parser and an error handler', async () => {
     const teapot: ErrorRequestHandler = (_error, _req, res, _next) => void res.sendStatus(418)
-    const { app } = await servers.create({ routes: (target) => target.use(express.json(), teapot) })
+    const { app } = await servers.createServer({}, { routes: (target) => target.use(express.json(), teapot) })
     const { text } = await request(app)
       .put('/game/players/ann')
       .type('json')
@@ -103,7 +107,7 @@ describe('the lifecycle', () => {
   it('[EXT-5] listens until it is closed, without a signal handler', async () => {
     const countHandlers = () => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT')
     const before = countHandlers()
-    const server = await servers.create({})
+    const server = await servers.createServer()
     const { port } = await server.listen()
     await request(`http://127.0.0.1:${port}`).get('/health').expect(200)
     expect(countHandlers()).toBe(before)
@@ -115,14 +119,14 @@ describe('the lifecycle', () => {
   it('[EXT-5] closes the store if the port is in use', async () => {
     const port = await freePorts(1)
     const occupant = await listenOn(port)
-    const server = await servers.create({}, { PORT: String(port) })
+    const server = await servers.createServer({ PORT: String(port) })
     await expect(server.listen()).rejects.toMatchObject({ code: 'EADDRINUSE' })
     await closed(occupant)
     await request(server.app).post('/game/start').send({ user_id: 'ann' }).expect(503)
   })
 
   it('[EXT-5] does not listen after it was closed', async () => {
-    const server = await servers.create({})
+    const server = await servers.createServer()
     await server.close()
     await expect(server.listen()).rejects.toThrow('closed')
   })

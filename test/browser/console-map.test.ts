@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser } from 'playwright-core'
-import { eventually } from '../e2e/gamemesh-process.ts'
-import { LibraryServers } from '../support/library-servers.ts'
+import { InProcessCluster } from '../support/cluster.ts'
+import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
 
 const LOCATIONS = {
@@ -13,15 +13,15 @@ const LOCATIONS = {
   nowhere: undefined,
 }
 
-const clusters: LibraryServers[] = []
+const clusters: InProcessCluster[] = []
 let browser: Browser
 let url: string
 
 /** Starts a main server with its own store, and returns its URL. */
-function startCluster(): Promise<string> {
-  const servers = new LibraryServers()
+async function startCluster(): Promise<string> {
+  const servers = new InProcessCluster()
   clusters.push(servers)
-  return servers.listen({})
+  return (await servers.addServer()).url
 }
 
 async function register(region: string, fields: object, serverUrl = url): Promise<void> {

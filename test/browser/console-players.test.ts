@@ -1,11 +1,11 @@
 // The console's Sessions, player and leaderboard pages, on real servers without the demo.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { eventually } from '../e2e/gamemesh-process.ts'
-import { MatchCluster } from '../support/match-cluster.ts'
+import { ProcessCluster } from '../support/cluster.ts'
+import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
 
-const cluster = new MatchCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
+const cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
 const CROWD = Array.from({ length: 60 }, (_, index) => `crowd-${index}`)
 const QUEUES = { duel: { teams: 2, team_size: 1, timeout_seconds: 3_600 } }
 let browser: Browser
@@ -26,8 +26,10 @@ const start = async (userId: string, region: string): Promise<string> =>
   (await send('POST', 'start', { user_id: userId, region })).session_id
 
 beforeAll(async () => {
-  ;[browser, { url }] = await Promise.all([openBrowser(), cluster.addServer({}, QUEUES)])
-  await Promise.all(['eu', 'us'].map((REGION) => cluster.addServer({ REGION, MAIN_SERVER_URL: url }, QUEUES)))
+  ;[browser, { url }] = await Promise.all([openBrowser(), cluster.addServer({ MATCH_QUEUES: QUEUES })])
+  await Promise.all(
+    ['eu', 'us'].map((REGION) => cluster.addServer({ REGION, MAIN_SERVER_URL: url, MATCH_QUEUES: QUEUES })),
+  )
   await eventually(
     'both regions are available',
     async () => (await send('GET', 'regions')).regions.length === 2 || undefined,

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { eventually } from '../e2e/gamemesh-process.ts'
 import { type LocalCluster, startCluster, startSession } from '../e2e/backend/live-server.ts'
+import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
 
 const AXE = readFileSync(new URL('../../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8')

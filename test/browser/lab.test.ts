@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { type SimulatorServer, serveSimulator } from '../../src/lab/simulator/serve/serve-simulator.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
 import { playToEnd, readStatus } from './sim-visit.ts'
 

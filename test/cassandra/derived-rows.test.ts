@@ -1,11 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { StartCommand } from '../../src/backend/sessions/decide.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
+import { eventually } from '../support/eventually.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000
-const EVENTUALLY_MS = 10_000
-const POLL_MS = 20
 
 describe('derived rows', () => {
   let keyspace: TestKeyspace
@@ -41,14 +40,6 @@ describe('derived rows', () => {
   }
   const publicRow = async (id: string) =>
     (await keyspace.cql('SELECT * FROM KS.sessions WHERE session_id = ?', [id]))[0]
-  const eventually = async <T>(read: () => Promise<T>, wanted: (value: T) => boolean): Promise<T> => {
-    const endMs = runtime.monotonicNowMs() + EVENTUALLY_MS
-    for (;;) {
-      const value = await read()
-      if (wanted(value) || runtime.monotonicNowMs() > endMs) return value
-      await runtime.sleep(POLL_MS)
-    }
-  }
 
   it('[CAS-12] are written before the response to a start or exit request', async () => {
     const session = await start()
@@ -94,10 +85,10 @@ describe('derived rows', () => {
     )
     const found = await find(session.sessionId)
     expect(found).toMatchObject({ status: 'exited', exitedAtMs: session.startedAtMs + 5, version: 2 })
-    const row = await eventually(
-      () => publicRow(session.sessionId),
-      (value) => value?.['status'] === 'exited',
-    )
+    const row = await eventually('the row is repaired', async () => {
+      const found = await publicRow(session.sessionId)
+      return found?.['status'] === 'exited' && found
+    })
     expect(row).toMatchObject({ status: 'exited', exited_at: new Date(session.startedAtMs + 5) })
     const active = await inTime(DEADLINE_MS, (deadline) =>
       store.listActive({ region: 'eu', nowMs: runtime.wallNowMs(), limit: 100 }, deadline),

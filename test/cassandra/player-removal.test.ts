@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { hashId } from '../../src/backend/players/player-row.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from '../support/eventually.ts'
 import {
   BLUE,
   distantServer,

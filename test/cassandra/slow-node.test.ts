@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
 import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
 import { BlackholeProxy, PROXY_HOST } from '../support/blackhole-proxy.ts'
 import { CapacityProxy } from '../support/capacity-proxy.ts'
+import { eventually } from '../support/eventually.ts'
 import { freePorts } from '../support/ports.ts'
 import { cassandraOptions, runtime, testHosts } from './keyspaces.ts'
 

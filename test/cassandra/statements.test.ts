@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { NOT_SERVER_POLLS, startDeployment } from '../../bench/load/deployment.ts'
-import { waitUntil } from '../../bench/server-process.ts'
 import { percentile } from '../../bench/statistics.ts'
 import { sumCounts } from '../support/capacity-proxy.ts'
+import { eventually } from '../support/eventually.ts'
 import { createApi } from '../support/sites/api.ts'
 
 const PLAYERS = 60
@@ -44,6 +44,6 @@ it('[LOAD-10] a start, an exit, a score, a match move and a moved player each co
   const stranded = population.players.filter(({ home }) => home === 'eu')
   takeCount()
   await eu.stop()
-  await waitUntil('every player has moved', async () => stranded.every(({ movedAtMs }) => movedAtMs))
+  await eventually('every player has moved', async () => stranded.every(({ movedAtMs }) => movedAtMs))
   expect(takeCount() / stranded.length).toBeLessThanOrEqual(12)
 })

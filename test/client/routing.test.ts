@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
 import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../src/client/index.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { StubServer } from './stub-server.ts'
 import { enableMockTimers } from '../support/mock-timers.ts'
 

@@ -8,7 +8,7 @@ import type { ClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import { withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { straceSkipReason } from './support/strace.ts'
 
 const ENVIRONMENT_MODULE = new URL('../../src/backend/storage/embedded/environment.ts', import.meta.url)

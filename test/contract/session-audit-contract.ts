@@ -4,7 +4,7 @@ import type { Session } from '../../src/backend/sessions/session.ts'
 import type { OpenedStore } from '../../src/backend/storage/opened-store.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { Server } from './contract-servers.ts'
 
 /**

@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import request from 'supertest'
 import type { SessionEvent } from '../../src/backend/index.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
-import { LibraryServers } from '../support/library-servers.ts'
+import { InProcessCluster } from '../support/cluster.ts'
+import { eventually } from '../support/eventually.ts'
 
 /** The contract for `onSessionEvent` on any store. `storeVariables` must select a new, empty store on each call. */
 export function sessionEventsContract(storeVariables: () => Promise<Record<string, string>>): void {
-  let servers: LibraryServers
-  beforeEach(() => void (servers = new LibraryServers()))
+  let servers: InProcessCluster
+  beforeEach(() => void (servers = new InProcessCluster()))
   afterEach(() => servers.close())
 
   async function serve(variables: Record<string, string>) {
@@ -15,7 +15,7 @@ export function sessionEventsContract(storeVariables: () => Promise<Record<strin
     const onSessionEvent = ({ type, session }: SessionEvent) =>
       events.push(`${type} ${session.sessionId} ${session.region} ${session.status}`)
     const api = request(
-      await servers.listen({ onSessionEvent }, { ...(await storeVariables()), ...variables }),
+      (await servers.addServer({ ...(await storeVariables()), ...variables }, { onSessionEvent })).url,
     )
     const start = async (key: string): Promise<string> =>
       (await api.post('/game/start').set('idempotency-key', key).send({ user_id: 'ann' })).body.session_id

@@ -1,8 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type Running, eventually, runGamemesh } from '../e2e/gamemesh-process.ts'
+import { ProcessCluster, waitForRegions } from '../support/cluster.ts'
 import { freePorts } from '../support/ports.ts'
+import type { Env, ServerProcess } from '../support/server-process.ts'
 import { Proxy } from './proxy.ts'
 import { REGIONAL_NAMES, SERVER_NAMES, type ServerName } from './server-names.ts'
 
@@ -23,28 +21,28 @@ export interface Victim {
   recover(): Promise<void> | void
 }
 
-/** Real server processes that can be killed and restarted. */
+/** The servers of a crash campaign, and the faults that it can cause in them. */
 export class Servers {
-  readonly #folder: string
-  readonly #environment: Readonly<Record<string, string>>
+  readonly #cluster: ProcessCluster
   readonly #firstPort: number
-  readonly #running = new Map<ServerName, Running>()
+  readonly #running = new Map<ServerName, ServerProcess>()
   /** The proxies that carry traffic between servers when partitions are enabled. */
   readonly #proxies = new Map<ServerName, Proxy>()
-  #isClosed = false
 
-  private constructor(folder: string, environment: Readonly<Record<string, string>>, firstPort: number) {
-    this.#folder = folder
-    this.#environment = environment
+  private constructor(environment: Env, firstPort: number) {
+    this.#cluster = new ProcessCluster({
+      LOG_LEVEL: 'error',
+      REQUEST_TIMEOUT_SECONDS: '4',
+      REGISTER_INTERVAL_SECONDS: HEARTBEAT_SECONDS,
+      ...environment,
+    })
     this.#firstPort = firstPort
   }
 
   /** Uses an embedded store in a new folder, unless `environment` selects another store. */
-  static async start(environment: Readonly<Record<string, string>> = {}, canBeCut = false): Promise<Servers> {
-    const folder = await mkdtemp(join(tmpdir(), 'gamemesh-crash-'))
-    const embedded = { STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
+  static async start(environment: Env = {}, canBeCut = false): Promise<Servers> {
     const firstPort = await freePorts(2 * SERVER_NAMES.length)
-    const servers = new Servers(folder, { ...embedded, ...environment }, firstPort)
+    const servers = new Servers(environment, firstPort)
     try {
       if (canBeCut) for (const name of SERVER_NAMES) await servers.#openProxy(name)
       await servers.recover(SERVER_NAMES)
@@ -89,14 +87,13 @@ export class Servers {
   }
 
   signal(name: ServerName, signal: NodeJS.Signals): void {
-    this.#running.get(name)?.signal(signal)
+    this.#running.get(name)?.child.kill(signal)
   }
 
   async kill(name: ServerName): Promise<void> {
     const server = this.#running.get(name)
     this.#running.delete(name)
-    server?.signal('SIGKILL')
-    await server?.finished
+    await server?.kill()
   }
 
   /**
@@ -105,66 +102,34 @@ export class Servers {
    */
   async recover(names: readonly ServerName[]): Promise<void> {
     await Promise.all(names.filter((name) => !this.#running.has(name)).map((name) => this.#launch(name)))
-    await Promise.all(SERVER_NAMES.map((name) => this.#ready(name)))
-    await eventually('main knows all regions', () => this.#allRegistered())
+    await Promise.all([...this.#running.values()].map((server) => server.waitUntilReady()))
+    await waitForRegions(this.urlOf('main'), REGIONAL_NAMES)
   }
 
   /** Returns an operator token for this cluster. */
-  async operatorToken(): Promise<string> {
-    const options = { folder: this.#folder, environment: this.#buildEnvironment('main') }
-    const { stdout, stderr } = await runGamemesh(['token', 'tests'], options).finished
-    if (stdout === '') throw new Error(`no token: ${stderr}`)
-    return stdout.trim()
+  operatorToken(): Promise<string> {
+    return this.#cluster.operatorToken()
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true
-    await Promise.all([...this.#running.keys()].map((name) => this.kill(name)))
+    await this.#cluster.close()
     for (const proxy of this.#proxies.values()) proxy.close()
-    await rm(this.#folder, { recursive: true, force: true })
   }
 
   /** Retries if the server exits, because a killed server's port may stay in use briefly. */
-  async #launch(name: ServerName): Promise<void> {
-    let ending = ''
-    for (let launches = 0; launches < LAUNCHES && !this.#isClosed; launches++) {
-      const server = runGamemesh(['serve'], {
-        folder: this.#folder,
-        environment: this.#buildEnvironment(name),
-      })
-      this.#running.set(name, server)
-      const ended = server.finished.then(({ stderr, stdout }) => `${stderr}${stdout}`)
-      const outcome = await Promise.race([ended, this.#ready(name)])
-      if (outcome === undefined) return
-      ending = outcome
+  async #launch(name: ServerName, attempts = LAUNCHES): Promise<void> {
+    try {
+      this.#running.set(name, await this.#cluster.addServer(this.#buildEnvironment(name)))
+    } catch (error) {
+      if (attempts === 1) throw error
+      await this.#launch(name, attempts - 1)
     }
-    this.#running.delete(name)
-    throw new Error(`${name} does not stay: ${ending}`)
   }
 
-  #ready(name: ServerName): Promise<void> {
-    return eventually(`${name} is ready`, async () => {
-      return (await fetch(`${this.urlOf(name)}/ready`)).ok || undefined
-    }).then(() => undefined)
-  }
-
-  async #allRegistered(): Promise<true | undefined> {
-    const answer = (await (await fetch(`${this.urlOf('main')}/api/regions`)).json()) as {
-      regions: { region: string; status: string }[]
-    }
-    const available = answer.regions.filter(({ status }) => status === 'available')
-    return REGIONAL_NAMES.every((name) => available.some(({ region }) => region === name)) || undefined
-  }
-
-  #buildEnvironment(name: ServerName): Record<string, string> {
+  #buildEnvironment(name: ServerName): Env {
     return {
-      HOST: '127.0.0.1',
       PORT: String(this.#portOf(name)),
       REGION: name,
-      LOG_LEVEL: 'error',
-      REQUEST_TIMEOUT_SECONDS: '4',
-      REGISTER_INTERVAL_SECONDS: HEARTBEAT_SECONDS,
-      ...this.#environment,
       ...(name !== 'main' && { MAIN_SERVER_URL: this.#peerUrlOf('main') }),
       ...(this.#proxies.has(name) && { PUBLIC_URL: this.#peerUrlOf(name) }),
     }

@@ -1,13 +1,7 @@
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { type Server, createServer } from 'node:net'
-import { fileURLToPath } from 'node:url'
-
-/** Uses the built CLI, which starts with a third of the CPU time that the sources need. */
-const ENTRY = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const POLL_MS = 50
-/** The timeout is generous because only a failing test reaches it. */
-const WAIT_MS = 120_000
+import { ENTRY } from '../support/server-process.ts'
 
 export interface Finished {
   readonly status: number | null
@@ -76,25 +70,6 @@ export function pidOf(supervisor: number, region: string): number {
   const found = serverPids(supervisor).find(isOurs)
   if (found === undefined) throw new Error(`no process of ${region}`)
   return found
-}
-
-/** Polls until it gets a value, and returns that value. Errors are retried. */
-export async function eventually<T>(
-  what: string,
-  check: () => Promise<T | undefined> | T | undefined,
-): Promise<T> {
-  const endsAtMs = performance.now() + WAIT_MS
-  let last: unknown
-  while (performance.now() < endsAtMs) {
-    try {
-      const result = await check()
-      if (result !== undefined) return result
-    } catch (error) {
-      last = error
-    }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS))
-  }
-  throw new Error(`${what}: not within ${WAIT_MS} ms`, { cause: last })
 }
 
 export function listenOn(port: number, host = '127.0.0.1'): Promise<Server> {

@@ -12,9 +12,9 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
 import { errorMessage } from '../../src/base/errors.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
-import { DUEL_QUEUES, writeQueueFile } from '../support/match-cluster.ts'
+import { eventually } from '../support/eventually.ts'
+import { DUEL_QUEUES, writeQueueFile } from '../support/queues.ts'
 import { allMatched, sendWithRetries, WaitingPlayer } from '../support/waiting-player.ts'
 
 interface Game {

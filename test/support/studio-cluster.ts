@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
-import { MatchCluster } from './match-cluster.ts'
+import { ProcessCluster } from './cluster.ts'
+import { eventually } from './eventually.ts'
 
 const RULES = 'export const reduce = () => ({ state: 0, backfill: true }), view = () => null'
 
@@ -41,10 +41,9 @@ export async function startStudioCluster() {
   }
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
   writeFileSync(join(folder, 'rules.mjs'), RULES)
-  const cluster = new MatchCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
-  const { url } = await cluster.addServer(
-    {},
-    {
+  const cluster = new ProcessCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
+  const { url } = await cluster.addServer({
+    MATCH_QUEUES: {
       arena: hosted,
       ranked: { ...hosted, webhook: `${studioUrl}/results` },
       scarce: { ...hosted, webhook: `${studioUrl}/broken` },
@@ -53,7 +52,7 @@ export async function startStudioCluster() {
       duel: { teams: 2, team_size: 1 },
       blitz: { teams: 2, team_size: 1, timeout_seconds: 1 },
     },
-  )
+  })
 
   async function send(method: string, path: string, body?: object, token?: string) {
     const response = await fetch(`${url}/game/${path}`, {

@@ -3,7 +3,7 @@ import type cassandra from 'cassandra-driver'
 import { WebSocket } from 'ws'
 import { hasStarted } from '../../src/backend/matches/match.ts'
 import { findMember } from '../../src/backend/matches/roster.ts'
-import { eventually } from '../e2e/gamemesh-process.ts'
+import { eventually } from './eventually.ts'
 
 const REQUEST_TIMEOUT_MS = 20_000
 const RECONNECT_DELAY_MS = 200

@@ -2,9 +2,10 @@ import { createServer } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
 import { encodeHello } from '../../../src/mesh/transport/hello.ts'
+import { eventually } from '../../support/eventually.ts'
 import { RawClient, UNKNOWN_PEER } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
-import { type TestNode, eventually, encodeFrame } from './test-node.ts'
+import { type TestNode, encodeFrame } from './test-node.ts'
 
 const nodes = new TcpNodes()
 const clients: RawClient[] = []
@@ -41,7 +42,7 @@ describe('a TCP node with hostile peers', () => {
     await Promise.all([silent.closed, slow.closed])
     clearInterval(dripTimer)
     expect(at).toBeLessThan(hello.length)
-    await eventually(() => node.transport.counts.rejected['hello_timeout'] === 2)
+    await eventually('both hellos time out', () => node.transport.counts.rejected['hello_timeout'] === 2)
     await expectServed(node)
   })
 
@@ -81,7 +82,7 @@ describe('a TCP node with hostile peers', () => {
       }
       await Promise.all(batch.map(({ closed }) => closed))
     }
-    await eventually(() => node.transport.counts.links === 0)
+    await eventually('the links close', () => node.transport.counts.links === 0)
     await expectServed(node)
   })
 
@@ -94,7 +95,10 @@ describe('a TCP node with hostile peers', () => {
         await Promise.all(Array.from({ length: 100 }, () => client(node, ip)))
       }
     }
-    await eventually(() => node.transport.counts.rejected['too_many_unknown_links_of_ip'] === 320)
+    await eventually(
+      'the excess links are rejected',
+      () => node.transport.counts.rejected['too_many_unknown_links_of_ip'] === 320,
+    )
     expect(node.transport.counts.links).toBe(80)
     await expectServed(node)
     expect(node.transport.counts.links).toBe(81)
@@ -107,9 +111,12 @@ describe('a TCP node with hostile peers', () => {
       const hostile = await client(node, ip)
       hostile.greet({ address: `10.0.0.1:${index + 1}`, instance: `i${index}` })
       const open = Math.min(index + 1, 30)
-      await eventually(() => node.transport.counts.links === open)
+      await eventually('the link opens', () => node.transport.counts.links === open)
     }
-    await eventually(() => node.transport.counts.rejected['too_many_links_of_ip'] === 30)
+    await eventually(
+      'the excess links are rejected',
+      () => node.transport.counts.rejected['too_many_links_of_ip'] === 30,
+    )
     await expectServed(node)
   })
 
@@ -124,7 +131,7 @@ describe('a TCP node with hostile peers', () => {
     const sendTimer = setInterval(() => {
       while (hostile.write(flood)) if (hostile.socket.destroyed) break
     }, 1)
-    await eventually(() => node.transport.counts.framesIn > 1_200)
+    await eventually('the frames arrive', () => node.transport.counts.framesIn > 1_200)
     await expectServed(node)
     clearInterval(sendTimer)
     const seconds = (performance.now() - started) / 1000
@@ -141,7 +148,7 @@ describe('a TCP node with hostile peers', () => {
     const sendTimer = setInterval(() => {
       while (hostile.write(flood)) if (hostile.socket.destroyed) break
     }, 1)
-    await eventually(() => node.transport.counts.bytesIn > 250_000)
+    await eventually('the bytes arrive', () => node.transport.counts.bytesIn > 250_000)
     await expectServed(node)
     clearInterval(sendTimer)
     const seconds = (performance.now() - started) / 1000
@@ -188,7 +195,7 @@ describe('a TCP node with hostile peers', () => {
     const chunks: Buffer[] = []
     slow.socket.on('data', (chunk) => chunks.push(Buffer.from(chunk)))
     slow.socket.resume()
-    await eventually(() => Buffer.concat(chunks).includes('PROBE'))
+    await eventually('the probe arrives', () => Buffer.concat(chunks).includes('PROBE'))
     const before = Buffer.concat(chunks).indexOf('PROBE')
     // Only the frames already written to the socket, plus at most one more, can precede the probe.
     expect(before).toBeLessThan((sent + 1) * 60_012 + 300)

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
+import { eventually } from '../../support/eventually.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { tcpTransport, unusedAddress } from './tcp-world.ts'
-import { eventually } from './test-node.ts'
 
 const nodes = new TcpNodes()
 afterEach(() => nodes.close())
@@ -19,9 +19,9 @@ describe('a TCP node', () => {
       a.send(b, `a${round}`)
       b.send(a, `b${round}`)
       await Promise.all([b.waitFor(`a${round}`), a.waitFor(`b${round}`)])
-      await eventually(() => linkCounts(a, b).join() === '1,1')
+      await eventually('one link remains', () => linkCounts(a, b).join() === '1,1')
       a.transport.drop(b.address, 'next round')
-      await eventually(() => linkCounts(a, b).join() === '0,0')
+      await eventually('the links close', () => linkCounts(a, b).join() === '0,0')
     }
     expect([a.texts.length, b.texts.length]).toEqual([20, 20])
     expect([a.unreachable, b.unreachable, a.faults, b.faults]).toEqual([[], [], [], []])
@@ -31,7 +31,7 @@ describe('a TCP node', () => {
     const mesh = await Promise.all(Array.from({ length: 10 }, () => nodes.open()))
     for (const from of mesh) for (const to of mesh) if (from !== to) from.send(to, 'x')
     await Promise.all(mesh.map((node) => node.until(() => node.received.length === 9)))
-    await eventually(() => linkCounts(...mesh).every((links) => links === 9))
+    await eventually('every pair has one link', () => linkCounts(...mesh).every((links) => links === 9))
   })
 
   it('identifies a peer by its advertised address, regardless of the hostname dialed', async () => {
@@ -53,7 +53,7 @@ describe('a TCP node', () => {
     const name = `localhost:${parsePort(a.address)}`
     a.send(name, 'me?')
     await a.until(() => a.unreachable.includes(name))
-    await eventually(() => a.transport.counts.links === 0)
+    await eventually('the link closes', () => a.transport.counts.links === 0)
     a.send(name, 'me again?')
     await a.until(() => a.reasons.at(-1) === 'own_address')
     expect([a.received, a.faults]).toEqual([[], []])
@@ -82,7 +82,7 @@ describe('a TCP node', () => {
     const a = await nodes.open()
     const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
     const sendTimer = setInterval(() => a.send(address, 'x'), 1)
-    await eventually(() => times.length >= 4)
+    await eventually('four attempts', () => times.length >= 4)
     clearInterval(sendTimer)
     server.close()
     const gaps = times.slice(1).map((time, index) => time - (times[index] ?? 0))
@@ -106,7 +106,7 @@ describe('a TCP node', () => {
     const [a, b] = [await nodes.open({ limits }), await nodes.open({ limits })]
     a.send(b, 'one')
     await b.waitFor('one')
-    await eventually(() => linkCounts(a, b).join() === '0,0')
+    await eventually('the links close', () => linkCounts(a, b).join() === '0,0')
     b.send(a, 'two')
     await a.waitFor('two')
     expect([...a.unreachable, ...b.unreachable]).toEqual([])
@@ -119,7 +119,7 @@ describe('a TCP node', () => {
     nat.send(b, 'here I am')
     c.send(b, 'me too')
     await b.waitFor('here I am', 'me too')
-    await eventually(() => linkCounts(b, c, nat).join() === '1,0,1')
+    await eventually('only b and nat are linked', () => linkCounts(b, c, nat).join() === '1,0,1')
     b.send(nat.address, 'served')
     await nat.waitFor('served')
   })
@@ -131,11 +131,11 @@ describe('a TCP node', () => {
     await b.waitFor('one')
     b.transport.drop(nat.address, 'test')
     // Frames are lost until the node behind NAT reopens its link, so keep sending.
-    await eventually(() => {
+    await eventually('the frame arrives', () => {
       b.send(nat.address, 'served again')
       return nat.texts.includes('served again')
     })
-    await eventually(() => linkCounts(b, nat).join() === '1,1')
+    await eventually('one link remains', () => linkCounts(b, nat).join() === '1,1')
   })
 
   it('[TRANS-19] never dials a peer that is behind NAT', async () => {
@@ -144,7 +144,7 @@ describe('a TCP node', () => {
     nat.send(b, 'one')
     await b.waitFor('one')
     await nat.transport.close(500)
-    await eventually(() => linkCounts(b).join() === '0')
+    await eventually('the link closes', () => linkCounts(b).join() === '0')
     for (const text of ['two', 'three']) b.send(nat.address, text)
     await b.until(() => b.unreachable.length > 0)
     expect(b.reasons).toEqual(['not_dialable'])

@@ -1,4 +1,5 @@
 import type { Priority, Transport } from '../../../src/mesh/transport/transport.ts'
+import { eventually } from '../../support/eventually.ts'
 
 export interface Received {
   readonly from: string
@@ -62,7 +63,7 @@ export class TestNode {
   async sendUntilReceived(to: TestNode, text: string): Promise<void> {
     let failures = this.unreachable.length
     this.send(to, text)
-    await eventually(() => {
+    await eventually('the frame arrives', () => {
       if (this.unreachable.length > failures) {
         failures = this.unreachable.length
         this.send(to, text)
@@ -108,11 +109,4 @@ export function encodeFrame(text: string): Uint8Array {
 
 export function decodeFrame(frame: Uint8Array): string {
   return Buffer.from(frame.subarray(HEADER_BYTES)).toString('latin1')
-}
-
-const POLL_INTERVAL_MS = 5
-
-/** Polls until `done` returns true or the test times out. Use this for changes that emit no event. */
-export async function eventually(done: () => boolean): Promise<void> {
-  while (!done()) await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
 }

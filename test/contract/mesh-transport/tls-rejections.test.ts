@@ -7,10 +7,11 @@ import { afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import type { SocketLayer } from '../../../src/mesh/transport/socket-layer.ts'
 import { mutualTlsLayer } from '../../../src/mesh/transport/tls-mutual.ts'
 import { pskLayer } from '../../../src/mesh/transport/tls-psk.ts'
+import { eventually } from '../../support/eventually.ts'
 import { RawClient } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { CLUSTER, certificateFiles } from './tcp-world.ts'
-import { type TestNode, eventually } from './test-node.ts'
+import type { TestNode } from './test-node.ts'
 
 const nodes = new TcpNodes()
 afterEach(() => nodes.close())
@@ -27,7 +28,7 @@ beforeAll(async () => {
 
 /** Asserts that the node rejects a client for `reason`, receives no frames from it, and still serves valid peers. */
 async function expectRejection(node: TestNode, layer: SocketLayer, reason: string): Promise<void> {
-  await eventually(() => (node.transport.counts.rejected[reason] ?? 0) > 0)
+  await eventually('the link is rejected', () => (node.transport.counts.rejected[reason] ?? 0) > 0)
   expect(Object.keys(node.transport.counts.rejected)).toEqual([reason])
   const healthyPeer = await nodes.open({ layer })
   healthyPeer.send(node, 'friend')
@@ -35,7 +36,7 @@ async function expectRejection(node: TestNode, layer: SocketLayer, reason: strin
   expect(node.texts).toEqual(['friend'])
   expect(new Set(node.faults)).toEqual(new Set([reason]))
   // The rejected connections leave no links behind.
-  await eventually(() => node.transport.counts.links === 1)
+  await eventually('one link remains', () => node.transport.counts.links === 1)
 }
 
 async function rejectedDial(from: TestNode, to: TestNode): Promise<string> {
@@ -63,7 +64,10 @@ describe('mutual TLS', () => {
     })
     half.send(node, 'let me in')
     await half.until(() => half.unreachable.length > 0)
-    await eventually(() => node.transport.counts.rejected['foreign_certificate'] === 1)
+    await eventually(
+      'the certificate is rejected',
+      () => node.transport.counts.rejected['foreign_certificate'] === 1,
+    )
     expect(node.received).toEqual([])
   })
 
@@ -78,7 +82,7 @@ describe('mutual TLS', () => {
   it('[TLS-1] fails to connect to a plaintext node', async () => {
     const plain = await nodes.open()
     expect(await rejectedDial(await nodes.open({ layer: mutual }), plain)).toBe('not_tls')
-    await eventually(() => plain.transport.counts.rejected['bad_hello'] === 1)
+    await eventually('the hello is rejected', () => plain.transport.counts.rejected['bad_hello'] === 1)
   })
 
   it('[TLS-2] reloads certificates without a restart, and keeps the old ones if the new files are invalid', async () => {
@@ -179,7 +183,7 @@ describe('a TLS node', () => {
     // The start of a 512-byte TLS record whose remainder is never sent.
     half.write(Uint8Array.of(22, 3, 1, 2, 0, 1, 0))
     await Promise.all([silent.closed, half.closed])
-    await eventually(() => node.transport.counts.rejected['tls_timeout'] === 2)
+    await eventually('both handshakes time out', () => node.transport.counts.rejected['tls_timeout'] === 2)
   })
 
   it('[TRANS-15] frees the connection slot of each rejected client', async () => {

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
 import { openBrowser } from '../../browser/browser.ts'
 import { click, openAs, PHONE, SLEEPER, status, writeCardsQueue } from '../../browser/cards-table.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { eventually } from '../../e2e/gamemesh-process.ts'
-import { MatchCluster } from '../../support/match-cluster.ts'
 import { openBrowser } from '../../browser/browser.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-charts-'))
@@ -43,7 +43,7 @@ const startSession = (url: string, userId: string) =>
 
 describe('the overview', () => {
   it.concurrent('[CON-50, CON-51] counts each forwarded start request once in the charts, and keeps the history of a killed region', async () => {
-    await using cluster = new MatchCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
+    await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
     const main = await cluster.addServer()
     const eu = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url })
     await eventually(
@@ -79,7 +79,7 @@ describe('the overview', () => {
   })
 
   it.concurrent('[CON-52] reports a store outage, the errors that it causes, and the recovery', async () => {
-    await using cluster = new MatchCluster({ DATA_DIR: folder, REQUEST_TIMEOUT_SECONDS: '1' })
+    await using cluster = new ProcessCluster({ DATA_DIR: folder, REQUEST_TIMEOUT_SECONDS: '1' })
     const { url } = await cluster.addServer()
     const page = await open(url)
     const store = page.getByRole('region', { name: 'Store' })

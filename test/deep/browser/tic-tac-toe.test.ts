@@ -3,8 +3,8 @@ import { createRequire } from 'node:module'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
 import { openBrowser } from '../../browser/browser.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { colorScheme: 'dark', viewport: { width: 360, height: 640 }, hasTouch: true } as const

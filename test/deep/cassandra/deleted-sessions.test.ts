@@ -1,7 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { boundedMap } from '../../../src/backend/storage/cassandra/connection/call.ts'
 import { times } from '../../contract/rules/parallel.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
 import {
   delayStatements,
   type Intercept,
@@ -10,6 +9,7 @@ import {
 } from '../../cassandra/intercepted-servers.ts'
 import { runtime } from '../../cassandra/keyspaces.ts'
 import { writeDuplicateStart } from '../../cassandra/stray-rows.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const DAY_MS = 86_400_000
 const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_moves)/

@@ -4,10 +4,11 @@ import request from 'supertest'
 import { v4 } from 'uuid'
 import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from '../../cassandra/stray-rows.ts'
 import { testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
-import { LibraryServers } from '../../support/library-servers.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
-import { eventually, runGamemesh } from '../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../e2e/gamemesh-process.ts'
 import {
   createUser,
   eraseDuringMatch,
@@ -46,7 +47,7 @@ beforeAll(async () => {
     ACTIVE_SESSION_POLICY: 'replace',
     SESSION_TTL_SECONDS: '3600',
   }
-  await withServers((servers) => servers.create({}, variables))
+  await withServers((servers) => servers.createServer(variables))
 })
 afterAll(() => keyspace.drop())
 
@@ -81,9 +82,9 @@ it('[DEL-8] another server completes an erasure after the first server is killed
   const port = await freePorts(1)
   const environment = { ...variables, HOST: '127.0.0.1', PORT: String(port), REQUEST_TIMEOUT_SECONDS: '60' }
   const victim = runGamemesh(['serve'], { folder: tmpdir(), environment })
-  const servers = new LibraryServers()
+  const servers = new InProcessCluster()
   try {
-    const [victimUrl, url] = [`http://127.0.0.1:${port}`, await servers.listen({}, variables)]
+    const [victimUrl, url] = [`http://127.0.0.1:${port}`, (await servers.addServer(variables)).url]
     const userId = v4()
     const ids = [userId, await startSession(url, userId)]
     await request(url).put(`/game/players/${userId}`).send({ score: 1 }).expect(200)

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { eventually } from '../../e2e/gamemesh-process.ts'
-import { DUEL_QUEUES, MatchCluster } from '../../support/match-cluster.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { DUEL_QUEUES } from '../../support/queues.ts'
 import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
 import { testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
 
@@ -14,8 +15,9 @@ beforeAll(async () => {
 })
 afterAll(() => keyspace.drop())
 
-function createCluster(): MatchCluster {
-  return new MatchCluster({
+function createCluster(): ProcessCluster {
+  return new ProcessCluster({
+    MATCH_QUEUES: DUEL_QUEUES,
     STORAGE: 'cassandra',
     CASSANDRA_HOSTS: testHosts().join(','),
     CASSANDRA_KEYSPACE: keyspace.name,
@@ -34,7 +36,10 @@ it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => 
   using stack = new DisposableStack()
   // A server offers tickets only to servers that have the same queue file, so each of these is its own matcher.
   const a = await cluster.addServer({ INSTANCE_ID: 'a' })
-  const b = await cluster.addServer({ INSTANCE_ID: 'b' }, { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel })
+  const b = await cluster.addServer({
+    INSTANCE_ID: 'b',
+    MATCH_QUEUES: { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel },
+  })
   const players: WaitingPlayer[] = []
   const countVoided = async () =>
     (await readMatches()).filter((row) => JSON.parse(row['data']).status === 'void').length

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { HasNodes } from '../../../src/backend/storage/opened-store.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { inTime, runtime, testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
 

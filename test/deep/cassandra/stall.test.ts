@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import { measureStatements, startDeployment } from '../../../bench/load/deployment.ts'
 import { promptShare } from '../../../bench/load/recovery.ts'
-import { waitUntil } from '../../../bench/server-process.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const PLAYERS = 100
 const STALL_MS = 12_000
@@ -24,7 +24,7 @@ describe('a cluster whose store has a fixed capacity', () => {
     await sleep(STALL_MS)
     proxy.capacity = capacity
 
-    await waitUntil('90% of scores are saved within 1 s again', async () => {
+    await eventually('90% of scores are saved within 1 s again', async () => {
       const toMs = performance.now() - 1_000
       return promptShare(population.scores, toMs - 3_000, toMs) >= 0.9
     })

@@ -1,14 +1,11 @@
 import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type GameSession } from '../../../src/client/index.ts'
-import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
 import { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
-import { writeQueueFile } from '../../support/match-cluster.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 import { WEBHOOK_ENV } from '../../support/studio-server.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
@@ -20,38 +17,26 @@ export const SERVERS = { main: 0, eu: 1, us: 2 }
 export const DUEL = { teams: 2, team_size: 1, latency_ms: [60_000, 60_000] }
 
 /** The main, eu and us servers, and the faults that a scenario can cause in them. */
-export class Cluster implements AsyncDisposable {
-  readonly url: string
-  readonly #servers: LocalCluster
-  readonly #cleanup = new AsyncDisposableStack()
-
-  private constructor(servers: LocalCluster) {
-    this.url = servers.url
-    this.#servers = servers
-    this.#cleanup.defer(() => servers.close())
-  }
+export class Cluster extends ProcessCluster {
+  #servers: Record<string, ServerProcess> = {}
 
   static async start(queues: object = { duel: DUEL }): Promise<Cluster> {
-    const folder = mkdtempSync(join(tmpdir(), 'gamemesh-conformance-'))
-    const cluster = new Cluster(
-      await startCluster({
-        ...WEBHOOK_ENV,
-        MATCH_QUEUES: writeQueueFile(folder, queues),
-        // With this policy, only the idempotency key keeps a retried start from creating a second session.
-        ACTIVE_SESSION_POLICY: 'allow',
-      }),
-    )
-    cluster.#cleanup.defer(() => rmSync(folder, { recursive: true }))
-    for (const region of ['eu', 'us'])
-      await eventually(`${region} lists both regions`, async () => {
-        const { regions } = await (await fetch(`${cluster.urlOf(region)}/game/regions`)).json()
-        return regions.length === 2 || undefined
-      })
+    const cluster = new Cluster({
+      ...WEBHOOK_ENV,
+      MATCH_QUEUES: queues,
+      // With this policy, only the idempotency key keeps a retried start from creating a second session.
+      ACTIVE_SESSION_POLICY: 'allow',
+    })
+    cluster.#servers = await cluster.addLocalServers()
     return cluster
   }
 
-  urlOf(server: string): string {
-    return `http://127.0.0.1:${this.#servers.port + SERVERS[server as keyof typeof SERVERS]}`
+  get url(): string {
+    return this.urlOf('main')
+  }
+
+  urlOf(name: string): string {
+    return this.#server(name).url
   }
 
   /** Reads a path under `/game` from the main server. */
@@ -61,7 +46,7 @@ export class Cluster implements AsyncDisposable {
 
   /** Opens a separate network path to all servers, for one player. */
   async openNetwork(cleanup: AsyncDisposableStack): Promise<FaultyProxy> {
-    return cleanup.adopt(await FaultyProxy.open(this.#servers.port, 3), (proxy) => proxy.close())
+    return cleanup.adopt(await FaultyProxy.open(this.#server('main').port, 3), (proxy) => proxy.close())
   }
 
   /** Starts the session of a player who is not under test. It runs in this process, which is cheaper than a driver. */
@@ -72,20 +57,20 @@ export class Cluster implements AsyncDisposable {
 
   /** Sends SIGKILL to a region's server, and keeps the server down. */
   kill(region: string): void {
-    this.#servers.kill(region)
+    void this.#server(region).kill()
   }
 
   /** Sends SIGSTOP to a region's server. */
   async freeze(region: string): Promise<void> {
     // A server that froze while it held the write lock would stall the store for all regions.
     const resumeStore = await this.stallStore()
-    this.#cleanup.defer(this.#servers.freeze(region))
+    this.#server(region).freeze()
     await resumeStore()
   }
 
   /** Holds the store's write lock in another process. Resolves to a function that releases the lock. */
   async stallStore(): Promise<() => Promise<void>> {
-    const holder = spawn(process.execPath, [LOCK_HOLDER, join(this.#servers.folder, 'data')], {
+    const holder = spawn(process.execPath, [LOCK_HOLDER, this.dataDir], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     const closed = once(holder, 'close')
@@ -93,14 +78,16 @@ export class Cluster implements AsyncDisposable {
       holder.stdin.end()
       await closed
     }
-    this.#cleanup.defer(resume)
+    this.cleanup.defer(resume)
     await Promise.race([once(holder.stdout, 'data'), closed])
     if (holder.exitCode !== null) throw new Error('The process that holds the write lock has exited.')
     return resume
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#cleanup.disposeAsync()
+  #server(name: string): ServerProcess {
+    const server = this.#servers[name]
+    if (!server) throw new Error(`There is no server named ${name}.`)
+    return server
   }
 }
 

@@ -1,10 +1,9 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../../support/eventually.ts'
 
 /** Exceeds the 30 s for which a client retries a request. Only a failing scenario waits this long. */
 const WAIT_MS = 45_000
-const POLL_MS = 10
 const TRANSCRIPT_LINES = 40
 const TRANSCRIPT_COLUMNS = 200
 
@@ -95,14 +94,12 @@ export class DriverProcess implements AsyncDisposable {
 
   /** Polls until `read` returns a truthy value. */
   async waitFor<T>(what: string, read: () => T | undefined | false): Promise<T> {
-    const deadlineMs = performance.now() + WAIT_MS
-    for (;;) {
-      const value = read()
-      if (value) return value
-      if (this.#hasExited) throw new Error(`The driver exited while the suite waited for ${what}.`)
-      if (performance.now() > deadlineMs) throw new Error(`Waited ${WAIT_MS} ms for ${what}.`)
-      await sleep(POLL_MS)
-    }
+    const { value } = await eventually(what, () => {
+      const result = read()
+      return result || this.#hasExited ? { value: result } : undefined
+    })
+    if (!value) throw new Error(`The driver exited while the suite waited for ${what}.`)
+    return value
   }
 
   /** Ends the process as a crash would. */

@@ -1,8 +1,8 @@
 // Tickets, matches and lobbies.
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
-import { SECRET_RULES } from '../../support/match-cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
 import { startStudioServer } from '../../support/studio-server.ts'
 import { Cluster, DUEL } from './cluster.ts'

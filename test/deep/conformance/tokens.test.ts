@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
-import { MatchCluster } from '../../support/match-cluster.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
+import { DUEL_QUEUES } from '../../support/queues.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const PLAYER_KEY = 'a-secret-of-32-characters-or-more'
@@ -18,11 +19,11 @@ const SHORT_SECONDS = 12
 const EXPIRED_SECONDS = -10
 
 const sign = createSigner({ key: PLAYER_KEY })
-const cluster = new MatchCluster({ PLAYER_KEY, SCORE_WRITERS: 'servers' })
+const cluster = new ProcessCluster({ PLAYER_KEY, SCORE_WRITERS: 'servers', MATCH_QUEUES: DUEL_QUEUES })
 let port: number
 
 beforeAll(async () => {
-  port = Number(new URL((await cluster.addServer()).url).port)
+  port = (await cluster.addServer()).port
 })
 
 afterAll(() => cluster[Symbol.asyncDispose]())

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
 import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { connect } from '../../../src/client/index.ts'
-import { eventually } from '../../e2e/gamemesh-process.ts'
 import { ComposeStack, IMAGE } from '../../deploy/compose-stack.ts'
 import { PLAYER_KEY } from '../../deploy/server-environment.ts'
+import { eventually } from '../../support/eventually.ts'
 
 /** Caddy signs the certificate for a `.localhost` name itself. */
 const DOMAIN = 'game.localhost'

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const run = promisify(execFile)
 const PAGE = readFileSync(new URL('../../../docs/api.md', import.meta.url), 'utf8')

@@ -2,9 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { expect } from '@jest/globals'
 import request from 'supertest'
 import type { SessionEvent } from '../../../src/backend/index.ts'
-import { LibraryServers } from '../../support/library-servers.ts'
-import { writeQueueFile } from '../../support/match-cluster.ts'
-import { eventually } from '../gamemesh-process.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
 import { FeedClient } from './live-server.ts'
 
 const SCORE_INTERVAL_MS = 25
@@ -21,8 +20,8 @@ export interface TestUser {
 }
 
 /** Stops the servers afterward, so that they finish their pending writes. */
-export async function withServers<T>(work: (servers: LibraryServers) => Promise<T>): Promise<T> {
-  const servers = new LibraryServers()
+export async function withServers<T>(work: (servers: InProcessCluster) => Promise<T>): Promise<T> {
+  const servers = new InProcessCluster()
   try {
     return await work(servers)
   } finally {
@@ -31,17 +30,18 @@ export async function withServers<T>(work: (servers: LibraryServers) => Promise<
 }
 
 /** Starts main, eu and us on one store. */
-export async function startServers(servers: LibraryServers, variables: Record<string, string>) {
+export async function startServers(servers: InProcessCluster, variables: Record<string, string>) {
   const events: SessionEvent[] = []
   const options = { onSessionEvent: (event: SessionEvent) => events.push(event) }
   const common = {
     SESSION_TTL_SECONDS: '3600',
-    MATCH_QUEUES: writeQueueFile(servers.dataDir, QUEUES),
+    MATCH_QUEUES: QUEUES,
     ...variables,
   }
-  const main = await servers.listen(options, common)
-  const startRegion = (region: string) =>
-    servers.listen(options, { ...common, IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main })
+  const main = (await servers.addServer(common, options)).url
+  const startRegion = async (region: string) =>
+    (await servers.addServer({ ...common, IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main }, options))
+      .url
   const [eu, us] = [await startRegion('eu'), await startRegion('us')]
   await eventually('both regions are available', async () => {
     const { body } = await request(main).get('/game/regions')

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
 import request from 'supertest'
+import { eventually } from '../../support/eventually.ts'
 import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
-import { eventually } from '../gamemesh-process.ts'
 import {
   createUser,
   eraseDuringMatch,
@@ -52,7 +52,7 @@ it('[DEL-4, MATCH-35] an erasure leaves no trace of the user in the embedded sto
 it('[DEL-6] a server deletes an ended session after SESSION_RETENTION_DAYS, and keeps an active one', () =>
   withServers(async (servers) => {
     const retentionMs = 864
-    const url = await servers.listen({}, { SESSION_RETENTION_DAYS: '0.00001' })
+    const { url } = await servers.addServer({ SESSION_RETENTION_DAYS: '0.00001' })
     const [activeId, endedId] = [await startSession(url, 'ann'), await startSession(url, 'bob')]
     const { body } = await request(url).post('/game/exit').send({ session_id: endedId }).expect(200)
     await eventually('the session is deleted', () =>

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { eventually } from '../../support/eventually.ts'
 import { FaultyRegions } from './faulty-regions.ts'
-import { eventually } from '../gamemesh-process.ts'
 import {
   type Behavior,
   type ForwardedStart,

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { EXPIRED_ID, FakeDeps, SESSION_ID } from '../../backend/api/fixture.ts'
-import { eventually } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
 import { Wire } from '../http-wire.ts'
 
 let server: HttpServer

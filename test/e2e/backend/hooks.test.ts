@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import request from 'supertest'
 import type { BeforeStart } from '../../../src/backend/index.ts'
-import { httpError, LibraryServers } from '../../support/library-servers.ts'
-import { eventually } from '../gamemesh-process.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { httpError } from '../../support/http-error.ts'
 
-const servers = new LibraryServers()
+const servers = new InProcessCluster()
 /** The regions whose hook ran, by user. */
 const calls = new Map<string, string[]>()
 const urls: Record<string, string> = {}
@@ -22,12 +23,11 @@ const start = (userId: string, at = 'main') =>
     .send({ user_id: userId, region: 'eu' })
 
 beforeAll(async () => {
-  const main = (urls['main'] = await servers.listen({ beforeStart }))
+  const main = (urls['main'] = (await servers.addServer({}, { beforeStart })).url)
   for (const region of ['eu', 'us'])
-    urls[region] = await servers.listen(
-      { beforeStart },
-      { IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main },
-    )
+    urls[region] = (
+      await servers.addServer({ IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main }, { beforeStart })
+    ).url
   await eventually('both regions', async () => {
     const { body } = await request(main).get('/game/regions')
     return body.regions.length === 2 || undefined

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
-import { eventually } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
 import { Wire } from '../http-wire.ts'
 import { FeedClient, type LocalCluster, startCluster, startSession } from './live-server.ts'
 

@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { eventually, pidOf, runGamemesh } from '../gamemesh-process.ts'
+import { pidOf, runGamemesh } from '../gamemesh-process.ts'
 
 /** Main, eu and us, as `npm start` runs them. */
 export interface LocalCluster {

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { sessionIdForKey } from '../../../src/backend/sessions/session.ts'
-import { type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
 
 const INTERVAL_SECONDS = 0.5

@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const HEARTBEAT_SECONDS = 0.1

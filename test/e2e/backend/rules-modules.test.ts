@@ -2,8 +2,10 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { MatchCluster, writeQueueFile } from '../../support/match-cluster.ts'
-import { eventually, runGamemesh } from '../gamemesh-process.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { writeQueueFile } from '../../support/queues.ts'
+import { runGamemesh } from '../gamemesh-process.ts'
 
 const SOLO = { teams: 1, team_size: 1 }
 const VIEW = 'export const view = (state) => state\n'
@@ -35,11 +37,11 @@ it('[RULES-6] a server does not start if a rules module cannot be loaded, and na
 
 it('[RULES-6] two servers each run their own version of a module, and doctor reports it', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
-  await using cluster = new MatchCluster()
+  await using cluster = new ProcessCluster()
   const rules = join(folder.path, 'rules.mjs')
   const addServer = (version: string, env = {}) => {
     writeFileSync(rules, `${VIEW}export const reduce = (state) => ({ state: (state ?? '') + '${version}' })`)
-    return cluster.addServer(env, { solo: { ...SOLO, rules } })
+    return cluster.addServer({ ...env, MATCH_QUEUES: { solo: { ...SOLO, rules } } })
   }
   const main = await addServer('a')
   const eu = await addServer('b', { REGION: 'eu', MAIN_SERVER_URL: main.url })

@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { eventually, type RunOptions, runGamemesh } from '../gamemesh-process.ts'
+import { type RunOptions, runGamemesh } from '../gamemesh-process.ts'
 
 /** Starts a main server with no regions and a new embedded store. */
 export async function startSingleServer({ environment, nodeFlags = [] }: Omit<RunOptions, 'folder'> = {}) {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { eventually } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
 import { FeedClient, startSession } from './live-server.ts'
 import { startSingleServer } from './single-server.ts'
 

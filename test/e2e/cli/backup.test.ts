@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
 /** The restore commands from the documentation, and the command that renews the secret afterward. */

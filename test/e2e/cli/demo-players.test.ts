@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { eventually } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
 

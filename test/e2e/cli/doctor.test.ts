@@ -10,8 +10,9 @@ import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { eventually } from '../../support/eventually.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { eventually, type Finished, runGamemesh } from '../gamemesh-process.ts'
+import { type Finished, runGamemesh } from '../gamemesh-process.ts'
 import { type LocalCluster, startCluster } from '../backend/live-server.ts'
 
 let cluster: LocalCluster

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { JSON_HEADERS, post } from '../../backend/api/fixture.ts'
 import { newMain } from '../../backend/composed-main.ts'
-import { eventually, type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-token-'))

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { FeedClient, startSession } from '../backend/live-server.ts'
-import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const MAX_REVOCATION_MS = 15_000

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
+import { eventually } from '../../support/eventually.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
-import { eventually } from '../gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
 
 let cluster: LocalCluster

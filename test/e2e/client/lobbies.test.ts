@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import { connect, type GameSession, type Match, type MatchEvents } from '../../../src/client/index.ts'
-import { writeQueueFile } from '../../support/match-cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { writeQueueFile } from '../../support/queues.ts'
 import { type LocalCluster, startCluster } from '../backend/live-server.ts'
-import { eventually } from '../gamemesh-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-client-lobbies-'))
 const sessions: GameSession[] = []

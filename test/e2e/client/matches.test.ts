@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { connect, type GameSession, type Match, type MatchEvents } from '../../../src/client/index.ts'
+import { eventually } from '../../support/eventually.ts'
 import { type LocalCluster, startCluster } from '../backend/live-server.ts'
-import { eventually } from '../gamemesh-process.ts'
 
 const realFetch = fetch
 const realStorage = Object.getOwnPropertyDescriptor(globalThis, 'sessionStorage')

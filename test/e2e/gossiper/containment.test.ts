@@ -5,10 +5,10 @@ import { GOSSIPER } from '../../../src/cli/gossiper.ts'
 import { openGossiper } from '../../../src/gossiper/context.ts'
 import { gossiperConfig } from '../../../src/gossiper/config.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { eventually } from '../../support/eventually.ts'
 import { failingEngines, isFrameWith } from '../../support/failing-engine.ts'
 import { freePorts } from '../../support/ports.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
-import { eventually } from '../gamemesh-process.ts'
 
 const plantBug = failingEngines()
 const lifecycles: Lifecycle[] = []

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
 
 export type Players = Readonly<Record<string, { readonly score: number; readonly timestamp: number }>>

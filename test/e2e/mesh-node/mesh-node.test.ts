@@ -1,5 +1,6 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
-import { closed, eventually, listenOn } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { closed, listenOn } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
 import { MeshNodes } from './mesh-nodes.ts'
 

@@ -5,7 +5,8 @@ import { controlCommand } from '../../../src/cli/mesh/control-command.ts'
 import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
 import { openLayer } from '../../../src/cli/mesh/open-layer.ts'
 import { readCommandLine } from '../../../src/cli/flags.ts'
-import { type Finished, type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { MIN_RECOVERY_GAP_MS } from '../../../src/mesh/sdk/engine-runner.ts'
 import type { GossipNode } from '../../../src/mesh/sdk/index.ts'
-import { eventually } from '../../contract/mesh-transport/test-node.ts'
+import { eventually } from '../../support/eventually.ts'
 import { failingEngines, isFrameWith } from '../../support/failing-engine.ts'
 import { live, nextEvent, nodes, until } from './nodes.ts'
 
@@ -85,7 +85,7 @@ describe('an exception outside the engine', () => {
     }
     const node = await start('a', { onError: (error) => errors.push(error) }, { wallMs })
     isBroken = true
-    await eventually(() => errors.length >= 2)
+    await eventually('two errors', () => errors.length >= 2)
     isBroken = false
     node.set('key', 1)
     expect([node.get('key'), ...errors.slice(0, 2)]).toEqual([1, PLANTED, PLANTED])

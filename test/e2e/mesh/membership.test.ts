@@ -13,7 +13,8 @@ import {
   wanConfig,
 } from '../../../src/mesh/sdk/index.ts'
 import { systemTimers } from '../../../src/mesh/transport/host.ts'
-import { eventually, listenOn } from '../gamemesh-process.ts'
+import { eventually } from '../../support/eventually.ts'
+import { listenOn } from '../gamemesh-process.ts'
 import { agreed, live, nextEvent, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from '@jest/globals'
 import { listen, type ListenOptions } from '../../../src/platform/http/listen.ts'
 import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { eventually } from '../../contract/mesh-transport/test-node.ts'
+import { eventually } from '../../support/eventually.ts'
 import { testApp, testDeps } from './test-app.ts'
 
 const bug = (): never => {
@@ -60,7 +60,7 @@ async function expectContained(request: string, options: Partial<ListenOptions> 
   await new Promise((resolve) => victim.once('close', resolve))
   await expectServed()
   const errors = () => logLines().filter(({ level }) => level === 'error')
-  await eventually(() => errors().length > 0)
+  await eventually('the error is logged', () => errors().length > 0)
   expect(errors()).toMatchObject([{ stack: expect.stringMatching(/^TypeError.*\n +at /) }])
 }
 

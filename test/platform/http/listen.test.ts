@@ -5,8 +5,8 @@ import { afterEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen, MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
 import { type LogLine, recordingLog } from '../../backend/api/fixture.ts'
-import { eventually } from '../../contract/mesh-transport/test-node.ts'
 import { Wire } from '../../e2e/http-wire.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const GET = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n'
 
@@ -25,7 +25,7 @@ describe('pipelined requests', () => {
     const { wire } = await connectTo((_req, res) => started.push(res))
     wire.write(GET.repeat(3))
     for (const count of [1, 2, 3]) {
-      await eventually(() => started.length >= count)
+      await eventually('the requests start', () => started.length >= count)
       expect(started).toHaveLength(count)
       started.at(-1)?.end()
     }
@@ -47,7 +47,7 @@ describe('pipelined requests', () => {
     const wires = Array.from({ length: 20 }, () =>
       new Wire(server.port).write(GET + GET.replace('/', '/second')),
     )
-    await eventually(() => first.length === wires.length)
+    await eventually('every connection is served', () => first.length === wires.length)
     for (const res of first) res.end()
     await Promise.all(wires.map((wire) => wire.responses(2)))
     expect(Math.max(...startedPerTurn)).toBe(1)

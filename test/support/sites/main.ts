@@ -3,8 +3,9 @@
 import { once } from 'node:events'
 import { start } from 'node:repl'
 import { parseEnv } from 'node:util'
+import type { Env } from '../server-process.ts'
 import { REALISTIC_ROUND_TRIPS } from './network.ts'
-import { type Env, Rig, SERVERS } from './rig.ts'
+import { Rig, SERVERS } from './rig.ts'
 
 console.log('Starting three Cassandra data centers. This takes about a minute.')
 const rig = await Rig.start()

@@ -1,9 +1,10 @@
 import { on } from 'node:events'
 import { join } from 'node:path'
+import { BackgroundProcess } from '../server-process.ts'
 import { addressOf, type Site } from './addresses.ts'
 import type { Commands } from './player-process.ts'
 import { type Rig, SERVERS } from './rig.ts'
-import { SiteProcess } from './site-process.ts'
+import { atAddress } from './site-process.ts'
 
 const ENTRY = join(import.meta.dirname, 'player-process.ts')
 const COMMAND_TIMEOUT_MS = 240_000
@@ -11,20 +12,19 @@ const COMMAND_TIMEOUT_MS = 240_000
 /** Controls the players who live near one site. They know the addresses of all servers, and main's comes first. */
 export class Players implements AsyncDisposable {
   readonly site: Site
-  readonly #process: SiteProcess
+  readonly #process: BackgroundProcess
   #lastId = 0
 
   static async start(rig: Rig, site: Site): Promise<Players> {
-    const process = await SiteProcess.spawn({
-      address: addressOf(site, 'player'),
+    const options = await atAddress(addressOf(site, 'player'), {
+      name: `players-${site}`,
       args: [ENTRY, ...SERVERS.map((name) => rig.url(name))],
       folder: rig.folder,
-      logFile: join(rig.folder, `players-${site}.log`),
     })
-    return new Players(site, process)
+    return new Players(site, new BackgroundProcess(options))
   }
 
-  private constructor(site: Site, process: SiteProcess) {
+  private constructor(site: Site, process: BackgroundProcess) {
     this.site = site
     this.#process = process
   }

@@ -7,20 +7,18 @@ import cassandra from 'cassandra-driver'
 import { operator } from '../../cassandra/operator.ts'
 import type { CassandraCluster, ClusterNode } from '../cassandra/cluster.ts'
 import { ownCassandra, TEST_FOLDER } from '../cassandra/own.ts'
+import { waitForRegions } from '../cluster.ts'
+import { eventually } from '../eventually.ts'
 import { freePorts } from '../ports.ts'
+import { ENTRY, type Env, ServerProcess } from '../server-process.ts'
 import { addressOf, type Site, SITES } from './addresses.ts'
 import { Network } from './network.ts'
-import { SiteProcess } from './site-process.ts'
+import { atAddress } from './site-process.ts'
 
 /** Each site has a regional server with the site's name. Main runs in eu. */
 export const SERVERS = ['main', ...SITES] as const
 export type ServerName = (typeof SERVERS)[number]
 
-export type Env = Readonly<Record<string, string>>
-
-const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
-const WAIT_MS = 120_000
-const POLL_MS = 100
 const READ_FROM_THREE_REPLICAS =
   "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'none' AND view_name = 'none'"
 
@@ -44,7 +42,7 @@ export class Rig {
   /** Holds the logs of all processes and Cassandra's data. */
   readonly folder: string
   readonly #firstPort: number
-  readonly #servers = new Map<ServerName, SiteProcess>()
+  readonly #servers = new Map<ServerName, ServerProcess>()
   readonly #killed = new Set<Site>()
   #cluster: CassandraCluster | undefined
   #env: Env = {}
@@ -95,18 +93,15 @@ export class Rig {
   /** Starts or restarts one server, and waits until it is ready. */
   async startServer(name: ServerName): Promise<void> {
     await this.#servers.get(name)?.kill()
-    const server = await SiteProcess.spawn({
-      address: addressOf(siteOf(name), 'server'),
+    const options = await atAddress(addressOf(siteOf(name), 'server'), {
+      name,
+      folder: this.folder,
       args: [ENTRY, 'start'],
       env: { ...this.#defaultEnv(name), ...this.#env },
-      folder: this.folder,
-      logFile: join(this.folder, `${name}.log`),
     })
+    const server = new ServerProcess(options)
     this.#servers.set(name, server)
-    await waitUntil(`${name} is ready`, async () => {
-      if (!server.isRunning) throw new Error(`${name} exited during startup:\n${server.logTail()}`)
-      return (await this.#get(name, '/ready')) !== undefined
-    })
+    await server.waitUntilReady()
   }
 
   async stopServers(): Promise<void> {
@@ -123,7 +118,7 @@ export class Rig {
   /** Sends SIGSTOP to the site's servers and its Cassandra node. Their connections stay open. */
   freeze(site: Site): void {
     this.node(site).pause()
-    for (const server of this.#serversAt(site)) server.child.kill('SIGSTOP')
+    for (const server of this.#serversAt(site)) server.freeze()
   }
 
   cutOff(site: Site): void {
@@ -134,7 +129,7 @@ export class Rig {
   async heal(): Promise<void> {
     this.network.heal()
     for (const site of SITES) this.node(site).resume()
-    for (const server of this.#servers.values()) server.child.kill('SIGCONT')
+    for (const server of this.#servers.values()) server.resume()
     await Promise.all([...this.#killed].map((site) => this.node(site).start()))
     this.#killed.clear()
     await this.#waitForNodes()
@@ -175,13 +170,11 @@ export class Rig {
     const client = await operator(SITES.map((site) => this.node(site).host))
     try {
       for (const host of client.hosts.values())
-        await waitUntil(`Cassandra in ${host.datacenter} reaches every site`, () =>
-          client
-            .execute(READ_FROM_THREE_REPLICAS, [], { host, consistency: cassandra.types.consistencies.all })
-            .then(
-              () => true,
-              () => false,
-            ),
+        await eventually(`Cassandra in ${host.datacenter} reaches every site`, () =>
+          client.execute(READ_FROM_THREE_REPLICAS, [], {
+            host,
+            consistency: cassandra.types.consistencies.all,
+          }),
         )
     } finally {
       await client.shutdown()
@@ -211,36 +204,15 @@ export class Rig {
     return this.#firstPort + (name === 'main' ? PORTS.main : PORTS.regional)
   }
 
-  #serversAt(site: Site): SiteProcess[] {
+  #serversAt(site: Site): ServerProcess[] {
     return [...this.#servers].filter(([name]) => siteOf(name) === site).map(([, server]) => server)
   }
 
   async #waitForRegions(): Promise<void> {
-    for (const name of this.#servers.keys())
-      await waitUntil(`${name} lists every region`, async () => {
-        if ((await this.#get(name, '/ready')) === undefined) return false
-        const { regions = [] } = JSON.parse((await this.#get(name, '/game/regions')) ?? '{}')
-        return SITES.every((site) => regions.some(({ region }: { region: string }) => region === site))
-      })
-  }
-
-  /** Returns the body, or undefined if the request fails. */
-  async #get(name: ServerName, path: string): Promise<string | undefined> {
-    try {
-      const response = await fetch(this.url(name) + path, { signal: AbortSignal.timeout(WAIT_MS) })
-      const body = await response.text()
-      return response.ok ? body : undefined
-    } catch {
-      return undefined
+    for (const server of this.#servers.values()) {
+      await server.waitUntilReady()
+      await waitForRegions(server.url, SITES)
     }
-  }
-}
-
-export async function waitUntil(description: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${description}`)
-    await sleep(POLL_MS)
   }
 }
 

@@ -1,8 +1,9 @@
 import { expect, it, jest } from '@jest/globals'
 import cassandra from 'cassandra-driver'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
-import { start, until } from './play.ts'
+import { start } from './play.ts'
 import { open, rig } from './shared-rig.ts'
 
 const { quorum, localQuorum } = cassandra.types.consistencies
@@ -32,7 +33,7 @@ export function commitLevelTests(): void {
     try {
       const { store, log } = await openInEu()
       expect(log).toContain('survives the loss of any one node or any one site')
-      await until('the store commits locally', async () => (await commitLevel(store)) === localQuorum)
+      await eventually('the store commits locally', async () => (await commitLevel(store)) === localQuorum)
 
       await us.kill()
       const duringOutage = await openInEu()
@@ -41,7 +42,7 @@ export function commitLevelTests(): void {
       expect(await commitLevel(store)).toBe(quorum)
 
       await us.start({ paxos_state_purging: 'gc_grace' })
-      await until('a new store reads the new settings', async () => {
+      await eventually('a new store reads the new settings', async () => {
         const afterRestart = await openInEu()
         return afterRestart.log.includes(`paxos_state_purging is gc_grace on Cassandra node ${us.host}`)
       })
@@ -49,7 +50,10 @@ export function commitLevelTests(): void {
 
       await us.kill()
       await us.start()
-      await until('the store commits locally again', async () => (await commitLevel(store)) === localQuorum)
+      await eventually(
+        'the store commits locally again',
+        async () => (await commitLevel(store)) === localQuorum,
+      )
     } finally {
       await Promise.all(stores.map((store) => store.close()))
     }

@@ -4,7 +4,8 @@ import { Evacuation } from '../../../../src/backend/regions/failover/evacuation.
 import type { ServerLease } from '../../../../src/backend/regions/discovery/server-registry.ts'
 import type { ListPosition, SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
-import { DEADLINE_MS, exit, find, mapConcurrently, start, until } from './play.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { DEADLINE_MS, exit, find, mapConcurrently, start } from './play.ts'
 import { open, rig, usedBy } from './shared-rig.ts'
 
 const SESSIONS = 150
@@ -29,18 +30,18 @@ export function evacuationTests(): void {
         async () => (await start(store, undefined, FROM)).session,
       )
       for (const evacuation of evacuations) evacuation.start()
-      await until('a part has moved', () => moves.length > SESSIONS / 4)
+      await eventually('a part has moved', () => moves.length > SESSIONS / 4)
       await rig.kill('us')
       const ended = await mapConcurrently(started.slice(-EXITS), (session) => exit(other, session))
       expect(ended.map((each) => each?.outcome)).toEqual(ended.map(() => 'ended'))
       let left = SESSIONS
       while (left > 0) {
         const before = left
-        await until('the next have moved', async () => (await count(store, FROM)) < before)
+        await eventually('the next have moved', async () => (await count(store, FROM)) < before)
         left = await count(store, FROM)
       }
       await rig.heal()
-      await until('the store uses its own data center again', async () => (await usedBy(other)) === 'us')
+      await eventually('the store uses its own data center again', async () => (await usedBy(other)) === 'us')
 
       const now = await mapConcurrently(started, ({ sessionId }) => find(other, sessionId))
       const active = now.slice(0, -EXITS)

@@ -7,9 +7,9 @@ import {
   SCHEMA_STEPS,
   type SchemaStep,
 } from '../../../../src/backend/storage/cassandra/schema/schema-steps.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
 import { runtime } from '../../../cassandra/keyspaces.ts'
-import { until } from './play.ts'
 import { admin, defaultOptions, rig } from './shared-rig.ts'
 
 const NEXT_STEP: SchemaStep = {
@@ -35,7 +35,7 @@ export function migrationTests(): void {
     ).prepare()
     migration.catch(() => {})
     try {
-      await until('the store explains the wait', () =>
+      await eventually('the store explains the wait', () =>
         lines.some((line) => line.includes('an upgrade requires every node to be up')),
       )
     } finally {

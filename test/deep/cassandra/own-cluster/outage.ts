@@ -1,11 +1,12 @@
 // Takes one site down under load, restores it, and records what the players and the servers observed.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../../../support/eventually.ts'
 import { type Site, SITES } from '../../../support/sites/addresses.ts'
 import { type Api, type ApiResponse, createApi } from '../../../support/sites/api.ts'
 import type { Resident, Visit } from '../../../support/sites/player-process.ts'
 import { Players } from '../../../support/sites/players.ts'
-import { type Rig, waitUntil } from '../../../support/sites/rig.ts'
+import type { Rig } from '../../../support/sites/rig.ts'
 import { mapConcurrently } from './play.ts'
 import type { ResultReceiver } from './undelivered-results.ts'
 import { queueTickets, type TicketOutcome } from './waiting-tickets.ts'
@@ -95,7 +96,7 @@ export async function runOutage(
       )
     ).flat()
   // After a timeout, the tests report which players are stuck.
-  await waitUntil('every player has recovered', async () =>
+  await eventually('every player has recovered', async () =>
     (await readResidents()).every(
       ({ region, scores, ended }) => ended || (region !== lost && recoveryMs(scores, lostAtMs) < Infinity),
     ),
@@ -184,7 +185,7 @@ async function expectOk(send: () => Promise<ApiResponse>): Promise<ApiResponse> 
 /** Retries connection failures and 5xx responses, as a client would. */
 async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
   let response: ApiResponse | undefined
-  await waitUntil('the server responds', async () => {
+  await eventually('the server responds', async () => {
     response = await send().catch(() => undefined)
     return response !== undefined && response.status < 500
   })

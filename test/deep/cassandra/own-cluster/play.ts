@@ -6,8 +6,6 @@ import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
 export const DEADLINE_MS = 10_000
 /** Short timeouts for tests with unresponsive nodes. */
 export const FAULT_TIMEOUTS = { timeoutMs: 1_500, connectTimeoutMs: 60_000 }
-const EVENTUALLY_MS = 60_000
-const POLL_MS = 50
 const CONCURRENCY = 20
 
 export function start(
@@ -36,14 +34,6 @@ export function exit(
   { sessionId, startedAtMs }: Session,
 ): Promise<ExitResult | undefined> {
   return inTime(DEADLINE_MS, (deadline) => store.exit(sessionId, startedAtMs + 1, deadline))
-}
-
-export async function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-  const endMs = performance.now() + EVENTUALLY_MS
-  while (!(await condition())) {
-    if (performance.now() > endMs) throw new Error(`${what}: not within ${EVENTUALLY_MS} ms`)
-    await runtime.sleep(POLL_MS)
-  }
 }
 
 export async function mapConcurrently<Item, Result>(

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { median } from '../../../../bench/statistics.ts'
-import { writeQueueFile } from '../../../support/match-cluster.ts'
+import { writeQueueFile } from '../../../support/queues.ts'
 import type { Site } from '../../../support/sites/addresses.ts'
 import { WEBHOOK_ENV } from '../../../support/studio-server.ts'
 import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'

@@ -1,5 +1,5 @@
-import { waitUntil } from '../../../../bench/server-process.ts'
-import { DUEL_QUEUES } from '../../../support/match-cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { DUEL_QUEUES } from '../../../support/queues.ts'
 import { startStudioServer } from '../../../support/studio-server.ts'
 import { allMatched, sendWithRetries, WaitingPlayer } from '../../../support/waiting-player.ts'
 
@@ -37,7 +37,7 @@ export async function startResultReceiver() {
     /** Returns the IDs of the matches whose results never arrive. */
     async recover(): Promise<string[]> {
       isUp = true
-      await waitUntil('every result has been delivered', async () => undelivered.size === 0).catch(() => {})
+      await eventually('every result has been delivered', async () => undelivered.size === 0).catch(() => {})
       return [...undelivered]
     },
   }

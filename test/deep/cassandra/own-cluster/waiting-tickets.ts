@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import cassandra from 'cassandra-driver'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { type Site, SITES } from '../../../support/sites/addresses.ts'
 import type { Rig } from '../../../support/sites/rig.ts'
 import { matchErrors, WaitingPlayer } from '../../../support/waiting-player.ts'

@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { FeedClient, startSession } from '../../../e2e/backend/live-server.ts'
 
 const CAPACITY = 20

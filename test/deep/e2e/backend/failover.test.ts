@@ -3,8 +3,9 @@ import { afterAll, describe, expect, it } from '@jest/globals'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-failover-'))
 const started: Running[] = []

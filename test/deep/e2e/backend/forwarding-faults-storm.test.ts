@@ -7,7 +7,6 @@ import { checkHistory } from '../../../crash/checker.ts'
 import { Client } from '../../../crash/client.ts'
 import { Players } from '../../../crash/players.ts'
 import { FaultyRegions } from '../../../e2e/backend/faulty-regions.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 import {
   type Behavior,
   JSON_TYPE,
@@ -16,6 +15,7 @@ import {
   proxy,
   proxyTo,
 } from '../../../e2e/backend/stub-region.ts'
+import { eventually } from '../../../support/eventually.ts'
 
 const SEED = 20
 const USERS = 60

@@ -6,10 +6,10 @@ import { describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
 import { WEB_ROOT } from '../../../../src/platform/http/web-files.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 import { Wire } from '../../../e2e/http-wire.ts'
 import { readUsage, slowdown } from '../../../e2e/process-usage.ts'
 import { startSingleServer } from '../../../e2e/backend/single-server.ts'
+import { eventually } from '../../../support/eventually.ts'
 
 const KEY = 'the secret of the login service 01'
 const PROTECTED = { PLAYER_KEY: KEY }

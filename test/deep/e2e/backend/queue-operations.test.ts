@@ -8,15 +8,17 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { queueList } from '../../../../src/backend/api/schemas/queue.ts'
-import { MatchCluster } from '../../../support/match-cluster.ts'
-import { eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { OtlpReceiver } from '../../../e2e/backend/otlp-receiver.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { DUEL_QUEUES } from '../../../support/queues.ts'
 
 const PUT_SPAN = 'PUT /game/players/{player_id}/ticket'
 const CLIENT_SPAN = 'b'.repeat(16)
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
 const STORE = { STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
-const cluster = new MatchCluster({
+const cluster = new ProcessCluster({
   ...STORE,
   MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64'),
   OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
@@ -42,10 +44,15 @@ beforeAll(async () => {
   const url = `http://127.0.0.1:${(allocator.address() as AddressInfo).port}`
   const queues = { duel: { teams: 2, team_size: 1, allocator: url, allocator_timeout_seconds: 10 } }
   const tracing = { OTEL_EXPORTER_OTLP_ENDPOINT: await receiver.listen() }
-  mainUrl = (await cluster.addServer({ ...tracing, OTEL_TRACES_SAMPLER: 'parentbased_always_off' }, queues))
-    .url
+  mainUrl = (
+    await cluster.addServer({
+      ...tracing,
+      OTEL_TRACES_SAMPLER: 'parentbased_always_off',
+      MATCH_QUEUES: queues,
+    })
+  ).url
   const eu = { ...tracing, OTEL_TRACES_SAMPLER: 'always_on', REGION: 'eu', MAIN_SERVER_URL: mainUrl }
-  euUrl = (await cluster.addServer(eu, queues)).url
+  euUrl = (await cluster.addServer({ ...eu, MATCH_QUEUES: queues })).url
   await eventually('eu selects main as the matcher', async () =>
     (await listQueues(euUrl)).queues.find(({ matcher }) => matcher?.region === 'main'),
   )
@@ -110,7 +117,7 @@ it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and docto
   const matchId = await play(mainUrl, 'listed', 'e'.repeat(32))
   const [noFile, otherFile] = await Promise.all([
     cluster.addServer({ REGION: 'us', MAIN_SERVER_URL: mainUrl, MATCH_QUEUES: '' }),
-    cluster.addServer({ REGION: 'asia', MAIN_SERVER_URL: mainUrl }),
+    cluster.addServer({ REGION: 'asia', MAIN_SERVER_URL: mainUrl, MATCH_QUEUES: DUEL_QUEUES }),
   ])
   await eventually('us has the report of main', async () =>
     (await listQueues(noFile.url)).recent_matches.find(({ match_id: id }) => id === matchId),

@@ -3,8 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type Running, eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { OtlpReceiver, parentsOf } from '../../../e2e/backend/otlp-receiver.ts'
 
 const CLIENT_TRACE = 'a'.repeat(32)

@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { RUNNING_FILE } from '../../../../src/cli/up/running-cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { type LocalCluster, startCluster } from '../../../e2e/backend/live-server.ts'
-import { eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 
 let cluster: LocalCluster
 

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Finished, eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Finished, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 
 const run = promisify(execFile)
 

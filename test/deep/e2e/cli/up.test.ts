@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import {
   type Running,
   closed,
-  eventually,
   listenOn,
   pidOf,
   runGamemesh,
   serverPids,
 } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { snapshotFolder } from '../../../support/folder-snapshot.ts'
 import { freePorts } from '../../../support/ports.ts'
 

@@ -3,9 +3,9 @@ import { expect, it } from '@jest/globals'
 import { inParallel } from '../../../../bench/server-cluster.ts'
 import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
 import { connect, type Match } from '../../../../src/client/index.ts'
-import { MatchCluster } from '../../../support/match-cluster.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { startStudioServer, WEBHOOK_ENV } from '../../../support/studio-server.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 
 const MATCHES = 50
 const NO_CAPACITY_MS = 30_000
@@ -31,9 +31,9 @@ it('[MATCH-90] fifty matches resume from their last save after 30 s without capa
       server_timeout_seconds: 3,
     },
   }
-  await using cluster = new MatchCluster(WEBHOOK_ENV)
-  const main = await cluster.addServer({}, queues)
-  const eu = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url }, queues)
+  await using cluster = new ProcessCluster(WEBHOOK_ENV)
+  const main = await cluster.addServer({ MATCH_QUEUES: queues })
+  const eu = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url, MATCH_QUEUES: queues })
 
   const play = async (index: number) => {
     const session = await (await connect([eu.url, main.url])).start(`player-${index}`, { region: 'eu' })

@@ -8,9 +8,10 @@ import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedd
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { eventually, type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { FaultyProxy } from '../../../e2e/client/faulty-proxy.ts'
 
 const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }

@@ -2,18 +2,18 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { parseAllDocuments } from 'yaml'
-import { MatchCluster } from '../../../support/match-cluster.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
 import { readProjectFile } from '../../../tidy/project-files.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 import { AgonesStandIn, type GameServer } from './agones-stand-in.ts'
 import { ExamplePrograms, postSigned, type Program } from './example-programs.ts'
 
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
 const [FLEET] = parseAllDocuments(readProjectFile('examples/agones/fleet.yaml')).map((one) => one.toJS())
 const example = new ExamplePrograms('agones')
-const cluster = new MatchCluster({ MATCH_WEBHOOK_SECRET })
+const cluster = new ProcessCluster({ MATCH_WEBHOOK_SECRET })
 const agones = new AgonesStandIn()
 let url: string
 let allocatorUrl: string
@@ -25,10 +25,9 @@ beforeAll(async () => {
   const variables = { AGONES_URL: await agones.start(example.folder), AGONES_TLS_DIR: example.folder }
   allocator = example.start(['main.ts', String(port)], { ...variables, MATCH_WEBHOOK_SECRET })
   const { arena } = JSON.parse(readProjectFile('examples/agones/queues.json'))
-  ;({ url } = await cluster.addServer(
-    {},
-    { arena: { ...arena, allocator: allocatorUrl, server_timeout_seconds: 3 } },
-  ))
+  ;({ url } = await cluster.addServer({
+    MATCH_QUEUES: { arena: { ...arena, allocator: allocatorUrl, server_timeout_seconds: 3 } },
+  }))
   await allocator.prints(/Allocator/)
 })
 

@@ -7,11 +7,12 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
-import { MatchCluster } from '../../../support/match-cluster.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
 import { readProjectFile } from '../../../tidy/project-files.ts'
-import { eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { ExamplePrograms, type Program } from './example-programs.ts'
 
 const run = promisify(execFile)
@@ -19,7 +20,7 @@ const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
 const INTRUDER_ERRORS = ['onAuth failed', 'onAuth failed', 'invalid method "create"']
 const example = new ExamplePrograms('colyseus')
 const store = { STORAGE: 'embedded', DATA_DIR: join(example.folder, 'data') }
-const cluster = new MatchCluster({ ...store, MATCH_WEBHOOK_SECRET })
+const cluster = new ProcessCluster({ ...store, MATCH_WEBHOOK_SECRET })
 /** The first of the game servers' Gamemesh addresses. It records each request, and drops the connection. */
 const brokenServer = createServer((req) => {
   droppedPaths.push(req.url)
@@ -39,7 +40,7 @@ beforeAll(async () => {
   allocatorUrl = `http://127.0.0.1:${port}`
   const { race } = JSON.parse(readProjectFile('examples/colyseus/queues.json').replace(':2567', `:${port}`))
   ;[{ url }] = await Promise.all([
-    cluster.addServer({}, { race: { ...race, server_timeout_seconds: 3 } }),
+    cluster.addServer({ MATCH_QUEUES: { race: { ...race, server_timeout_seconds: 3 } } }),
     example.install(),
     once(brokenServer.listen(0, '127.0.0.1'), 'listening'),
   ])

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { Webhook } from 'standardwebhooks'
+import { eventually } from '../../../support/eventually.ts'
 import { ROOT } from '../../../tidy/project-files.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 
 const run = promisify(execFile)
 

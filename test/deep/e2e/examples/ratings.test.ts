@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { writeQueueFile } from '../../../support/match-cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
+import { writeQueueFile } from '../../../support/queues.ts'
 import { type SeenMatch, sendWithRetries } from '../../../support/waiting-player.ts'
 import { readProjectFile } from '../../../tidy/project-files.ts'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
 import { ExamplePrograms, postSigned, type Program } from './example-programs.ts'
 
 const SERVERS = 2

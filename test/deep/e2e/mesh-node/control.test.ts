@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
-import { eventually, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
 

@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
 

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../e2e/gamemesh-process.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { ROOT } from '../../../tidy/project-files.ts'
 
 interface Config {

@@ -10,8 +10,8 @@ import {
   rawBody,
 } from '../../../../src/platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
-import { eventually } from '../../../contract/mesh-transport/test-node.ts'
 import { Wire } from '../../../e2e/http-wire.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { closeServers, serve, testApp } from '../test-app.ts'
 
 afterEach(closeServers)
@@ -172,7 +172,7 @@ describe.each(Object.entries(PARSERS))('%s', (_name, parser) => {
     }
     const { app, bodies } = createServer(waitForDisconnect, parser)
     new Wire(await serve(app)).write(head('Content-Length: 2'), '{}').socket.end()
-    await eventually(() => isReading)
+    await eventually('the server reads the body', () => isReading)
     expect(bodies).toEqual([])
   })
 })
@@ -190,7 +190,7 @@ describe('the total memory budget of rawBody', () => {
     async function upload(bytes: number) {
       const expected = received + bytes
       const wire = new Wire(port).write(CHUNKED, chunk(bytes))
-      await eventually(() => received === expected)
+      await eventually('the bytes arrive', () => received === expected)
       return wire
     }
     const expectUnused = async () => {
@@ -215,7 +215,7 @@ describe('the total memory budget of rawBody', () => {
   it("reclaims a body's bytes when its client disconnects", async () => {
     const { upload, expectUnused, measurements } = await serveWithBudget()
     ;(await upload(maxBytes)).socket.destroy()
-    await eventually(() => measurements.length === 1)
+    await eventually('the measurement', () => measurements.length === 1)
     await expectUnused()
   })
 

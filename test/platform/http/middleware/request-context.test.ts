@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { type Deadline, within } from '../../../../src/base/runtime-port.ts'
-import { eventually } from '../../../contract/mesh-transport/test-node.ts'
 import { Wire } from '../../../e2e/http-wire.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { closeServers, serve, testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 
 afterEach(closeServers)
@@ -102,7 +102,7 @@ describe('the deadline', () => {
     const wire = new Wire(await serve(app)).write('GET /hang HTTP/1.1\r\nHost: x\r\n\r\n')
     const { signal } = await started
     wire.socket.destroy()
-    await eventually(() => signal.aborted)
+    await eventually('the signal aborts', () => signal.aborted)
     expect(logLines()).toMatchObject([{ level: 'info', message: 'request', status: 499 }])
   })
 
