@@ -53,3 +53,9 @@ export function assert(condition: unknown, message: string): asserts condition {
 export function assertNever(value: never): never {
   throw new InvariantError(`unexpected value: ${JSON.stringify(value)}`)
 }
+
+/** If Node fails to connect to several addresses, it throws an AggregateError with an empty message. */
+export function networkErrorMessage(error: unknown): string {
+  if (error instanceof AggregateError) return error.errors.map(errorMessage).join('; ')
+  return errorMessage(error)
+}

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { withDeadline } from '../../src/base/runtime-port.ts'
-import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
+import { problemDocument } from '../../src/backend/schemas/problem.ts'
 import {
   type RegistryRow,
   parseRegistryRows,

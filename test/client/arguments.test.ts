@@ -5,7 +5,7 @@ import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
 import { connect, GamemeshError, type GameSession } from '../../src/client/index.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
 import { MAX_MESSAGE_BYTES, parseClientMessage } from '../../src/backend/live/protocol.ts'
-import { startRequest } from '../../src/backend/api/schemas/session.ts'
+import { startRequest } from '../../src/backend/schemas/session.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 const SERVER = 'http://game.example'

@@ -99,6 +99,7 @@ describe('the import direction check', () => {
     ['src/platform/a.ts', '../backend/b.ts', 'src/backend/ is above src/platform/'],
     ['src/backend/sessions/a.ts', '../regions/b.ts', 'src/backend/regions/ is above src/backend/sessions/'],
     ['src/backend/regions/a.ts', '../api/b.ts', 'src/backend/api/ is above src/backend/regions/'],
+    ['src/backend/live/a.ts', '../api/b.ts', 'src/backend/api/ is above src/backend/live/'],
     ['src/backend/a.ts', '../gossiper/b.ts', 'src/gossiper/ is above src/backend/'],
     ['src/backend/a.ts', '../cli/b.ts', 'src/cli/ is above src/backend/'],
     ['src/backend/storage/embedded/a.ts', '../cassandra/b.ts', 'these areas must stay independent'],
@@ -113,7 +114,7 @@ describe('the import direction check', () => {
   it.each([
     ['src/backend/sessions/a.ts', './b.ts'],
     ['src/backend/sessions/a.ts', '../../base/b.ts'],
-    ['src/backend/forwarding/a.ts', '../api/schemas/b.ts'],
+    ['src/backend/forwarding/a.ts', '../schemas/b.ts'],
     ['src/backend/a.ts', './config/b.ts'],
     ['src/lab/simulator/a.ts', '../../backend/b.ts'],
     ['src/cli/main.ts', './cli/b.ts'],

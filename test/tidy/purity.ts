@@ -8,7 +8,7 @@ import { readSource } from './source-text.ts'
  */
 const PURE: readonly RegExp[] = [
   /^src\/(base|mesh)\//,
-  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|sessions|wiring)\//,
+  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|schemas|sessions|wiring)\//,
   /^src\/gossiper\/(full-exchange|http-frames|player-board|player-form|router)\.ts$/,
   /^src\/platform\/http\//,
   /^src\/lab\/simulator\//,
@@ -18,7 +18,7 @@ const PURE: readonly RegExp[] = [
 /** The files in the pure folders that are allowed to do real I/O. */
 const EDGES: readonly RegExp[] = [
   /^src\/mesh\/(transport|sdk)\//,
-  /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses|studio-client)\.ts$/,
+  /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses)\.ts$/,
   /^src\/backend\/live\/web-sockets\.ts$/,
   /^src\/platform\/http\/(listen|reject-connection|static-files|web-files)\.ts$/,
   /^src\/backend\/api\/docs\.ts$/,

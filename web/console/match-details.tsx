@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { matchResponse } from '../../src/backend/api/schemas/match.ts'
+import type { matchResponse } from '../../src/backend/schemas/match.ts'
 import { Action } from '../components/controls.tsx'
 import { callApi, isReadOnly, requireToken } from './connection.ts'
 import { formatDateTime, formatTime, strings } from './language.ts'

@@ -1,4 +1,4 @@
-import type { QueueList } from '../../src/backend/api/schemas/queue.ts'
+import type { QueueList } from '../../src/backend/schemas/queue.ts'
 import { readField } from '../components/form-fields.ts'
 import { formatTime, strings } from './language.ts'
 import { MatchDetails, MatchStatus } from './match-details.tsx'

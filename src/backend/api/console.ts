@@ -9,7 +9,7 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
 import type { AcceptWebSocket } from './ports.ts'
 import { type Middleware, requireWebSocket } from './middleware.ts'
-import { demoRequest } from './schemas/demo.ts'
+import { demoRequest } from '../schemas/demo.ts'
 import { validate } from './validate.ts'
 
 export const CONSOLE_PATH = '/api/console'

@@ -5,7 +5,7 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { LiveFeeds } from '../live/live-feeds.ts'
 import type { AcceptWebSocket } from './ports.ts'
 import { type Middleware, requireWebSocket } from './middleware.ts'
-import { liveQuery, sessionParams } from './schemas/session.ts'
+import { liveQuery, sessionParams } from '../schemas/session.ts'
 import { validate } from './validate.ts'
 
 /**

@@ -24,15 +24,15 @@ import {
   startMatchRequest,
   stateRequest,
   unreachableRequest,
-} from './schemas/match-requests.ts'
+} from '../schemas/match-requests.ts'
 import {
   fullMatchView,
   matchSummary,
   memberMatchView,
   publicMatchView,
   serverMatchView,
-} from './schemas/match-views.ts'
-import { playerParams } from './schemas/player.ts'
+} from '../schemas/match-views.ts'
+import { playerParams } from '../schemas/player.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
@@ -149,7 +149,9 @@ export function matchesRouter(
       const { server } = parseBody(readyRequest, req.body)
       sendJson(
         res,
-        serverMatchView(await matches.ready(matchId(req, res), toServer(req), server, res.locals.context)),
+        serverMatchView(
+          await matches.ready(matchId(req, res), toAllocatedServer(req), server, res.locals.context),
+        ),
       )
     })
     .all(methodNotAllowed)
@@ -160,7 +162,9 @@ export function matchesRouter(
     .post(logQuietly, allowServer, noQuery, highPriority, async (req, res) => {
       sendJson(
         res,
-        serverMatchView(await matches.heartbeat(matchId(req, res), toServer(req), res.locals.context)),
+        serverMatchView(
+          await matches.heartbeat(matchId(req, res), toAllocatedServer(req), res.locals.context),
+        ),
       )
     })
     .all(methodNotAllowed)
@@ -212,8 +216,8 @@ function matchId(req: Request, res: Response): string {
   return (res.locals.matchId = validate(matchParams, req.params).match_id)
 }
 
-function toServer(req: Request) {
-  return { kind: 'server', token: getServerToken(req) ?? '' } as const
+function toAllocatedServer(req: Request) {
+  return { kind: 'allocated-server', token: getServerToken(req) ?? '' } as const
 }
 
 /** Rejects JSON numbers that would lose precision. */
@@ -232,7 +236,7 @@ function checkSize(field: string, json: string): void {
 
 function toActor(req: Request, caller: Caller): Actor {
   const token = getServerToken(req)
-  if (token !== undefined) return { kind: 'server', token }
+  if (token !== undefined) return { kind: 'allocated-server', token }
   if (caller.kind === 'player') return { kind: 'player', userId: caller.userId }
   return { kind: caller.kind === 'operator' || caller.kind === 'game-server' ? caller.kind : 'anonymous' }
 }
@@ -252,7 +256,7 @@ function parseLeave(
   body: z.output<typeof leaveRequest>,
 ): { userId: string; sender: Actor } {
   if (getServerToken(req) !== undefined)
-    return { userId: memberId(caller, body.user_id), sender: toServer(req) }
+    return { userId: memberId(caller, body.user_id), sender: toAllocatedServer(req) }
   const senderId = memberId(caller, body.removed_by ?? (caller.kind === 'player' ? undefined : body.user_id))
   return { userId: body.user_id ?? senderId, sender: { kind: 'player', userId: senderId } }
 }
@@ -261,7 +265,7 @@ function toView(match: Match, actor: Actor, viewState: ViewState) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewState)
   // A replaced game server gets here only by retrying a save. It must not learn its successor's address, state or result.
   if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
-  if (actor.kind === 'server') return serverMatchView(match)
+  if (actor.kind === 'allocated-server') return serverMatchView(match)
   return actor.kind === 'anonymous' ? publicMatchView(match, viewState) : fullMatchView(match)
 }
 

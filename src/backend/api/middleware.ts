@@ -14,8 +14,8 @@ import type { ViewState } from '../matches/rules/rules-engine.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
 import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
-import { stateView, ticketView } from './schemas/match-views.ts'
-import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
+import { stateView, ticketView } from '../schemas/match-views.ts'
+import { MAX_LISTED_REGIONS } from '../schemas/problem.ts'
 
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024

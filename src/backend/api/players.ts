@@ -9,7 +9,7 @@ import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '..
 import { toState } from '../players/player-row.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Middleware } from './middleware.ts'
-import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from './schemas/player.ts'
+import { bestPlayersQuery, playerJson, playerParams, playerRequest, rankingJson } from '../schemas/player.ts'
 import { noQuery, validate } from './validate.ts'
 
 export interface PlayersRouterDeps {

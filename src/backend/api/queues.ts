@@ -2,7 +2,7 @@ import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import type { QueueOverview } from '../matches/queue-report.ts'
 import type { Middleware } from './middleware.ts'
-import { queueListView } from './schemas/queue.ts'
+import { queueListView } from '../schemas/queue.ts'
 
 /** Serves the state of the matchmaking queues, merged from all servers. */
 export function queuesRouter(queueOverview: () => Promise<QueueOverview>, { allow }: Middleware): Router {

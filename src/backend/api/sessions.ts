@@ -7,7 +7,7 @@ import type { Session } from '../sessions/session.ts'
 import type { RegionNames } from '../regions/region-names.ts'
 import type { SessionsPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
-import { sessionListQuery } from './schemas/session-list.ts'
+import { sessionListQuery } from '../schemas/session-list.ts'
 import {
   exitRequest,
   exitView,
@@ -16,7 +16,7 @@ import {
   moveRequest,
   sessionParams,
   sessionView,
-} from './schemas/session.ts'
+} from '../schemas/session.ts'
 import { noQuery, validate } from './validate.ts'
 import { sessionPageView } from './views.ts'
 

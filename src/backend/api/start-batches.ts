@@ -17,7 +17,7 @@ import {
   type BatchedStart,
   NDJSON_TYPE,
   parseStartBatch,
-} from './schemas/start-batch.ts'
+} from '../schemas/start-batch.ts'
 import { detectForwarding, type ForwardingDeps, type StartMessage } from './start-request.ts'
 
 /** The HTTP response to one session start request. */

@@ -17,7 +17,7 @@ import type { PlacedStartRequest } from '../regions/ports.ts'
 import { isRegionName } from '../regions/region.ts'
 import { isRandomSessionId, sessionIdForKey } from '../sessions/session.ts'
 import type { Authenticator } from '../../platform/http/middleware/auth.ts'
-import { IDEMPOTENCY_KEY, startRequest, toStartRequest } from './schemas/session.ts'
+import { IDEMPOTENCY_KEY, startRequest, toStartRequest } from '../schemas/session.ts'
 import { validate } from './validate.ts'
 
 /** A session start request: either an Express request or one entry of a batch. */

@@ -14,9 +14,9 @@ import { ticketNotFound } from '../matches/ticket-commands.ts'
 import { type TicketRequest, toParty } from '../matches/ticket.ts'
 import type { TicketService } from '../matches/ticket-service.ts'
 import type { Middleware } from './middleware.ts'
-import { cancelQuery, ticketQuery, ticketRequest } from './schemas/match-requests.ts'
-import { ticketView } from './schemas/match-views.ts'
-import { playerParams } from './schemas/player.ts'
+import { cancelQuery, ticketQuery, ticketRequest } from '../schemas/match-requests.ts'
+import { ticketView } from '../schemas/match-views.ts'
+import { playerParams } from '../schemas/player.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
 /**

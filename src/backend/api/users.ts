@@ -4,7 +4,7 @@ import type { TicketService } from '../matches/ticket-service.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { SessionsPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'
-import { userParams } from './schemas/session.ts'
+import { userParams } from '../schemas/session.ts'
 import { validate } from './validate.ts'
 
 /** An erasure takes longer than other requests, because a user can have thousands of sessions. */

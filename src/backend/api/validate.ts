@@ -1,7 +1,7 @@
 import type { RequestHandler } from 'express'
 import { z } from 'zod'
 import { type FieldError, RequestRejectedError } from '../../platform/http/problems.ts'
-import { fieldErrors } from './schemas/problem.ts'
+import { fieldErrors } from '../schemas/problem.ts'
 
 /** Returns the parsed input. Throws a 400 error that lists the invalid fields. */
 export function validate<Schema extends z.ZodType>(schema: Schema, input: unknown): z.output<Schema> {

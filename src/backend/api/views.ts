@@ -3,11 +3,11 @@ import type { Explanation } from '../regions/placement/placer.ts'
 import type { KnownRegion } from '../regions/region-names.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
 import type { SessionPage } from '../sessions/ports.ts'
-import type { ExplanationView } from './schemas/placement.ts'
-import type { GameRegionsView } from './schemas/player.ts'
-import type { RegionStatusView, RegionView, RegisterResponse, ServerView } from './schemas/region.ts'
-import { encodeCursor } from './schemas/session-list.ts'
-import { rfc3339, type SessionPageView, sessionView } from './schemas/session.ts'
+import type { ExplanationView } from '../schemas/placement.ts'
+import type { GameRegionsView } from '../schemas/player.ts'
+import type { RegionStatusView, RegionView, RegisterResponse, ServerView } from '../schemas/region.ts'
+import { encodeCursor } from '../schemas/session-list.ts'
+import { rfc3339, type SessionPageView, sessionView } from '../schemas/session.ts'
 
 // Converts domain objects to response bodies.
 

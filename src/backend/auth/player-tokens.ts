@@ -1,5 +1,5 @@
 import { type Algorithm, createSigner, createVerifier, TokenError } from 'fast-jwt'
-import { userId as userIdSchema } from '../api/schemas/session.ts'
+import { userId as userIdSchema } from '../schemas/session.ts'
 
 /** Verifies a token with one key and returns the token's claims. Throws if the signature or the audience is invalid. */
 export type TokenVerifier = (token: string) => unknown

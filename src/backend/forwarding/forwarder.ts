@@ -14,8 +14,8 @@ import {
   TRACEPARENT_HEADER,
   TRACESTATE_HEADER,
 } from '../../platform/http/headers.ts'
-import { problemDocument } from '../api/schemas/problem.ts'
-import { startResponse } from '../api/schemas/session.ts'
+import { problemDocument } from '../schemas/problem.ts'
+import { startResponse } from '../schemas/session.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type {
   ForwardFailure,

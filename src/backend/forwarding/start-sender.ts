@@ -9,7 +9,7 @@ import {
   MAX_BATCH_BYTES,
   MAX_BATCH_STARTS,
   START_BATCH_PATH,
-} from '../api/schemas/start-batch.ts'
+} from '../schemas/start-batch.ts'
 
 /** A typical start response is about 300 bytes. */
 const MAX_RESPONSE_BYTES = 16 * 1024

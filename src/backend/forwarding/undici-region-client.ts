@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder'
 import { Agent, type Dispatcher } from 'undici'
-import { errorMessage, isError } from '../../base/errors.ts'
+import { networkErrorMessage, isError } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
@@ -44,10 +44,13 @@ export class UndiciRegionClient implements RegionClient {
       return await this.#dispatchRequest(request)
     } catch (error) {
       if (request.signal.aborted) throw request.signal.reason
-      throw new RegionUnreachableError(`${request.method} ${request.url} failed: ${describeError(error)}`, {
-        cause: error,
-        stateChanged: wasNeverConnected(error) ? 'no' : 'unknown',
-      })
+      throw new RegionUnreachableError(
+        `${request.method} ${request.url} failed: ${networkErrorMessage(error)}`,
+        {
+          cause: error,
+          stateChanged: wasNeverConnected(error) ? 'no' : 'unknown',
+        },
+      )
     }
   }
 
@@ -144,7 +147,7 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
 type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>
 
 function asError(reason: unknown): Error {
-  return isError(reason) ? reason : new Error(errorMessage(reason))
+  return isError(reason) ? reason : new Error(networkErrorMessage(reason))
 }
 
 /** Keeps only the first value of a repeated header. */
@@ -171,10 +174,4 @@ const CONNECT_ERROR_CODES: ReadonlySet<unknown> = new Set([
 function wasNeverConnected(error: unknown): boolean {
   if (error instanceof AggregateError) return error.errors.every(wasNeverConnected)
   return isError(error) && 'code' in error && CONNECT_ERROR_CODES.has(error.code)
-}
-
-/** If Node fails to connect to several addresses, it throws an AggregateError with an empty message. */
-export function describeError(error: unknown): string {
-  if (error instanceof AggregateError) return error.errors.map(errorMessage).join('; ')
-  return errorMessage(error)
 }

@@ -12,7 +12,7 @@ import {
 import { stringifyJson } from '../../base/serialized-json.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
-import { ticketView } from '../api/schemas/match-views.ts'
+import { ticketView } from '../schemas/match-views.ts'
 import type { Match } from '../matches/match.ts'
 import { isVacancy, offerKey, type OfferSender } from '../matches/offers.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'

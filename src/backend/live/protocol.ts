@@ -4,9 +4,9 @@ import { msToNanos, nanosToMs } from '../../mesh/crdt/hlc.ts'
 import { holdsScore, needsNewStamp, type PlayerRow, type PlayerWrite } from '../players/player-row.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
-import { scoreUpdate } from '../api/schemas/player.ts'
-import { fieldErrors } from '../api/schemas/problem.ts'
-import { type liveQuery, nearestRegions, sessionView, userId } from '../api/schemas/session.ts'
+import { scoreUpdate } from '../schemas/player.ts'
+import { fieldErrors } from '../schemas/problem.ts'
+import { type liveQuery, nearestRegions, sessionView, userId } from '../schemas/session.ts'
 
 /**
  * The live feed protocol, which is documented in docs/protocol.md. The server always sends complete state

@@ -1,4 +1,4 @@
-import { MAX_BEST_PLAYERS, playerJson } from '../api/schemas/player.ts'
+import { MAX_BEST_PLAYERS, playerJson } from '../schemas/player.ts'
 import { leaderboard, type PlayerState, type RankedPlayer } from '../players/player.ts'
 import type { Feed } from './feed.ts'
 import { type PlayersMessage, playersMessages, topMessage } from './protocol.ts'

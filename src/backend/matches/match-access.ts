@@ -14,12 +14,12 @@ export type Actor =
    */
   | { readonly kind: 'game-server' }
   /** The game server that hosts the match. It authenticates with the `server_token` from the allocation request. */
-  | { readonly kind: 'server'; readonly token: string }
+  | { readonly kind: 'allocated-server'; readonly token: string }
   | { readonly kind: 'operator' }
 
 /** Returns the match if the actor may read it, and throws otherwise. */
 export function checkReader(match: Match | undefined, matchId: string, actor: Actor): Match {
-  if (actor.kind === 'server') {
+  if (actor.kind === 'allocated-server') {
     if (match && serverEpoch(match, actor.token) !== undefined) return match
     throw new MatchRejectedError('unauthorized', 'The server token is not valid for this match.')
   }
@@ -33,7 +33,7 @@ export function checkReader(match: Match | undefined, matchId: string, actor: Ac
 
 /** Throws if this kind of actor is never allowed to update the match. */
 export function checkWriter(match: Match, { kind }: Actor): void {
-  if (kind === 'server' || kind === 'operator') return
+  if (kind === 'allocated-server' || kind === 'operator') return
   checkStarted(match)
   if (hasRules(match))
     throw new MatchRejectedError('forbidden', 'Only the rules can write this match. Send a move instead.')
@@ -59,7 +59,7 @@ export function checkHost(match: Match, actor: Actor): void {
 
 /** Fences game servers: only the current epoch's server can write, and only while that epoch is running. */
 export function checkEpoch(match: Match, actor: Actor): void {
-  if (actor.kind !== 'server') return
+  if (actor.kind !== 'allocated-server') return
   checkCurrentServer(match, actor)
   if (match.status === 'placing')
     throw new MatchRejectedError(
@@ -81,7 +81,7 @@ export function superseded(): MatchRejectedError {
 }
 
 export function isSuperseded(match: Match, actor: Actor): boolean {
-  if (actor.kind !== 'server') return false
+  if (actor.kind !== 'allocated-server') return false
   return match.status === 'lobby' || serverEpoch(match, actor.token) !== currentEpoch(match)
 }
 

@@ -27,7 +27,7 @@ import { claimedMember } from './ticket.ts'
 
 export const MAX_HISTORY_LENGTH = 20
 
-type Server = Extract<Actor, { kind: 'server' }>
+type AllocatedServer = Extract<Actor, { kind: 'allocated-server' }>
 
 export interface Leave {
   readonly userId: string
@@ -132,7 +132,12 @@ export class MatchService {
   }
 
   /** Starts or resumes the match on a game server that has finished starting. Safe to retry. */
-  ready(matchId: string, server: Server, serverJson: string, { deadline }: RequestContext): Promise<Match> {
+  ready(
+    matchId: string,
+    server: AllocatedServer,
+    serverJson: string,
+    { deadline }: RequestContext,
+  ): Promise<Match> {
     return this.#change(matchId, server, deadline, (match) => {
       checkCurrentServer(match, server)
       if (isPlacing(match)) return markEpochRunning(match, serverJson, this.#deps.runtime.wallNowMs())
@@ -142,7 +147,7 @@ export class MatchService {
   }
 
   /** Records that the game server is alive. The returned match can be slightly stale, but a rejection never is. */
-  async heartbeat(matchId: string, server: Server, { deadline }: RequestContext): Promise<Match> {
+  async heartbeat(matchId: string, server: AllocatedServer, { deadline }: RequestContext): Promise<Match> {
     const readAsServer = async (level: MatchReadLevel) => {
       const match = checkReader(await this.#read(matchId, level, deadline), matchId, server)
       checkCurrentServer(match, server)

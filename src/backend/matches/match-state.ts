@@ -41,7 +41,7 @@ export function finishMatch(match: Match, actor: Actor, resultJson: string, nowM
   checkWriter(match, actor)
   if (match.status === 'ended') {
     const hasResult = match.endReason === 'finished' && match.resultJson === resultJson
-    if (actor.kind === 'server' && (!hasResult || isSuperseded(match, actor))) throw superseded()
+    if (actor.kind === 'allocated-server' && (!hasResult || isSuperseded(match, actor))) throw superseded()
     return match
   }
   checkEpoch(match, actor)

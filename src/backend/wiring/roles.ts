@@ -1,5 +1,5 @@
 import type { PlacementPort, RegionDirectory, StartPort } from '../api/ports.ts'
-import type { GameRegionsView } from '../api/schemas/player.ts'
+import type { GameRegionsView } from '../schemas/player.ts'
 import type { RegionalConfig } from '../config/server-config.ts'
 import { Forwarder } from '../forwarding/forwarder.ts'
 import { Heartbeat } from '../forwarding/heartbeat.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { matchResponse } from '../../backend/api/schemas/match.ts'
-import { queueList } from '../../backend/api/schemas/queue.ts'
+import { matchResponse } from '../../backend/schemas/match.ts'
+import { queueList } from '../../backend/schemas/queue.ts'
 import { lobbyMatchId, parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { type Command, UsageError } from '../flags.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { DEFAULT_PAGE_SIZE, encodeCursor, MAX_PAGE_SIZE } from '../../backend/api/schemas/session-list.ts'
+import { DEFAULT_PAGE_SIZE, encodeCursor, MAX_PAGE_SIZE } from '../../backend/schemas/session-list.ts'
 import { RegionNotFoundError } from '../../backend/regions/errors.ts'
 import { CommandError, EXIT_NOT_FOUND, EXIT_UNAUTHORIZED, printable } from '../terminal.ts'
 import { callApi, listRegions, type Target } from './http.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { decodeCursor } from '../../backend/api/schemas/session-list.ts'
-import { userId } from '../../backend/api/schemas/session.ts'
+import { decodeCursor } from '../../backend/schemas/session-list.ts'
+import { userId } from '../../backend/schemas/session.ts'
 import { regionName } from '../../backend/config/parsers.ts'
 import { isSessionId, SESSION_STATUSES } from '../../backend/sessions/session.ts'
 import { oneOf, type Parser, quote } from '../../platform/config/parsers.ts'

@@ -1,7 +1,7 @@
 import { METHODS } from 'node:http'
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
+import { problemDocument } from '../../../src/backend/schemas/problem.ts'
 import { createApp } from '../../../src/backend/app.ts'
 import { serveInMemory, type SimRequest } from '../../simulation/world/sim-http.ts'
 import { prepareRequest } from '../../../src/platform/http/prepare-request.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import request from 'supertest'
-import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { bearer, fixture, get, httpRuntime } from './fixture.ts'
 

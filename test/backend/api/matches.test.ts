@@ -4,7 +4,7 @@ import {
   matchListResponse,
   matchResponse,
   stateProblem,
-} from '../../../src/backend/api/schemas/match.ts'
+} from '../../../src/backend/schemas/match.ts'
 import { serverToken } from '../../../src/backend/matches/hosting/tokens.ts'
 import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
 import { httpRuntime, SESSION_ID } from './fixture.ts'

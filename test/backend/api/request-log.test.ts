@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { NDJSON_TYPE, START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { NDJSON_TYPE, START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import type { RegionClient } from '../../../src/backend/regions/ports.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'

@@ -6,7 +6,7 @@ import {
   MAX_BATCH_BYTES,
   MAX_BATCH_STARTS,
   START_BATCH_PATH,
-} from '../../../src/backend/api/schemas/start-batch.ts'
+} from '../../../src/backend/schemas/start-batch.ts'
 import type { IncomingResponse } from '../../../src/backend/regions/ports.ts'
 import { serveInMemory, type SimRequest } from '../../simulation/world/sim-http.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { userId } from '../../../src/backend/api/schemas/session.ts'
+import { userId } from '../../../src/backend/schemas/session.ts'
 import { isUserId } from '../../../src/backend/sessions/session.ts'
 import { anyString } from '../../support/any-string.ts'
 

@@ -8,7 +8,7 @@ import {
   MAX_BATCH_STARTS,
   parseStartBatch,
   START_BATCH_PATH,
-} from '../../../src/backend/api/schemas/start-batch.ts'
+} from '../../../src/backend/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest } from '../../../src/backend/regions/ports.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'

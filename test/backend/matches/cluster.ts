@@ -23,7 +23,8 @@ import { Client } from '../live/feeds-fixture.ts'
 export const ALLOCATOR = 'http://allocator/{region}'
 export const READY: Allocation = { kind: 'ready', server: {} }
 export const player = (userId: string) => ({ kind: 'player', userId }) as const
-export const host = ({ server_token: token }: AllocationRequest) => ({ kind: 'server', token }) as const
+export const host = ({ server_token: token }: AllocationRequest) =>
+  ({ kind: 'allocated-server', token }) as const
 
 const REGISTRATION = {
   instance: 'default',

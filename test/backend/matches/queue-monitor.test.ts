@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { queueList, queueListView } from '../../../src/backend/api/schemas/queue.ts'
+import { queueList, queueListView } from '../../../src/backend/schemas/queue.ts'
 import type { Queue } from '../../../src/backend/matches/queue.ts'
 import { toParty } from '../../../src/backend/matches/ticket.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'

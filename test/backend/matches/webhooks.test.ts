@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { matchEndedEvent } from '../../../src/backend/api/schemas/match.ts'
+import { matchEndedEvent } from '../../../src/backend/schemas/match.ts'
 import type { Queue } from '../../../src/backend/matches/queue.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { within } from '../../../src/base/runtime-port.ts'

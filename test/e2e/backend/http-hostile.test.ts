@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { MAX_BODY_BYTES } from '../../../src/backend/api/middleware.ts'
 import { MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
-import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
+import { problemDocument } from '../../../src/backend/schemas/problem.ts'
 import { MAX_DISCARDED_BYTES } from '../../../src/platform/http/prepare-request.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'

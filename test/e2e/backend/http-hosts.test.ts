@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
+import { problemDocument } from '../../../src/backend/schemas/problem.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
 import { Wire, type WireResponse } from '../http-wire.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
+import { problemDocument } from '../../../src/backend/schemas/problem.ts'
 import { Wire } from '../http-wire.ts'
 import { serveFake } from './fake-server.ts'
 

@@ -2,7 +2,7 @@
 // `npm run test:engines` runs the example itself.
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { matchResponse, ticketResponse } from '../../../src/backend/api/schemas/match.ts'
+import { matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
 import { CLOSE, rejectedMessage } from '../../../src/backend/live/protocol.ts'
 import { sendWithRetries } from '../../support/waiting-player.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'

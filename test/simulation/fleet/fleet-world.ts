@@ -1,7 +1,7 @@
 import type { Logger } from '../../../src/base/logger-port.ts'
 import { type RandomStream, seededStream } from '../../../src/base/rng.ts'
 import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '../../../src/platform/http/headers.ts'
-import { parseStartBatch, START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { parseStartBatch, START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
 import type { OutgoingRequest } from '../../../src/backend/regions/ports.ts'
 import { Links } from '../../../src/lab/simulator/world/links.ts'
 import { EPOCH_MS, Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'

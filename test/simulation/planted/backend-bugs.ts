@@ -1,4 +1,4 @@
-import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../src/backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'

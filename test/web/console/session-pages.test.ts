@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { decodeCursor, encodeCursor } from '../../../src/backend/api/schemas/session-list.ts'
+import { decodeCursor, encodeCursor } from '../../../src/backend/schemas/session-list.ts'
 import { mergePages, type Session, type SessionPage } from '../../../web/console/session-pages.ts'
 
 const REGIONS = ['eu', 'us', 'asia']

@@ -21,7 +21,7 @@ import {
   stateRequest,
   ticketRequest,
   unreachableRequest,
-} from '../schemas/match-requests.ts'
+} from '../../schemas/match-requests.ts'
 import {
   allocationRequest,
   matchEndedEvent,
@@ -30,8 +30,8 @@ import {
   stateProblem,
   ticketProblem,
   ticketResponse,
-} from '../schemas/match.ts'
-import { playerParams } from '../schemas/player.ts'
+} from '../../schemas/match.ts'
+import { playerParams } from '../../schemas/player.ts'
 
 const TICKET_ROUTE = {
   path: '/game/players/{player_id}/ticket',

@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import type { ZodOpenApiOperationObject, ZodOpenApiResponseObject } from 'zod-openapi'
 import type { Role } from '../../../platform/http/callers.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../../platform/http/headers.ts'
-import { problemDocument, retryHeaders } from '../schemas/problem.ts'
+import { problemDocument, retryHeaders } from '../../schemas/problem.ts'
 
 /** Describes one route. A test checks that the operations match the app's routes. */
 export interface Operation extends ZodOpenApiOperationObject {

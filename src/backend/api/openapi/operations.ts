@@ -10,10 +10,10 @@ import {
   UNAVAILABLE,
 } from './operation-helpers.ts'
 import { PLAYER_OPERATIONS } from './player-operations.ts'
-import { healthResponse, readyResponse } from '../schemas/health.ts'
-import { placementExplanation } from '../schemas/placement.ts'
-import { gameRegions } from '../schemas/player.ts'
-import { queueList } from '../schemas/queue.ts'
+import { healthResponse, readyResponse } from '../../schemas/health.ts'
+import { placementExplanation } from '../../schemas/placement.ts'
+import { gameRegions } from '../../schemas/player.ts'
+import { queueList } from '../../schemas/queue.ts'
 import {
   drainResponse,
   regionList,
@@ -23,8 +23,8 @@ import {
   registerRequest,
   removalResponse,
   serverList,
-} from '../schemas/region.ts'
-import { sessionListQuery } from '../schemas/session-list.ts'
+} from '../../schemas/region.ts'
+import { sessionListQuery } from '../../schemas/session-list.ts'
 import {
   exitResponse,
   exitRequest,
@@ -39,7 +39,7 @@ import {
   startHeaders,
   startRequest,
   userParams,
-} from '../schemas/session.ts'
+} from '../../schemas/session.ts'
 
 /** The routes that every server has. */
 export const COMMON_OPERATIONS: readonly Operation[] = [

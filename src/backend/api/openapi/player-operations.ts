@@ -6,7 +6,13 @@ import {
   problemResponse,
   UNAVAILABLE,
 } from './operation-helpers.ts'
-import { bestPlayers, bestPlayersQuery, playerParams, playerRequest, playerView } from '../schemas/player.ts'
+import {
+  bestPlayers,
+  bestPlayersQuery,
+  playerParams,
+  playerRequest,
+  playerView,
+} from '../../schemas/player.ts'
 
 export const PLAYER_OPERATIONS: readonly Operation[] = [
   {

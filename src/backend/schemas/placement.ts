@@ -1,6 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { PLACEMENT_POLICY_NAMES } from '../../regions/placement/policies.ts'
+import { PLACEMENT_POLICY_NAMES } from '../regions/placement/policies.ts'
 import { regionName } from './session.ts'
 
 const server = z.strictObject({ region: regionName, instance: z.string() })

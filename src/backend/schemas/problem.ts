@@ -1,7 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
-import { type FieldError, PROBLEM_KINDS } from '../../../platform/http/problems.ts'
+import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
+import { type FieldError, PROBLEM_KINDS } from '../../platform/http/problems.ts'
 import { regionName, sessionId } from './session.ts'
 
 const MAX_FIELD_PATH_LENGTH = 256

@@ -1,6 +1,6 @@
-import { isObject } from '../../../base/exact-json.ts'
-import type { IncomingResponse } from '../../regions/ports.ts'
-import { RequestRejectedError } from '../../../platform/http/problems.ts'
+import { isObject } from '../../base/exact-json.ts'
+import type { IncomingResponse } from '../regions/ports.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 
 /**
  * The format in which the main server forwards a batch of session start requests to a regional server. Both

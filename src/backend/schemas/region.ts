@@ -1,7 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../../regions/region.ts'
-import { boundedString } from '../../../platform/http/bounded.ts'
+import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../regions/region.ts'
+import { boundedString } from '../../platform/http/bounded.ts'
 import { location, regionName, timestamp } from './session.ts'
 
 export const DEFAULT_INTERVAL_SECONDS = 30

@@ -1,8 +1,8 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import type { PlacedStartRequest } from '../../regions/ports.ts'
-import { isRegionName } from '../../regions/region.ts'
-import type { KeepAliveResult } from '../../sessions/ports.ts'
+import type { PlacedStartRequest } from '../regions/ports.ts'
+import { isRegionName } from '../regions/region.ts'
+import type { KeepAliveResult } from '../sessions/ports.ts'
 import {
   type EndedSession,
   exceedsUserIdLength,
@@ -12,9 +12,9 @@ import {
   type Move,
   type Session,
   SESSION_STATUSES,
-} from '../../sessions/session.ts'
-import { boundedArray } from '../../../platform/http/bounded.ts'
-import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../../platform/http/headers.ts'
+} from '../sessions/session.ts'
+import { boundedArray } from '../../platform/http/bounded.ts'
+import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../platform/http/headers.ts'
 
 /** Excludes control characters, which garble logs, and lone surrogates, which cannot be stored as UTF-8. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u

@@ -1,12 +1,12 @@
 import { Webhook } from 'standardwebhooks'
 import { Client, type Dispatcher } from 'undici'
+import { networkErrorMessage } from '../../base/errors.ts'
 import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { JSON_TYPE } from '../../platform/http/headers.ts'
 import type { Allocation, AllocationRequest, Allocator, WebhookClient } from '../matches/ports.ts'
 import { MAX_SERVER_BYTES } from '../matches/queue.ts'
-import { describeError } from './undici-region-client.ts'
 
 /** Leaves room for whitespace and extra fields. Only the `server` field of the response is used. */
 const MAX_RESPONSE_BYTES = 16 * 1024
@@ -77,7 +77,7 @@ async function post<T>(
     response.body.on('error', () => {})
     return await read(response)
   } catch (error) {
-    const reason = describeError(signal.aborted ? signal.reason : error)
+    const reason = networkErrorMessage(signal.aborted ? signal.reason : error)
     // The query string is left out, because it can contain an API key.
     throw new Error(`POST ${url.origin}${url.pathname} failed: ${reason}`, { cause: error })
   } finally {

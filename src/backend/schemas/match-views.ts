@@ -1,5 +1,5 @@
-import { SerializedJson } from '../../../base/serialized-json.ts'
-import { currentEpoch, currentRegion, type Match } from '../../matches/match.ts'
+import { SerializedJson } from '../../base/serialized-json.ts'
+import { currentEpoch, currentRegion, type Match } from '../matches/match.ts'
 import {
   currentMembers,
   departedUserIds,
@@ -8,10 +8,10 @@ import {
   groupByTeam,
   isCurrentMember,
   participants,
-} from '../../matches/roster.ts'
-import type { ViewState } from '../../matches/rules/rules-engine.ts'
-import type { TicketState } from '../../matches/ticket.ts'
-import { joinToken } from '../../matches/hosting/tokens.ts'
+} from '../matches/roster.ts'
+import type { ViewState } from '../matches/rules/rules-engine.ts'
+import type { TicketState } from '../matches/ticket.ts'
+import { joinToken } from '../matches/hosting/tokens.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 

@@ -1,7 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
-import { parseCode } from '../../matches/lobbies/codes.ts'
+import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
+import { parseCode } from '../matches/lobbies/codes.ts'
 import {
   MAX_MATCH_PLAYERS,
   MAX_MOVE_BYTES,
@@ -9,7 +9,7 @@ import {
   MAX_SKILL,
   MAX_STATE_BYTES,
   MAX_TICKET_DATA_BYTES,
-} from '../../matches/queue.ts'
+} from '../matches/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
 const MAX_NAME_LENGTH = 64

@@ -1,7 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import type { ListPosition } from '../../sessions/ports.ts'
-import { isSessionId } from '../../sessions/session.ts'
+import type { ListPosition } from '../sessions/ports.ts'
+import { isSessionId } from '../sessions/session.ts'
 import { baseRegionName, sessionStatus, userId } from './session.ts'
 
 export const MAX_PAGE_SIZE = 200

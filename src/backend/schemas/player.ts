@@ -1,6 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import type { BigIntJson } from '../../../base/exact-json.ts'
+import type { BigIntJson } from '../../base/exact-json.ts'
 import {
   isScore,
   MAX_METADATA_LENGTH,
@@ -10,7 +10,7 @@ import {
   type RankedPlayer,
   readMetadata,
   stateJsonFields,
-} from '../../players/player.ts'
+} from '../players/player.ts'
 import { regionName, userId } from './session.ts'
 
 export const MAX_BEST_PLAYERS = 100
