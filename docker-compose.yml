@@ -8,7 +8,7 @@
 #   PLAYER_KEY=...
 #
 # To expire abandoned sessions and delete old ones, add these lines. If the stack has run before, also run
-# `docker-compose run --rm main rules --apply`, because the keyspace stores the TTL.
+# `docker-compose run --rm main settings --apply`, because the keyspace stores the TTL.
 #   SESSION_TTL_SECONDS=300
 #   SESSION_RETENTION_DAYS=30
 #

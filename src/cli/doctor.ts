@@ -54,7 +54,7 @@ async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
   const { storage } = config
   yield ok('the configuration is valid')
   // Check that the store exists first. Opening a missing store would create it and save this environment's session
-  // rules in it.
+  // settings in it.
   if (storage.kind === 'embedded' && !hasStore(storage.dataDir)) {
     yield NO_SERVER
     return
@@ -110,13 +110,13 @@ function withoutRemovedRegions(registry: RegistryContent): RegistryContent {
  * Reports when the session TTL or retention period is not set. These findings are informational, because the defaults
  * are fine for development.
  */
-function* checkSessionLimits({ rules, retentionMs }: ServerConfig): Generator<Finding> {
-  if (rules.ttlMs === 0)
+function* checkSessionLimits({ sessionSettings, retentionMs }: ServerConfig): Generator<Finding> {
+  if (sessionSettings.ttlMs === 0)
     yield {
       severity: 'note',
       message: 'sessions never expire, so abandoned sessions stay active and fill their region',
       remedy:
-        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session rules" in docs/running.md',
+        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session settings" in docs/running.md',
     }
   if (retentionMs === 0)
     yield {

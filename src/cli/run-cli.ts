@@ -20,7 +20,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   doctor: async () => (await import('./doctor.ts')).doctor,
   start: async () => (await import('./start.ts')).start,
   backup: async () => (await import('./backup.ts')).backup,
-  rules: async () => (await import('./rules.ts')).rules,
+  settings: async () => (await import('./settings.ts')).settings,
   secret: async () => (await import('./secret.ts')).secret,
   token: async () => (await import('./token.ts')).token,
   gossiper: async () => (await import('./gossiper.ts')).gossiper,
@@ -55,7 +55,7 @@ Manage a cluster:
   doctor     check the configuration, the store, the regions and the servers
   token      issue, list and revoke tokens for game servers and operators
   secret     renew the cluster secret
-  rules      show or change the stored session policy and TTL
+  settings   show or change the stored session policy and TTL
   backup     copy an embedded store while the servers run
 
   These commands use the store that the environment or .env specifies. If there is none, they use the cluster

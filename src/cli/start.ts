@@ -4,9 +4,9 @@ import { tryLoadConfig, type ServerConfig } from '../backend/config/server-confi
 import { findUnreadableFiles } from '../backend/config/cross-variable-rules.ts'
 import { describeListenError } from '../platform/listen-error.ts'
 import { ClusterProtectedError } from '../backend/regions/errors.ts'
-import { RulesMismatchError } from '../backend/sessions/errors.ts'
+import { SettingsMismatchError } from '../backend/sessions/errors.ts'
 import { type Command, runCommand } from './flags.ts'
-import { rulesCommand } from './rules.ts'
+import { settingsCommand } from './settings.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE, SHELL_COMMAND, reportProblems, printNotice } from './terminal.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { UP, runLocalServers } from './up/up.ts'
@@ -73,9 +73,9 @@ async function runOneServer({ environment, invalidLines }: LoadedEnvironment): P
 
 /** Returns a hint to append to a startup error. The command in the hint can be pasted into a shell. */
 function suggestFix(error: unknown, environment: Environment, config: ServerConfig): string {
-  if (error instanceof RulesMismatchError)
-    return `; use the stored rules, or stop all servers that share this store and run: ${rulesCommand(environment, config, 'apply')}`
+  if (error instanceof SettingsMismatchError)
+    return `; use the stored settings, or stop all servers that share this store and run: ${settingsCommand(environment, config, 'apply')}`
   if (error instanceof ClusterProtectedError)
-    return `; use the same value as the other servers, or turn off authentication: ${rulesCommand(environment, config, 'open')}`
+    return `; use the same value as the other servers, or turn off authentication: ${settingsCommand(environment, config, 'open')}`
   return ''
 }

@@ -8,7 +8,7 @@ import type { MainConfig } from '../../src/backend/config/server-config.ts'
 import { type ComposedServer, composeServer } from '../../src/backend/wiring/compose-server.ts'
 import type { ComposeDeps } from '../../src/backend/wiring/deps.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { memorySessionStore } from '../support/memory-session-store.ts'
 import { createMetrics } from '../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
@@ -26,7 +26,7 @@ const CONFIG: MainConfig = {
   requestTimeoutMs: 5_000,
   shutdownTimeoutMs: 10_000,
   storage: { kind: 'embedded', dataDir: 'unused' },
-  rules: DEFAULT_RULES,
+  sessionSettings: DEFAULT_SESSION_SETTINGS,
   retentionMs: 0,
   placementPolicy: 'first',
   mainAcceptsSessions: true,

@@ -62,10 +62,10 @@ export function useInterceptedServers() {
       const client = intercept ? interceptClient(connection.client, intercept) : connection.client
       const levels = consistencyLevels({ ...keyspace.options, consistency })
       const tables = new DriverTables({ client, close: async () => {} }, keyspace.name, levels)
-      const rules = { policy, ttlMs: 600_000 }
+      const sessionSettings = { policy, ttlMs: 600_000 }
       const store = new SessionRepository({
         tables,
-        rules,
+        sessionSettings,
         runtime,
         events: noStoreEvents,
         log: silentLogger,

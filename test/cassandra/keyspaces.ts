@@ -4,7 +4,7 @@ import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../src/backend/storage/cassandra/options.ts'
 import { CASSANDRA_IS_DISPOSABLE } from '../support/cassandra/settings.ts'
@@ -26,7 +26,7 @@ export function cassandraOptions(keyspace: string): CassandraOptions {
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
     timeoutMs: 20_000,
-    rules: DEFAULT_RULES,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
   }
 }
 

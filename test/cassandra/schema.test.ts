@@ -9,10 +9,10 @@ import {
 } from '../../src/backend/storage/cassandra/schema/schema-steps.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES, describeRules } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS, describeSettings } from '../../src/backend/sessions/session.ts'
 import {
   openCassandraSessionStore,
-  updateCassandraRules,
+  updateCassandraSettings,
 } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 import { noStoreEvents } from '../support/no-events.ts'
@@ -102,12 +102,12 @@ describe('the schema', () => {
   })
 
   it('[CAS-4] stores the session policy, and a server with a different policy fails to start', async () => {
-    for (const rules of [
+    for (const sessionSettings of [
       { policy: 'reject', ttlMs: 0 },
       { policy: 'resume', ttlMs: 60_000 },
     ] as const) {
-      await expect(keyspace.open({ rules })).rejects.toThrow(
-        `uses ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0, but this server is configured with ${describeRules(rules)}`,
+      await expect(keyspace.open({ sessionSettings })).rejects.toThrow(
+        `uses ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0, but this server is configured with ${describeSettings(sessionSettings)}`,
       )
     }
     await closed(keyspace.open())
@@ -175,7 +175,9 @@ describe('a migration', () => {
     await migrate(addTable(13, 'other'))
     await keyspace.cql(`ALTER TABLE KS.schema_steps WITH comment = '${comment}'`)
     await expect(keyspace.open()).rejects.toThrow(message)
-    await expect(updateCassandraRules(keyspace.options, {}, runtime, silentLogger)).rejects.toThrow(message)
+    await expect(updateCassandraSettings(keyspace.options, {}, runtime, silentLogger)).rejects.toThrow(
+      message,
+    )
     expect(await readTables()).toEqual(['other', 'schema_steps'])
     expect(await keyspace.cql('SELECT step FROM KS.schema_steps')).toMatchObject([{ step: 13 }])
   })
@@ -228,7 +230,7 @@ describe('connecting', () => {
         consistency: 'QUORUM',
         serialConsistency: 'SERIAL',
         connectTimeoutMs: 1_500,
-        rules: DEFAULT_RULES,
+        sessionSettings: DEFAULT_SESSION_SETTINGS,
       },
       runtime,
       noStoreEvents,

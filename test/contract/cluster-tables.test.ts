@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { ServerRegistry } from '../../src/backend/regions/discovery/server-registry.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { DatabaseHealth } from '../simulation/fleet/database/faults.ts'
 import { type RegistryTable, SimServerRegistry } from '../simulation/fleet/database/sim-registry.ts'
 import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
@@ -18,7 +18,12 @@ clusterTablesContract('embedded', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-tables-'))
   const runtime = systemRuntime()
   const open = () =>
-    openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, runtime, noStoreEvents, silentLogger)
+    openEmbeddedSessionStore(
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
+      runtime,
+      noStoreEvents,
+      silentLogger,
+    )
   const stores = [await open(), await open()] as const
   return {
     servers: stores,

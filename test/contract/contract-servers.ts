@@ -8,7 +8,11 @@ import type {
   SessionStore,
   UserSessionsQuery,
 } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
+import {
+  DEFAULT_SESSION_SETTINGS,
+  type Session,
+  type SessionSettings,
+} from '../../src/backend/sessions/session.ts'
 
 /** What a store implementation provides to the contract tests. Any number of servers can open the same data. */
 export interface StoresUnderTest {
@@ -19,8 +23,8 @@ export interface StoresUnderTest {
   dispose(): Promise<void>
 }
 
-/** Creates separate data for each set of rules, because all servers that share a store must use the same rules. */
-export type OpenStores = (rules: SessionRules) => Promise<StoresUnderTest>
+/** Creates separate data for each combination of settings, because all servers that share a store must use the same settings. */
+export type OpenStores = (sessionSettings: SessionSettings) => Promise<StoresUnderTest>
 
 const CALL_TIMEOUT_MS = 20_000
 const MAX_PAGES = 200
@@ -147,13 +151,16 @@ const LAG_LIMIT_MS = 10_000
 const LAG_POLL_MS = 20
 
 /** Registers hooks that open and close the servers. Call the returned getter only inside a test. */
-export function useServers(openStores: OpenStores, rules: SessionRules = DEFAULT_RULES): () => Servers {
+export function useServers(
+  openStores: OpenStores,
+  sessionSettings: SessionSettings = DEFAULT_SESSION_SETTINGS,
+): () => Servers {
   let servers: Servers | undefined
   let stores: StoresUnderTest | undefined
   const opened: Server[] = []
 
   beforeAll(async () => {
-    const under = await openStores(rules)
+    const under = await openStores(sessionSettings)
     stores = under
     const { runtime } = under
     const open = async () => {

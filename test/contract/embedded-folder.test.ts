@@ -8,13 +8,13 @@ import { open } from 'lmdb'
 import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { RulesMismatchError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
+import { SettingsMismatchError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import type { HasPlayerStore } from '../../src/backend/players/player-store.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES, type SessionRules } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../src/backend/sessions/session.ts'
 import { backUpDataFolder } from '../../src/backend/storage/embedded/backup.ts'
 import { DATA_FILE, LOCK_FILE } from '../../src/backend/storage/embedded/data-file.ts'
-import { updateFolderRules, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
+import { updateFolderSettings, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { snapshotFolder } from '../support/folder-snapshot.ts'
 import { noStoreEvents } from '../support/no-events.ts'
@@ -37,8 +37,11 @@ describe('the embedded store and its data folder', () => {
     await rm(folder, { recursive: true })
   })
 
-  const openStore = (dataDir = folder, rules = DEFAULT_RULES): Promise<SessionStore & HasPlayerStore> =>
-    openEmbeddedSessionStore({ dataDir, rules }, runtime, noStoreEvents, silentLogger)
+  const openStore = (
+    dataDir = folder,
+    sessionSettings = DEFAULT_SESSION_SETTINGS,
+  ): Promise<SessionStore & HasPlayerStore> =>
+    openEmbeddedSessionStore({ dataDir, sessionSettings }, runtime, noStoreEvents, silentLogger)
 
   async function rejection(
     opening: Promise<unknown>,
@@ -117,18 +120,18 @@ describe('the embedded store and its data folder', () => {
     expect(await rejection(write)).toBe('the session store is closed')
   })
 
-  it('[CAS-4] rejects a server with different session rules, and the error shows both sets of rules', async () => {
+  it('[CAS-4] rejects a server with different session settings, and the error shows both', async () => {
     const first = await openStore()
-    const others: SessionRules[] = [
+    const others: SessionSettings[] = [
       { policy: 'reject', ttlMs: 0 },
       { policy: 'resume', ttlMs: 30_000 },
     ]
     const whileOpen = await Promise.all(
-      others.map((rules) => rejection(openStore(folder, rules), RulesMismatchError)),
+      others.map((sessionSettings) => rejection(openStore(folder, sessionSettings), SettingsMismatchError)),
     )
     await first.close()
     const afterwards = await Promise.all(
-      others.map((rules) => rejection(openStore(folder, rules), RulesMismatchError)),
+      others.map((sessionSettings) => rejection(openStore(folder, sessionSettings), SettingsMismatchError)),
     )
     for (const messages of [whileOpen, afterwards]) {
       for (const message of messages) {
@@ -150,22 +153,22 @@ describe('the embedded store and its data folder', () => {
     await (await openStore(folder, { policy: 'reject', ttlMs: 0 })).close()
   })
 
-  it('[CAS-4] lets a command change the session rules, after which servers with the old rules reject start requests', async () => {
+  it('[CAS-4] lets a command change the session settings, after which servers with the old settings reject start requests', async () => {
     const old = await openStore()
     const start = { sessionId: randomUUID(), userId: 'u', region: 'eu', nowMs: 1_000 } as const
     const command = { ...start, idFrom: 'here', mayRepeat: false } as const
     await old.start(command, deadline())
-    const rules = { policy: 'replace', ttlMs: 5_000 } as const
-    expect(await updateFolderRules(folder, rules, silentLogger)).toEqual({
-      before: DEFAULT_RULES,
-      now: rules,
+    const sessionSettings = { policy: 'replace', ttlMs: 5_000 } as const
+    expect(await updateFolderSettings(folder, sessionSettings, silentLogger)).toEqual({
+      before: DEFAULT_SESSION_SETTINGS,
+      now: sessionSettings,
     })
     const next = { ...command, sessionId: randomUUID() }
     await expect(old.start(next, deadline())).rejects.toThrow(/SESSION_TTL_SECONDS=5.*restart/)
     await expect(old.keepAlive(start.sessionId, 2_000, deadline())).rejects.toThrow(/restart/)
     await expect(old.check(deadline())).rejects.toThrow(/restart/)
     await old.close()
-    const changed = await openStore(folder, rules)
+    const changed = await openStore(folder, sessionSettings)
     expect(await changed.start(next, deadline())).toMatchObject({ ended: { sessionId: start.sessionId } })
     await changed.close()
   })
@@ -180,7 +183,7 @@ describe('the embedded store and its data folder', () => {
 
       for (const use of [
         () => openStore(),
-        () => updateFolderRules(folder, { policy: 'replace' }, silentLogger),
+        () => updateFolderSettings(folder, { policy: 'replace' }, silentLogger),
         () => withFolderValues(folder, silentLogger, (values) => values.read('secret')),
         () => backUpDataFolder(folder, join(folder, 'backup'), silentLogger),
       ]) {

@@ -9,7 +9,7 @@ import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
@@ -44,7 +44,7 @@ describe('while another process holds the write lock', () => {
   beforeEach(async () => {
     dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-lock-'))
     store = await openEmbeddedSessionStore(
-      { dataDir, rules: DEFAULT_RULES },
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
       runtime,
       noStoreEvents,
       silentLogger,

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import type { SessionStore, StartResult } from '../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { backUpDataFolder } from '../../src/backend/storage/embedded/backup.ts'
 import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
@@ -64,7 +64,7 @@ describe('the embedded store with several processes', () => {
 
   async function withStore(use: (store: SessionStore) => Promise<void>, folder = dataDir): Promise<void> {
     const store = await openEmbeddedSessionStore(
-      { dataDir: folder, rules: DEFAULT_RULES },
+      { dataDir: folder, sessionSettings: DEFAULT_SESSION_SETTINGS },
       runtime,
       noStoreEvents,
       silentLogger,

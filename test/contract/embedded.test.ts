@@ -7,12 +7,13 @@ import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/emb
 import { noStoreEvents } from '../support/no-events.ts'
 import { sessionStoreContract } from './session-store-contract.ts'
 
-sessionStoreContract('embedded', async (rules) => {
+sessionStoreContract('embedded', async (sessionSettings) => {
   const runtime = systemRuntime()
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-contract-'))
   return {
     runtime,
-    openStore: () => openEmbeddedSessionStore({ dataDir, rules }, runtime, noStoreEvents, silentLogger),
+    openStore: () =>
+      openEmbeddedSessionStore({ dataDir, sessionSettings }, runtime, noStoreEvents, silentLogger),
     dispose: () => rm(dataDir, { recursive: true }),
   }
 })

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { ROW_TTL_MS } from '../../src/backend/matches/ports.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
@@ -37,7 +37,12 @@ async function openFolder() {
     clockUncertaintyMs: () => clock.uncertaintyMs,
   }
   const open = () =>
-    openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, runtime, noStoreEvents, silentLogger)
+    openEmbeddedSessionStore(
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
+      runtime,
+      noStoreEvents,
+      silentLogger,
+    )
   const store = await open()
   return {
     dataDir,

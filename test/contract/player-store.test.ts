@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { memoryPlayers } from '../support/memory-players.ts'
 import { noStoreEvents } from '../support/no-events.ts'
@@ -13,7 +13,12 @@ playerStoreContract('embedded', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-players-'))
   const runtime = systemRuntime()
   const open = () =>
-    openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, runtime, noStoreEvents, silentLogger)
+    openEmbeddedSessionStore(
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
+      runtime,
+      noStoreEvents,
+      silentLogger,
+    )
   const opened = [await open(), await open()] as const
   return {
     runtime,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from '@jest/globals'
 import { open as openLmdb } from 'lmdb'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { listKey } from '../../src/backend/storage/embedded/rows.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
@@ -15,7 +15,12 @@ import { checkSessionAudit } from './session-audit-contract.ts'
 it('[CON-44] the embedded store audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-audit-'))
   const open = () =>
-    openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, systemRuntime(), noStoreEvents, silentLogger)
+    openEmbeddedSessionStore(
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
+      systemRuntime(),
+      noStoreEvents,
+      silentLogger,
+    )
   const stores = [await open(), await open()] as const
   const root = openLmdb({ path: join(dataDir, DATA_FILE), maxDbs: 32, overlappingSync: false })
   try {

@@ -4,7 +4,7 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import { ExpirySweep } from '../../src/backend/sessions/expiry-sweep.ts'
 import { expiresAtMs } from '../../src/backend/sessions/decide.ts'
 import { SessionService } from '../../src/backend/sessions/session-service.ts'
-import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
+import { isSessionId, type Session, type SessionSettings } from '../../src/backend/sessions/session.ts'
 import { createIdGenerator, systemRuntime } from '../../src/platform/system-runtime.ts'
 import { memorySessionStore } from '../support/memory-session-store.ts'
 import { allRegionsAvailable, noSessionEvents } from '../support/no-events.ts'
@@ -28,12 +28,12 @@ afterEach(() => {
   for (const deadline of deadlines.splice(0)) deadline.dispose()
 })
 
-const RULES: SessionRules = { policy: 'allow', ttlMs: SHORT_WAIT_MS }
+const SETTINGS: SessionSettings = { policy: 'allow', ttlMs: SHORT_WAIT_MS }
 
 function newServer() {
   const jumps: number[] = []
   const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
-  const store = memorySessionStore(runtime, { rules: RULES })
+  const store = memorySessionStore(runtime, { sessionSettings: SETTINGS })
   const games = new SessionService(store, runtime, 'eu', noSessionEvents, allRegionsAvailable)
   const context = () => {
     const made = requestContext(runtime)
@@ -54,7 +54,7 @@ function newServer() {
     sweep: async () => {
       const sweep = new ExpirySweep({
         store,
-        ttlMs: RULES.ttlMs,
+        ttlMs: SETTINGS.ttlMs,
         isAssigned: () => true,
         runtime,
         log: silentLogger,
@@ -104,7 +104,7 @@ describe.each([HOUR_MS, -HOUR_MS])('a system clock jump of %d ms', (jumpMs) => {
     const { session, expiresAtMs: endMs = 0 } = await server.keepAlive(sessionId)
     expect(session.status).toBe('active')
     expect(endMs).toBeGreaterThanOrEqual(
-      expiresAtMs({ session: { ...session, status: 'active' } }, RULES) ?? 0,
+      expiresAtMs({ session: { ...session, status: 'active' } }, SETTINGS) ?? 0,
     )
     await server.sweep()
     expect((await server.exit(sessionId)).status).toBe('exited')

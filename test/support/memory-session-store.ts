@@ -1,6 +1,6 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
-import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import {
   type RepositoryDeps,
   SessionRepository,
@@ -14,7 +14,7 @@ import { noStoreEvents } from './no-events.ts'
 export function memorySessionStore(runtime: Runtime, overrides: Partial<RepositoryDeps> = {}) {
   return new SessionRepository({
     tables: new MemoryTables(),
-    rules: DEFAULT_RULES,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
     runtime,
     events: noStoreEvents,
     log: silentLogger,

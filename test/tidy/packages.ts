@@ -18,13 +18,13 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   '@opentelemetry/resources': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-node': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
-  undici: /^src\/(backend\/forwarding\/(undici-region-client|studio-client)|cli\/api\/http)\.ts$/,
-  standardwebhooks: /^src\/backend\/forwarding\/studio-client\.ts$/,
+  undici: /^src\/(backend\/(forwarding\/undici-region-client|studio\/studio-client)|cli\/api\/http)\.ts$/,
+  standardwebhooks: /^src\/backend\/studio\/studio-client\.ts$/,
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,
   uuid: /^src\/(backend\/(sessions|players|matches\/lobbies|storage\/embedded)|platform)\//,
-  zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live|matches)\/|mesh-node\/|cli\/api\/|lab\/simulator\/placement\/scenario\.ts$)/,
+  zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live|matches|matchmaking|schemas)\/|mesh-node\/|cli\/api\/|lab\/simulator\/placement\/scenario\.ts$)/,
   'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }
 

@@ -14,7 +14,7 @@ configMapGenerator:
       - CASSANDRA_REPLICATION=NetworkTopologyStrategy:eu=3,us=3,asia=3
       - AUTH=required
       # A session expires after 5 minutes without a heartbeat or an open connection. The keyspace stores this value, so
-      # an existing installation must also run `gamemesh rules --apply`. See "Change the session TTL" in docs/kubernetes.md.
+      # an existing installation must also run `gamemesh settings --apply`. See "Change the session TTL" in docs/kubernetes.md.
       - SESSION_TTL_SECONDS=300
       # Sessions are permanently deleted 30 days after they end. Set it to 0 to keep them forever.
       - SESSION_RETENTION_DAYS=30

@@ -27,7 +27,10 @@ interface CommonConfig extends Readonly<ReturnType<typeof commonConfig>> {
   readonly getSecrets: () => Secrets
 }
 
-export interface CassandraConfig extends Omit<CassandraOptions, 'rules' | 'password' | 'connectTimeoutMs'> {
+export interface CassandraConfig extends Omit<
+  CassandraOptions,
+  'sessionSettings' | 'password' | 'connectTimeoutMs'
+> {
   readonly kind: 'cassandra'
 }
 
@@ -155,7 +158,7 @@ function commonConfig(env: CleanEnv) {
     requestTimeoutMs: toMs(env.REQUEST_TIMEOUT_SECONDS ?? env.CASSANDRA_TIMEOUT_SECONDS),
     shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),
     storage: env.STORAGE === 'embedded' ? { kind: env.STORAGE, dataDir: env.DATA_DIR } : cassandraConfig(env),
-    rules: { policy: env.ACTIVE_SESSION_POLICY, ttlMs: toMs(env.SESSION_TTL_SECONDS) },
+    sessionSettings: { policy: env.ACTIVE_SESSION_POLICY, ttlMs: toMs(env.SESSION_TTL_SECONDS) },
     retentionMs: toMs(env.SESSION_RETENTION_DAYS * SECONDS_PER_DAY),
     scoreWriters: env.SCORE_WRITERS,
     placementPolicy: env.PLACEMENT_POLICY,
@@ -183,13 +186,13 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
   }
 }
 
-/** Returns the Cassandra settings, extended with the session rules and the password. */
+/** Returns the Cassandra settings, extended with the session settings and the password. */
 export function cassandraOptions(
   storage: CassandraConfig,
-  { rules, getSecrets }: ServerConfig,
+  { sessionSettings, getSecrets }: ServerConfig,
 ): CassandraOptions {
   const password = getSecrets().cassandraPassword
-  return { ...storage, rules, ...(password !== undefined && { password }) }
+  return { ...storage, sessionSettings, ...(password !== undefined && { password }) }
 }
 
 function tls(env: CleanEnv): TlsOptions {

@@ -44,7 +44,7 @@ const socketLimit = integer({ min: 1, max: 1_000_000 })
 const moveRate = integer({ min: 1, max: 10_000 })
 
 const STORED_WITH_DATA =
-  'This setting is saved in the store, and a server that is configured with a different value does not start. To change the stored value, run `gamemesh rules --apply`.'
+  'This setting is saved in the store, and a server that is configured with a different value does not start. To change the stored value, run `gamemesh settings --apply`.'
 
 const common = {
   HOST: host({ default: '0.0.0.0', desc: 'Address to listen on.' }),

@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder'
 import { Agent, type Dispatcher } from 'undici'
-import { networkErrorMessage, isError } from '../../base/errors.ts'
+import { errorMessage, isError, networkErrorMessage } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
@@ -147,7 +147,7 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
 type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>
 
 function asError(reason: unknown): Error {
-  return isError(reason) ? reason : new Error(networkErrorMessage(reason))
+  return isError(reason) ? reason : new Error(errorMessage(reason))
 }
 
 /** Keeps only the first value of a repeated header. */

@@ -5,7 +5,7 @@ import {
   type EndedSession,
   isUserId,
   type Session,
-  type SessionRules,
+  type SessionSettings,
 } from './session.ts'
 
 /**
@@ -80,26 +80,26 @@ export function decideStart(
   { requested, active }: StartState,
   command: StartCommand,
   expiryNowMs: number,
-  rules: SessionRules,
+  settings: SessionSettings,
 ): StartDecision {
   assert(isUserId(command.userId), 'a start request must have a valid user ID')
   if (requested) {
-    const expiredSession = expireIfDue(requested, expiryNowMs, rules)
+    const expiredSession = expireIfDue(requested, expiryNowMs, settings)
     return expiredSession
       ? { kind: 'expire', session: expiredSession }
       : { kind: 'repeat', session: requested.session }
   }
-  if (!active || rules.policy === 'allow') return { kind: 'create', session: newSession(command) }
-  const expiredSession = expireIfDue(active, expiryNowMs, rules)
+  if (!active || settings.policy === 'allow') return { kind: 'create', session: newSession(command) }
+  const expiredSession = expireIfDue(active, expiryNowMs, settings)
   if (expiredSession) return { kind: 'create', session: newSession(command), sessionToEnd: expiredSession }
-  if (rules.policy === 'replace') {
+  if (settings.policy === 'replace') {
     return {
       kind: 'create',
       session: newSession(command),
       sessionToEnd: exitSession(active.session, command.nowMs),
     }
   }
-  return { kind: rules.policy, session: active.session }
+  return { kind: settings.policy, session: active.session }
 }
 
 function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCommand): ActiveSession {
@@ -132,10 +132,10 @@ export function decideExit(
   tracked: TrackedSession,
   nowMs: number,
   expiryNowMs: number,
-  rules: SessionRules,
+  settings: SessionSettings,
 ): ExitDecision {
   if (!isActive(tracked)) return { kind: 'repeat', session: asEnded(tracked.session) }
-  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   return expiredSession
     ? { kind: 'expire', session: expiredSession }
     : { kind: 'end', session: exitSession(tracked.session, nowMs) }
@@ -150,10 +150,10 @@ export function decideKeepAlive(
   tracked: TrackedSession,
   nowMs: number,
   expiryNowMs: number,
-  rules: SessionRules,
+  settings: SessionSettings,
 ): KeepAliveDecision {
   if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
-  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session, lastSeenMs = session.startedAtMs } = tracked
   return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, nowMs) }
@@ -178,10 +178,10 @@ export function decideMove(
   tracked: TrackedSession,
   { to, from, nowMs }: MoveCommand,
   expiryNowMs: number,
-  rules: SessionRules,
+  settings: SessionSettings,
 ): MoveDecision {
   if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
-  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session } = tracked
   const { region, epoch, version, startedAtMs, lastMove } = session
@@ -208,10 +208,13 @@ export function ownedBy(
 }
 
 /** Returns when the session will expire unless it gets another keep-alive. Returns undefined if expiry is disabled. */
-export function expiresAtMs(tracked: TrackedSession<ActiveSession>, rules: SessionRules): number | undefined {
-  if (rules.ttlMs === 0) return undefined
+export function expiresAtMs(
+  tracked: TrackedSession<ActiveSession>,
+  settings: SessionSettings,
+): number | undefined {
+  if (settings.ttlMs === 0) return undefined
   const { session, lastSeenMs = 0 } = tracked
-  return Math.max(session.startedAtMs, lastSeenMs) + rules.ttlMs
+  return Math.max(session.startedAtMs, lastSeenMs) + settings.ttlMs
 }
 
 /**
@@ -221,10 +224,10 @@ export function expiresAtMs(tracked: TrackedSession<ActiveSession>, rules: Sessi
 export function expireIfDue(
   tracked: TrackedSession,
   expiryNowMs: number,
-  rules: SessionRules,
+  settings: SessionSettings,
 ): EndedSession | undefined {
   if (!isActive(tracked)) return undefined
-  const expiryMs = expiresAtMs(tracked, rules)
+  const expiryMs = expiresAtMs(tracked, settings)
   if (expiryMs === undefined || expiryNowMs < expiryMs) return undefined
   const { session } = tracked
   return { ...session, status: 'expired', exitedAtMs: expiryMs, version: session.version + 1 }

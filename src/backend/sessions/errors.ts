@@ -1,5 +1,5 @@
 import { OperatingError } from '../../base/errors.ts'
-import { type ActiveSession, describeRules, type SessionRules } from './session.ts'
+import { type ActiveSession, describeSettings, type SessionSettings } from './session.ts'
 
 /** The store is unreachable or rejected the operation. Nothing was written. */
 export class StoreUnavailableError extends OperatingError {
@@ -51,14 +51,14 @@ export class SessionNotFoundError extends OperatingError {
 }
 
 /**
- * This server's session rules differ from the rules saved in the store. `store` is the store's display name.
+ * This server's session settings differ from the settings saved in the store. `store` is the store's display name.
  */
-export class RulesMismatchError extends Error {
-  override readonly name = 'RulesMismatchError'
+export class SettingsMismatchError extends Error {
+  override readonly name = 'SettingsMismatchError'
 
-  constructor(store: string, stored: SessionRules, configured: SessionRules) {
+  constructor(store: string, stored: SessionSettings, configured: SessionSettings) {
     super(
-      `${store} uses ${describeRules(stored)}, but this server is configured with ${describeRules(configured)}`,
+      `${store} uses ${describeSettings(stored)}, but this server is configured with ${describeSettings(configured)}`,
     )
   }
 }

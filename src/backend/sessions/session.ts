@@ -1,6 +1,6 @@
 import { v5 } from 'uuid'
 
-/** The session model, ID validation, and the session rules. All servers that share a store use the same rules. */
+/** The session model, ID validation, and the session settings. All servers that share a store use the same settings. */
 
 /** A session's move from one region to another. */
 export interface Move {
@@ -97,20 +97,20 @@ export function exceedsUserIdLength(value: string): boolean {
 export const SESSION_POLICIES = ['resume', 'reject', 'replace', 'allow'] as const
 export type SessionPolicy = (typeof SESSION_POLICIES)[number]
 
-/** The rules are saved in the store, so that every server in the cluster applies the same rules. */
-export interface SessionRules {
+/** The settings are saved in the store, so that every server in the cluster applies the same settings. */
+export interface SessionSettings {
   readonly policy: SessionPolicy
   /** A session expires after this long without a keep-alive. 0 disables expiry. */
   readonly ttlMs: number
 }
 
-export const DEFAULT_RULES: SessionRules = { policy: 'resume', ttlMs: 0 }
+export const DEFAULT_SESSION_SETTINGS: SessionSettings = { policy: 'resume', ttlMs: 0 }
 
-export function sameRules(a: SessionRules, b: SessionRules): boolean {
+export function sameSettings(a: SessionSettings, b: SessionSettings): boolean {
   return a.policy === b.policy && a.ttlMs === b.ttlMs
 }
 
-/** Formats the rules as the environment variables that configure them. */
-export function describeRules({ policy, ttlMs }: SessionRules): string {
+/** Formats the settings as the environment variables that configure them. */
+export function describeSettings({ policy, ttlMs }: SessionSettings): string {
   return `ACTIVE_SESSION_POLICY=${policy} SESSION_TTL_SECONDS=${ttlMs / 1000}`
 }

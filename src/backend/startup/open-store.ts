@@ -11,10 +11,10 @@ export async function openStore(
   events: StoreEvents,
   log: Logger,
 ): Promise<OpenedStore> {
-  const { storage, rules } = config
+  const { storage, sessionSettings } = config
   if (storage.kind === 'embedded') {
     const { openEmbeddedSessionStore } = await import('../storage/embedded/embedded-session-store.ts')
-    return openEmbeddedSessionStore({ dataDir: storage.dataDir, rules }, runtime, events, log)
+    return openEmbeddedSessionStore({ dataDir: storage.dataDir, sessionSettings }, runtime, events, log)
   }
   const { openCassandraSessionStore } = await import('../storage/cassandra/open-session-store.ts')
   return openCassandraSessionStore(cassandraOptions(storage, config), runtime, events, log)

@@ -16,7 +16,7 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
-  const expiryPause = new ExpiryPause(config.rules.ttlMs, runtime)
+  const expiryPause = new ExpiryPause(config.sessionSettings.ttlMs, runtime)
   // Lease renewals bypass the store limit, so they succeed even while keep-alives are shed.
   const onRenewal = (hasSucceeded: boolean) =>
     expiryPause.recordRenewal(hasSucceeded && !storeLimit.isSheddingHighPriority)

@@ -4,7 +4,7 @@ import type { MatchStore } from '../matches/ports.ts'
 import type { PlayerStore } from '../players/player-store.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
-import type { SessionRules } from '../sessions/session.ts'
+import type { SessionSettings } from '../sessions/session.ts'
 import { type StoreCall, StoreLimit } from '../storage/store-limit.ts'
 import { UserQueue } from '../storage/user-queue.ts'
 import type { Metrics, StoreOutcome } from '../telemetry/metrics.ts'
@@ -35,7 +35,7 @@ export function limitStores(deps: ComposeDeps): LimitedDeps {
   return {
     ...deps,
     storeLimit,
-    store: limitSessionStore(store, config.rules, run, measure),
+    store: limitSessionStore(store, config.sessionSettings, run, measure),
     players: limitPlayerStore(players, run),
     matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run) },
     ...(auditStore && {
@@ -120,7 +120,7 @@ function limitMatchStore(store: MatchStore, run: Run): MatchStore {
 
 function limitSessionStore(
   store: SessionStore,
-  { policy }: SessionRules,
+  { policy }: SessionSettings,
   run: Run,
   measure: Measure,
 ): SessionStore {

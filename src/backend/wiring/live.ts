@@ -26,7 +26,7 @@ export function composeLiveFeeds(
     regionUrl: (region) =>
       gameRegionsView(cluster.servers.list()).regions.find((one) => one.region === region)?.url,
     maxFeeds: config.maxWebSockets,
-    ttlMs: config.rules.ttlMs,
+    ttlMs: config.sessionSettings.ttlMs,
     events: sessions.sessionEvents,
     runtime,
     log,

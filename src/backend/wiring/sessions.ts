@@ -19,7 +19,7 @@ export function composeSessions(
   const { config, store, runtime, log } = deps
   const {
     region,
-    rules: { ttlMs },
+    sessionSettings: { ttlMs },
     retentionMs,
     failoverAfterMs,
     movesPerSecond,

@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { createFeeds } from './feeds-fixture.ts'
 
 describe('live feeds with a high-latency store', () => {
   it('[LIVE-4] keep 2,000 sessions with a 12 s TTL alive when each renewal takes 660 ms', async () => {
-    const rules = { ...DEFAULT_RULES, ttlMs: 12_000 }
-    const { store, runtime, connect, advance, withTimeout } = await createFeeds({}, rules)
+    const sessionSettings = { ...DEFAULT_SESSION_SETTINGS, ttlMs: 12_000 }
+    const { store, runtime, connect, advance, withTimeout } = await createFeeds({}, sessionSettings)
     const keepAlive = store.keepAlive.bind(store)
     const limit = new StoreLimit(runtime, silentLogger)
     store.keepAlive = (sessionId, _nowMs, deadline) =>
@@ -29,7 +29,7 @@ describe('live feeds with a high-latency store', () => {
       await withTimeout((deadline) => store.start({ ...start, nowMs: runtime.wallNowMs() }, deadline))
       clients.push(await connect({ sessionId }))
     }
-    await advance(2 * rules.ttlMs)
+    await advance(2 * sessionSettings.ttlMs)
     expect(clients.filter(({ closed }) => closed).length).toBe(0)
   })
 })

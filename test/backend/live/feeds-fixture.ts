@@ -6,7 +6,7 @@ import type { ClientSocket, SocketListener } from '../../../src/platform/http/so
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
-import { DEFAULT_RULES, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { memorySessionStore } from '../../support/memory-session-store.ts'
@@ -54,9 +54,12 @@ export class Client implements ClientSocket {
 }
 
 /** Creates one server's feeds, with an in-memory store and virtual time. */
-export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: SessionRules = DEFAULT_RULES) {
+export async function createFeeds(
+  deps: Partial<LiveFeedsDeps> = {},
+  sessionSettings: SessionSettings = DEFAULT_SESSION_SETTINGS,
+) {
   const { runtime, advance } = manualRuntime()
-  const store = memorySessionStore(runtime, { rules })
+  const store = memorySessionStore(runtime, { sessionSettings })
   const unavailable = new Set<string>()
   const listeners: PlayerListener[] = []
   const players = new PlayerService(memoryPlayers(), runtime, listeners)
@@ -71,7 +74,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,
     maxFeeds: Infinity,
-    ttlMs: rules.ttlMs,
+    ttlMs: sessionSettings.ttlMs,
     events: { sessionMoved: () => {} },
     runtime,
     log: silentLogger,

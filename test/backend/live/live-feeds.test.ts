@@ -5,7 +5,7 @@ import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { NO_ROW } from '../../../src/backend/players/player-row.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { type Client, createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
@@ -84,8 +84,8 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-4] keeps its session from expiring', async () => {
-    const rules = { ...DEFAULT_RULES, ttlMs: 6_000 }
-    const { connect, find, advance } = await createFeeds({}, rules)
+    const sessionSettings = { ...DEFAULT_SESSION_SETTINGS, ttlMs: 6_000 }
+    const { connect, find, advance } = await createFeeds({}, sessionSettings)
     const client = await connect()
     await advance(60_000)
     expect((await find())?.status).toBe('active')
@@ -95,7 +95,10 @@ describe('a live feed', () => {
   })
 
   it('[SES-34] retries failed keep-alives at random times, between half an interval and a whole one', async () => {
-    const { connect, store, runtime, advance } = await createFeeds({}, { ...DEFAULT_RULES, ttlMs: 30_000 })
+    const { connect, store, runtime, advance } = await createFeeds(
+      {},
+      { ...DEFAULT_SESSION_SETTINGS, ttlMs: 30_000 },
+    )
     const client = await connect()
     await advance(5_000)
     const attemptsMs: number[] = []

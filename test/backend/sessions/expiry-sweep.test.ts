@@ -2,12 +2,12 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { ExpirySweep, SWEEP_GRACE_MS } from '../../../src/backend/sessions/expiry-sweep.ts'
-import type { SessionRules } from '../../../src/backend/sessions/session.ts'
+import type { SessionSettings } from '../../../src/backend/sessions/session.ts'
 import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const TTL_MS = 60_000
-const RULES: SessionRules = { policy: 'resume', ttlMs: TTL_MS }
+const SETTINGS: SessionSettings = { policy: 'resume', ttlMs: TTL_MS }
 /** Long enough for several sweeps, including sweeps of other regions. */
 const LONG_AFTER_MS = 10 * TTL_MS
 
@@ -18,7 +18,7 @@ function createSweep() {
   const recorded: string[] = []
   const store = memorySessionStore(runtime, {
     tables,
-    rules: RULES,
+    sessionSettings: SETTINGS,
     events: { sessionExpired: () => recorded.push('expired') },
   })
   const sweep = new ExpirySweep({ store, ttlMs: TTL_MS, isAssigned: () => true, runtime, log: silentLogger })

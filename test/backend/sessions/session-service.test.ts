@@ -1,19 +1,23 @@
 import { describe, expect, it } from '@jest/globals'
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import { SessionService } from '../../../src/backend/sessions/session-service.ts'
-import { DEFAULT_RULES, sessionIdForKey, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import {
+  DEFAULT_SESSION_SETTINGS,
+  sessionIdForKey,
+  type SessionSettings,
+} from '../../../src/backend/sessions/session.ts'
 import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { requestContext } from '../../support/request-context.ts'
 
 function createService(
   region = 'eu',
-  rules: SessionRules = DEFAULT_RULES,
+  sessionSettings: SessionSettings = DEFAULT_SESSION_SETTINGS,
   { tables, runtime, advance } = { tables: new MemoryTables(), ...manualRuntime() },
 ) {
   const unavailable = new Set<string>()
   const recorded: string[] = []
-  const store = memorySessionStore(runtime, { tables, rules })
+  const store = memorySessionStore(runtime, { tables, sessionSettings })
   const events = {
     sessionStarted: (outcome: string) => recorded.push(`started: ${outcome}`),
     sessionExited: (outcome: string) => recorded.push(`exited: ${outcome}`),
@@ -29,9 +33,9 @@ function createService(
 }
 
 /** Creates two servers in different regions that share the same data. */
-function newRegions(rules?: SessionRules) {
+function newRegions(sessionSettings?: SessionSettings) {
   const shared = { tables: new MemoryTables(), ...manualRuntime() }
-  return [createService('eu', rules, shared), createService('us', rules, shared)] as const
+  return [createService('eu', sessionSettings, shared), createService('us', sessionSettings, shared)] as const
 }
 
 describe('the session service', () => {

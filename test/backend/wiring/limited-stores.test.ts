@@ -5,7 +5,7 @@ import {
   StoreUnavailableError,
 } from '../../../src/backend/sessions/errors.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { INITIAL_LIMIT } from '../../../src/backend/storage/adaptive-limit.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import type { ComposeDeps } from '../../../src/backend/wiring/deps.ts'
@@ -24,7 +24,7 @@ function limited(change: Partial<SessionStore>) {
   const metrics = createMetrics('eu')
   metrics.storeOperationFinished = (operation, outcome) => void reported.push([operation, outcome])
   const deps: Partial<ComposeDeps> = {
-    config: { rules: DEFAULT_RULES } as ComposeDeps['config'],
+    config: { sessionSettings: DEFAULT_SESSION_SETTINGS } as ComposeDeps['config'],
     store: Object.assign(memorySessionStore(runtime), change),
     players: Object.assign(memoryPlayers(), { write: () => new Promise<never>(() => {}) }),
     matchmaking: memoryMatchPorts(),

@@ -37,14 +37,24 @@ export function unknownOutcomes(seeds: number) {
   afterAll(() => keyspace.drop())
 
   describe.each(SESSION_POLICIES)('failing statements under the %s policy', (policy: SessionPolicy) => {
-    const rules = { policy, ttlMs: TTL_MS }
+    const sessionSettings = { policy, ttlMs: TTL_MS }
 
     const server = async (faults: StatementFaults, index = 0) => {
       // One server uses each write path.
-      const options = { ...keyspace.options, rules, consistency: index ? 'LOCAL_QUORUM' : 'QUORUM' } as const
+      const options = {
+        ...keyspace.options,
+        sessionSettings,
+        consistency: index ? 'LOCAL_QUORUM' : 'QUORUM',
+      } as const
       const connection = faults.on(await connect(options, runtime, silentLogger))
       const tables = new DriverTables(connection, keyspace.name, consistencyLevels(options))
-      return new SessionRepository({ tables, rules, runtime, events: noStoreEvents, log: silentLogger })
+      return new SessionRepository({
+        tables,
+        sessionSettings,
+        runtime,
+        events: noStoreEvents,
+        log: silentLogger,
+      })
     }
 
     it(`[CAS-20] every response stays valid, and a retry resolves each unknown outcome (${seeds} seeds)`, async () => {

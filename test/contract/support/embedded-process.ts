@@ -11,7 +11,7 @@ import { writeSync } from 'node:fs'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import type { StartResult } from '../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
@@ -22,7 +22,7 @@ const CALL_TIMEOUT_MS = 20_000
 const [mode, dataDir = '', ...rest] = process.argv.slice(2)
 const runtime = systemRuntime()
 const store = await openEmbeddedSessionStore(
-  { dataDir, rules: DEFAULT_RULES },
+  { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
   runtime,
   noStoreEvents,
   silentLogger,

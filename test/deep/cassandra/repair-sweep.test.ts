@@ -10,7 +10,7 @@ const DEADLINE_MS = 20_000
 const EVENTUALLY_MS = 20_000
 const POLL_MS = 50
 const FAST = { pageSize: 3, concurrency: 2, pauseMs: 1, passIntervalMs: 10 }
-const RULES = { policy: 'resume', ttlMs: 60_000 } as const
+const SETTINGS = { policy: 'resume', ttlMs: 60_000 } as const
 const SESSIONS = 10
 
 describe('the repair sweep on Cassandra', () => {
@@ -22,11 +22,11 @@ describe('the repair sweep on Cassandra', () => {
   afterAll(() => keyspace.drop())
 
   it('[CAS-12] repairs the incomplete writes of a crashed server and ends expired sessions, page by page', async () => {
-    const store = await keyspace.open({ rules: RULES })
+    const store = await keyspace.open({ sessionSettings: SETTINGS })
     const nowMs = Math.floor(runtime.wallNowMs())
     const sessions = await Promise.all(
       Array.from({ length: SESSIONS }, async (_, index) => {
-        const startedAtMs = index % 2 === 0 ? nowMs : nowMs - 2 * RULES.ttlMs
+        const startedAtMs = index % 2 === 0 ? nowMs : nowMs - 2 * SETTINGS.ttlMs
         const command = {
           sessionId: runtime.newId(),
           userId: `user-${runtime.newId()}`,
@@ -42,11 +42,11 @@ describe('the repair sweep on Cassandra', () => {
     await keyspace.cql('TRUNCATE KS.sessions')
 
     let expired = 0
-    const options = { ...keyspace.options, rules: RULES }
+    const options = { ...keyspace.options, sessionSettings: SETTINGS }
     const connection = await connect(options, runtime, silentLogger)
     const repository = new SessionRepository({
       tables: new DriverTables(connection, keyspace.name, consistencyLevels(options)),
-      rules: RULES,
+      sessionSettings: SETTINGS,
       runtime,
       events: { sessionExpired: () => (expired += 1) },
       log: silentLogger,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
@@ -19,7 +19,7 @@ const SESSIONS_PER_DAY = 200
 async function measureGrowth(retentionDays: number): Promise<number> {
   const runtime = systemRuntime()
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-retention-'))
-  const options = { dataDir, rules: DEFAULT_RULES }
+  const options = { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
   const server = new Server(
     await openEmbeddedSessionStore(options, runtime, noStoreEvents, silentLogger),
     runtime,

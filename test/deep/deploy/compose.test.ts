@@ -176,7 +176,7 @@ describe('with a .env file', () => {
       CASSANDRA_LOCAL_DC: 'asia',
     }
     try {
-      await stack.run(await failToStart(variables, /STORAGE=.* rules --apply/))
+      await stack.run(await failToStart(variables, /STORAGE=.* settings --apply/))
       await stack.up(variables)
       const start = () => callMain('POST', '/game/start', { user_id: 'bob' })
       expect([(await start()).status, (await start()).status]).toEqual([201, 409])
@@ -185,7 +185,7 @@ describe('with a .env file', () => {
       )
     } finally {
       stack.writeEnv()
-      await stack.run('docker-compose run --rm main rules --apply')
+      await stack.run('docker-compose run --rm main settings --apply')
     }
   })
 })
@@ -243,7 +243,7 @@ describe('with the public profile', () => {
     expect(await stack.containers()).toEqual({})
 
     // The volume keeps both the session and the protection.
-    await stack.run(await failToStart(keyspace, /STORAGE=.* rules --open/))
+    await stack.run(await failToStart(keyspace, /STORAGE=.* settings --open/))
     await stack.up(keyspace)
     const { body } = await callMain('GET', '/game/sessions?user_id=cat')
     expect(body['sessions']).toMatchObject([{ session_id: JSON.parse(started.text).session_id }])

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { toLeasedRow } from '../../../src/backend/regions/discovery/server-registry.ts'
-import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
@@ -57,7 +57,7 @@ it('[CLI-21] doctor passes a healthy cluster, and fails if no server is running'
     .finished
   expect(alone.stdout).toMatch(/^error +no server is running with this store\n +start one/m)
   expect(alone.status).toBe(1)
-  // Creating a store would save this environment's session rules.
+  // Creating a store would save this environment's session settings.
   expect(readdirSync(empty)).toEqual([])
 })
 
@@ -70,7 +70,7 @@ it('[CLI-21] doctor notes that the session TTL and retention are off, and still 
 
 it('[CLI-21] doctor fails while a region has no server, until the region is drained or removed', async () => {
   // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
-  const options = { dataDir: join(cluster.folder, 'data'), rules: DEFAULT_RULES }
+  const options = { dataDir: join(cluster.folder, 'data'), sessionSettings: DEFAULT_SESSION_SETTINGS }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
   await store.serverRegistry.put(toLeasedRow('asia'))
   await store.serverRegistry.put(toLeasedRow('oceania'))

@@ -15,7 +15,7 @@ const REGIONS = ['eu', 'us']
 async function startFleet(serverCount: number) {
   const world = new FleetWorld(1, {
     ...randomPlan(1, 0),
-    rules: { policy: 'resume', ttlMs: TTL_MS },
+    sessionSettings: { policy: 'resume', ttlMs: TTL_MS },
     retentionMs: 200_000,
     consistency: 'QUORUM',
     skewMs: 0,

@@ -2,7 +2,7 @@ import {
   MAX_MOVES_KEPT,
   type Move,
   type Session,
-  type SessionRules,
+  type SessionSettings,
 } from '../../../src/backend/sessions/session.ts'
 import { bucketFor } from '../../../src/backend/storage/cassandra/sessions/active-list.ts'
 import { EPOCH_MS } from '../../../src/lab/simulator/world/scheduler.ts'
@@ -24,7 +24,7 @@ const MAX_SWEEP_DELAY_MS = 25_000
 /** Checks the tables after convergence. Every derived row must match `user_sessions`, which is the source of truth. */
 export class FinalState {
   readonly #database: SimDatabase
-  readonly #rules: SessionRules
+  readonly #settings: SessionSettings
   readonly #view: ReadView
   readonly #trueMs: number
   readonly #retentionMs: number
@@ -40,7 +40,7 @@ export class FinalState {
 
   constructor(database: SimDatabase, plan: FleetPlan, view: ReadView, operations: readonly Operation[]) {
     this.#database = database
-    this.#rules = plan.rules
+    this.#settings = plan.sessionSettings
     this.#retentionMs = plan.retentionMs
     this.#operations = operations
     this.#view = view
@@ -124,7 +124,7 @@ export class FinalState {
     const sessions = this.#findSessions(user)
     const { activeSessionId } = user.slot(replicas, nowMs)
     const active = sessions.filter(({ status }) => status === 'active').map(({ sessionId }) => sessionId)
-    if (this.#rules.policy !== 'allow') {
+    if (this.#settings.policy !== 'allow') {
       const [expectedId] = active
       if (activeSessionId !== expectedId)
         yield [
@@ -185,7 +185,7 @@ export class FinalState {
   }
 
   *#checkExpiry(session: Session): Findings {
-    const { ttlMs } = this.#rules
+    const { ttlMs } = this.#settings
     if (session.status !== 'active' || ttlMs === 0) return
     const lastSeenMs = this.#database.keepAlive(session.sessionId, this.#view) ?? session.startedAtMs
     const expiresAtMs = Math.max(lastSeenMs, session.startedAtMs) + ttlMs

@@ -1,5 +1,5 @@
 import { between, integerBelow, type RandomStream, seededStream } from '../../../src/base/rng.ts'
-import { SESSION_POLICIES, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import { SESSION_POLICIES, type SessionSettings } from '../../../src/backend/sessions/session.ts'
 import { ROW_TTL_MS } from '../../../src/backend/matches/ports.ts'
 import { QUEUE_MODES } from '../../../src/backend/matches/queue.ts'
 import { GOOD_LINKS, type LinkQuality } from '../../../src/lab/simulator/world/links.ts'
@@ -52,7 +52,7 @@ export interface PlannedLoss {
 }
 
 export interface FleetPlan {
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   /** How long ended sessions are kept. Zero keeps them forever. */
   readonly retentionMs: number
   /** The mean time between erasures, or zero for none. */
@@ -91,7 +91,7 @@ export interface MatchPlan {
   readonly shutdown?: { readonly atMs: number; readonly forMs: number }
 }
 
-type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureIntervalMs'>
+type Settings = Pick<FleetPlan, 'sessionSettings' | 'consistency' | 'retentionMs' | 'erasureIntervalMs'>
 
 /**
  * Each kind of fault is enabled in this fraction of seeds. If a fault were always enabled, it would mask other faults.
@@ -169,7 +169,7 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
   }
   const lobbies = lobbyPlan(seed, faultWindowMs)
   return {
-    rules: { policy: 'resume', ttlMs: 0 },
+    sessionSettings: { policy: 'resume', ttlMs: 0 },
     retentionMs: 0,
     erasureIntervalMs: pick(random, [0, 1_500, 3_000]),
     crashes: [
@@ -255,7 +255,7 @@ function targetCrashPoint(seed: number): string | undefined {
 function randomSettings(random: RandomStream, crashPoint: string | undefined): Settings {
   for (;;) {
     const settings = {
-      rules: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
+      sessionSettings: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
       consistency: pick(random, CONSISTENCIES),
       retentionMs: pick(random, RETENTIONS_MS),
       erasureIntervalMs: pick(random, ERASURE_INTERVALS_MS),
@@ -281,7 +281,7 @@ function randomLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
 
 /** The crash points that servers can reach with these settings. */
 function reachableCrashPoints({
-  rules: { policy, ttlMs },
+  sessionSettings: { policy, ttlMs },
   consistency,
   retentionMs,
   erasureIntervalMs,

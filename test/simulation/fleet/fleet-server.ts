@@ -14,7 +14,7 @@ import type { RegionalConfig, ServerConfig } from '../../../src/backend/config/s
 import { openMeshNode } from '../../../src/backend/startup/mesh-node.ts'
 import type { Metrics } from '../../../src/backend/telemetry/metrics.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import type { SessionRules } from '../../../src/backend/sessions/session.ts'
+import type { SessionSettings } from '../../../src/backend/sessions/session.ts'
 import type { SweepOptions } from '../../../src/backend/storage/cassandra/sessions/repair.ts'
 import { SessionRepository } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import type { TablePort } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
@@ -196,7 +196,7 @@ export class FleetServer {
     const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }))
     const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
     const log = this.#world.logger(this.name)
-    const server = { name: this.name, runtime, rules: plan.rules, database }
+    const server = { name: this.name, runtime, sessionSettings: plan.sessionSettings, database }
     const random = this.#world.random(`statements of ${simProcess.id}`)
     const { dc } = this.#location
     const connection = {
@@ -216,7 +216,7 @@ export class FleetServer {
     const webhooks = this.#studio.webhooks(simProcess)
     const repository = new SessionRepository({
       tables: this.#sabotage.tables?.(tables, server) ?? tables,
-      rules: plan.rules,
+      sessionSettings: plan.sessionSettings,
       runtime,
       events: noMetrics,
       log,
@@ -276,8 +276,8 @@ export class FleetServer {
 
   #config(): ServerConfig {
     const { region, mainUrl } = this.#location
-    const { rules, retentionMs } = this.#world.plan
-    const common = { ...COMMON_CONFIG, region, rules, retentionMs }
+    const { sessionSettings, retentionMs } = this.#world.plan
+    const common = { ...COMMON_CONFIG, region, sessionSettings, retentionMs }
     if (mainUrl === undefined) return { ...common, role: 'main' }
     return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
   }
@@ -328,7 +328,7 @@ const noMetrics: Metrics = {
 export interface SabotagedServer {
   readonly name: string
   readonly runtime: Runtime
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   readonly database: SimDatabase
 }
 

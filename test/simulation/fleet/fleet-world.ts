@@ -98,7 +98,7 @@ export class FleetWorld {
       random: this.random('network'),
       trace: this.trace,
       injectedFaults,
-      mayRepeat: (request) => plan.rules.policy !== 'allow' || !hasUnkeyedForward(request),
+      mayRepeat: (request) => plan.sessionSettings.policy !== 'allow' || !hasUnkeyedForward(request),
       onRepeated: (request) => {
         for (const headers of extractHeaders(request)) {
           const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]

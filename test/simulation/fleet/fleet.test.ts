@@ -10,7 +10,7 @@ const SECONDS = 20
 const { loss: _, ...drawn } = randomPlan(1, SECONDS * 1000)
 const noFaults: FleetPlan = {
   ...drawn,
-  rules: { policy: 'resume', ttlMs: 0 },
+  sessionSettings: { policy: 'resume', ttlMs: 0 },
   consistency: 'QUORUM',
   skewMs: 0,
   links: GOOD_LINKS,

@@ -242,7 +242,7 @@ class SessionFleet {
     this.#violations.push(
       ...checkHistory({
         operations: history.operations,
-        rules: plan.rules,
+        sessionSettings: plan.sessionSettings,
         final: final.sessions,
         moves: final.moves,
         stored: final.stored,

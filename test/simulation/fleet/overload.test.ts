@@ -17,7 +17,7 @@ const NORMAL_RATE = 10
 async function startFleet() {
   const world = new FleetWorld(1, {
     ...randomPlan(1, 0),
-    rules: { policy: 'resume', ttlMs: 300_000 },
+    sessionSettings: { policy: 'resume', ttlMs: 300_000 },
     retentionMs: 0,
     regionCount: 2,
     consistency: 'QUORUM',

@@ -85,7 +85,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
     }),
     plan: {
-      rules: { policy: 'resume', ttlMs: 0 },
+      sessionSettings: { policy: 'resume', ttlMs: 0 },
       clientsPerUser: 3,
       clientCount: 9,
       database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 0.3 }, latestMs: 20_000 },
@@ -97,7 +97,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       return tables.decide({ ...decision, to })
     }),
     plan: {
-      rules: { policy: 'replace', ttlMs: 0 },
+      sessionSettings: { policy: 'replace', ttlMs: 0 },
       database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied': 0.3 } },
       requests: {},
       worldFaults: [],
@@ -142,7 +142,7 @@ const TABLE_BUGS: readonly PlantedBug[] = [
     })),
     // Slow statements and skewed clocks make a keep-alive more likely to race with an expiry.
     plan: {
-      rules: { policy: 'resume', ttlMs: 4_000 },
+      sessionSettings: { policy: 'resume', ttlMs: 4_000 },
       clientsPerUser: 1,
       clientCount: 18,
       consistency: 'QUORUM',

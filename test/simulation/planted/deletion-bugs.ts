@@ -6,7 +6,7 @@ import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
 
 /** This plan has frequent erasures and slow replication, so that a lookup can read a stale `sessions` row. */
 const ERASURE_PLAN: Partial<FleetPlan> = {
-  rules: { policy: 'resume', ttlMs: 0 },
+  sessionSettings: { policy: 'resume', ttlMs: 0 },
   consistency: 'LOCAL_QUORUM',
   erasureIntervalMs: 1_000,
   retentionMs: 0,

@@ -30,7 +30,7 @@ function withDelays(socket: ClientSocket, { runtime }: SabotagedServer): ClientS
 
 /** Delays some scores and their responses in transit, while the client turns to another server. */
 const DELAYED_SCORES: NonNullable<PlantedBug['plan']> = {
-  rules: { policy: 'resume', ttlMs: 0 },
+  sessionSettings: { policy: 'resume', ttlMs: 0 },
   clientsPerUser: 1,
   clientCount: 2,
   worldFaults: ['pause', 'client partitioned'],

@@ -67,7 +67,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
     // The bug appears only if a drain uses a stale session list. Outages are disabled, because an outage would be a
     // valid reason for the extra move.
     plan: {
-      rules: { policy: 'allow', ttlMs: 0 },
+      sessionSettings: { policy: 'allow', ttlMs: 0 },
       consistency: 'ONE',
       database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
       links: GOOD_LINKS,

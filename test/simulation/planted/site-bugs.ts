@@ -14,7 +14,7 @@ import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
  */
 const DISTANT_SITES: Partial<FleetPlan> = {
   consistency: 'LOCAL_QUORUM',
-  rules: { policy: 'resume', ttlMs: 4_000 },
+  sessionSettings: { policy: 'resume', ttlMs: 4_000 },
   clientsPerUser: 1,
   clientCount: 12,
   database: { ...HEALTHY_DATABASE, lag: { localMs: 10, remoteMs: 6_000 } },

@@ -158,7 +158,7 @@ function isCanceledByClient({ deadline }: RequestContext): boolean {
 }
 
 /**
- * Returns true if the error tells the client that nothing was written. Rejections by the session rules are excluded.
+ * Returns true if the error tells the client that nothing was written. Rejections by the session policy are excluded.
  * They are based on the stored state, so they are correct even if an earlier attempt succeeded.
  */
 function impliesNoWrite(error: unknown): boolean {

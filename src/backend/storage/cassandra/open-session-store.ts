@@ -2,7 +2,7 @@ import type cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { StoreEvents } from '../../sessions/ports.ts'
-import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS, sameSettings, type SessionSettings } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
 import type { OpenedStore } from '../opened-store.ts'
@@ -26,7 +26,7 @@ import { DriverPlayerTables } from './players/driver-tables.ts'
 import { CassandraPlayerStore } from './players/player-store.ts'
 import { CassandraServerRegistry } from './cluster/server-registry.ts'
 import { SessionRepository } from './sessions/session-repository.ts'
-import { initSettings, readRules, writeRules } from './schema/rules.ts'
+import { initSettings, readSettings, writeSettings } from './schema/session-settings.ts'
 
 /**
  * Connects to Cassandra, migrates the schema and opens the session store. If startup fails, rejects with an
@@ -38,7 +38,7 @@ export async function openCassandraSessionStore(
   events: StoreEvents,
   log: Logger,
 ): Promise<OpenedStore> {
-  const { rules } = options
+  const { sessionSettings } = options
   const keyspace = keyspaceName(options)
   const driver = await connect(options, runtime, log)
   const { client } = driver
@@ -73,11 +73,11 @@ export async function openCassandraSessionStore(
   }
   const repository = new SessionRepository({
     tables: new DriverTables(connection, keyspace, levels, options.regionTable ?? false),
-    rules,
+    sessionSettings,
     runtime,
     events,
     log,
-    readRules: () => readRules(settings),
+    readSettings: () => readSettings(settings),
     sweep: SLOW_SWEEP,
   })
   repository.run()
@@ -108,18 +108,18 @@ function sharedValues(client: cassandra.Client, options: CassandraOptions) {
 }
 
 /**
- * Applies `change` to the keyspace's session rules. Running servers detect the change and reject new start requests.
+ * Applies `change` to the keyspace's session settings. Running servers detect the change and reject new start requests.
  */
-export function updateCassandraRules(
+export function updateCassandraSettings(
   options: CassandraOptions,
-  change: Partial<SessionRules>,
+  change: Partial<SessionSettings>,
   runtime: Runtime,
   log: Logger,
-): Promise<{ readonly before: SessionRules | undefined; readonly now: SessionRules }> {
+): Promise<{ readonly before: SessionSettings | undefined; readonly now: SessionSettings }> {
   return withKeyspace(options, runtime, log, async ({ settings }) => {
-    const before = await readRules(settings)
-    const now = { ...DEFAULT_RULES, ...before, ...change }
-    if (!before || !sameRules(before, now)) await writeRules(settings, now)
+    const before = await readSettings(settings)
+    const now = { ...DEFAULT_SESSION_SETTINGS, ...before, ...change }
+    if (!before || !sameSettings(before, now)) await writeSettings(settings, now)
     return { before, now }
   })
 }

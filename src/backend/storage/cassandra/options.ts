@@ -1,5 +1,5 @@
 import { assert } from '../../../base/errors.ts'
-import type { SessionRules } from '../../sessions/session.ts'
+import type { SessionSettings } from '../../sessions/session.ts'
 
 /** The consistency levels for unconditional reads and writes. The names match those in the driver and cqlsh. */
 export const CONSISTENCIES = [
@@ -42,8 +42,8 @@ export interface CassandraOptions {
   /** The replication settings for a new keyspace. An existing keyspace keeps its own settings. */
   readonly replication?: Readonly<Record<string, string | number>>
   readonly tls?: TlsOptions
-  /** The session rules. They must match the rules stored in the keyspace. */
-  readonly rules: SessionRules
+  /** The session settings. They must match the settings stored in the keyspace. */
+  readonly sessionSettings: SessionSettings
   /** Whether to write `sessions_by_region_and_user`. It must match the setting stored in the keyspace. */
   readonly regionTable?: boolean
 }

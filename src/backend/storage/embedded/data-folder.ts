@@ -2,8 +2,8 @@ import { closeSync, fsyncSync, openSync, realpathSync, rmSync, writeSync } from 
 import { join } from 'node:path'
 import { assert, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
-import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
+import { SettingsMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { DEFAULT_SESSION_SETTINGS, sameSettings, type SessionSettings } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
@@ -33,11 +33,15 @@ interface SharedEnvironment {
 const environments = new Map<string, SharedEnvironment>()
 
 /** Opens the folder, creating it if needed. Error messages tell the operator how to fix the problem. */
-export async function openDataFolder(dataDir: string, rules: SessionRules, log: Logger): Promise<DataFolder> {
+export async function openDataFolder(
+  dataDir: string,
+  settings: SessionSettings,
+  log: Logger,
+): Promise<DataFolder> {
   const sharedEnvironment = await openShared(dataDir, log)
   const { environment } = sharedEnvironment
   try {
-    await checkRules(environment, rules)
+    await checkSettings(environment, settings)
   } catch (error) {
     await release(sharedEnvironment)
     throw error
@@ -45,7 +49,7 @@ export async function openDataFolder(dataDir: string, rules: SessionRules, log: 
   return { environment, close: () => release(sharedEnvironment) }
 }
 
-/** Opens the folder for the duration of `work`, without checking its session rules. */
+/** Opens the folder for the duration of `work`, without checking its session settings. */
 export async function withDataFolder<T>(
   dataDir: string,
   log: Logger,
@@ -113,38 +117,38 @@ function prepareDirectory(dataDir: string): string {
   }
 }
 
-const RULES_KEY = 'session-rules'
+const SETTINGS_KEY = 'session-settings'
 
-/** Stores the rules in a new folder. Throws if the folder already has different rules. */
-async function checkRules(environment: Environment, rules: SessionRules): Promise<void> {
-  let storedRules = currentRules(environment)
-  if (!storedRules)
+/** Stores the settings in a new folder. Throws if the folder already has different settings. */
+async function checkSettings(environment: Environment, settings: SessionSettings): Promise<void> {
+  let storedSettings = currentSettings(environment)
+  if (!storedSettings)
     await environment.transact(() => {
-      storedRules = currentRules(environment)
-      if (!storedRules) environment.root.putSync(RULES_KEY, rules)
+      storedSettings = currentSettings(environment)
+      if (!storedSettings) environment.root.putSync(SETTINGS_KEY, settings)
     })
-  if (storedRules && !sameRules(storedRules, rules))
-    throw new RulesMismatchError(`the data folder ${environment.path}`, storedRules, rules)
+  if (storedSettings && !sameSettings(storedSettings, settings))
+    throw new SettingsMismatchError(`the data folder ${environment.path}`, storedSettings, settings)
 }
 
-export function currentRules(environment: Environment): SessionRules | undefined {
-  return environment.root.get(RULES_KEY)
+export function currentSettings(environment: Environment): SessionSettings | undefined {
+  return environment.root.get(SETTINGS_KEY)
 }
 
-/** Applies `change` to the folder's session rules. Running servers detect the change and reject new start requests. */
-export async function updateFolderRules(
+/** Applies `change` to the folder's session settings. Running servers detect the change and reject new start requests. */
+export async function updateFolderSettings(
   dataDir: string,
-  change: Partial<SessionRules>,
+  change: Partial<SessionSettings>,
   log: Logger,
-): Promise<{ readonly before: SessionRules | undefined; readonly now: SessionRules }> {
+): Promise<{ readonly before: SessionSettings | undefined; readonly now: SessionSettings }> {
   return withDataFolder(dataDir, log, async (environment) => {
-    let before: SessionRules | undefined
+    let before: SessionSettings | undefined
     await environment.transact(() => {
-      before = currentRules(environment)
-      const now = { ...DEFAULT_RULES, ...before, ...change }
-      if (!sameRules(before ?? DEFAULT_RULES, now)) environment.root.putSync(RULES_KEY, now)
+      before = currentSettings(environment)
+      const now = { ...DEFAULT_SESSION_SETTINGS, ...before, ...change }
+      if (!sameSettings(before ?? DEFAULT_SESSION_SETTINGS, now)) environment.root.putSync(SETTINGS_KEY, now)
     })
-    return { before, now: { ...DEFAULT_RULES, ...before, ...change } }
+    return { before, now: { ...DEFAULT_SESSION_SETTINGS, ...before, ...change } }
   })
 }
 

@@ -34,18 +34,18 @@ import {
 } from '../../sessions/ports.ts'
 import {
   type ActiveSession,
-  describeRules,
+  describeSettings,
   type EndedSession,
   isSessionId,
   isUserId,
   type Move,
-  sameRules,
+  sameSettings,
   type Session,
-  type SessionRules,
+  type SessionSettings,
 } from '../../sessions/session.ts'
 import type { OpenedStore } from '../opened-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
-import { currentRules, type DataFolder, openDataFolder } from './data-folder.ts'
+import { currentSettings, type DataFolder, openDataFolder } from './data-folder.ts'
 import { type Environment, toReadError } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
 import { EmbeddedMatchStore } from './match-store.ts'
@@ -58,8 +58,8 @@ import { SessionTables } from './session-tables.ts'
 interface EmbeddedStoreOptions {
   /** The data folder, created if missing. Servers can share it, but not through a network file system. */
   readonly dataDir: string
-  /** The session rules. The server fails to start if they differ from the rules stored in the folder. */
-  readonly rules: SessionRules
+  /** The session settings. The server fails to start if they differ from the settings stored in the folder. */
+  readonly sessionSettings: SessionSettings
   /** The disk is considered broken if a write waits longer than this. */
   readonly commitTimeoutMs?: number
 }
@@ -81,7 +81,7 @@ export async function openEmbeddedSessionStore(
   events: StoreEvents,
   logger: Logger,
 ): Promise<OpenedStore> {
-  const folder = await openDataFolder(options.dataDir, options.rules, logger)
+  const folder = await openDataFolder(options.dataDir, options.sessionSettings, logger)
   logger.info('embedded session store opened', { data_dir: folder.environment.path })
   return new EmbeddedSessionStore(folder, options, runtime, events, logger)
 }
@@ -98,7 +98,7 @@ class EmbeddedSessionStore implements OpenedStore {
   readonly #commits: GroupCommit
   readonly #deleter: SessionDeleter
   readonly #commitTimeoutMs: number
-  readonly #rules: SessionRules
+  readonly #settings: SessionSettings
   readonly #events: StoreEvents
   readonly #runtime: Runtime
   #storePolicy = DEFAULT_POLICY
@@ -106,13 +106,13 @@ class EmbeddedSessionStore implements OpenedStore {
 
   constructor(
     folder: DataFolder,
-    { rules, commitTimeoutMs = DEFAULT_COMMIT_TIMEOUT_MS }: EmbeddedStoreOptions,
+    { sessionSettings, commitTimeoutMs = DEFAULT_COMMIT_TIMEOUT_MS }: EmbeddedStoreOptions,
     runtime: Runtime,
     events: StoreEvents,
     logger: Logger,
   ) {
     this.#folder = folder
-    this.#rules = rules
+    this.#settings = sessionSettings
     this.#events = events
     this.#environment = folder.environment
     this.clusterValues = new EmbeddedClusterValues(folder.environment)
@@ -134,9 +134,9 @@ class EmbeddedSessionStore implements OpenedStore {
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
     assert(isSessionId(command.sessionId), 'a start request must have a valid session ID')
     const decide = (): SessionDecision<StartResult> => {
-      this.#ensureSameRules()
+      this.#ensureSameSettings()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const decision = decideStart(this.#tables.readStartState(command), command, expiryNowMs, this.#rules)
+      const decision = decideStart(this.#tables.readStartState(command), command, expiryNowMs, this.#settings)
       if (decision.kind === 'reject') throw new ActiveSessionExistsError(decision.session)
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ outcome: 'repeated', session }, session)
@@ -148,7 +148,7 @@ class EmbeddedSessionStore implements OpenedStore {
         ...(ended?.status === 'expired' && { expired: ended }),
         write: () => {
           if (ended) this.#tables.end(ended)
-          this.#tables.create(session, this.#rules.policy !== 'allow')
+          this.#tables.create(session, this.#settings.policy !== 'allow')
         },
       }
     }
@@ -169,7 +169,7 @@ class EmbeddedSessionStore implements OpenedStore {
     const decide = (): SessionDecision<ExitResult | undefined> => {
       const tracked = ownedBy(owner, this.#tables.find(sessionId))
       if (!tracked) return { value: undefined }
-      const { kind, session } = decideExit(tracked, nowMs, this.#expiryNowMs(nowMs), this.#rules)
+      const { kind, session } = decideExit(tracked, nowMs, this.#expiryNowMs(nowMs), this.#settings)
       const value = { outcome: EXIT_OUTCOMES[kind], session }
       if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'end' ? { value, write: () => this.#tables.end(session) } : { value }
@@ -184,13 +184,13 @@ class EmbeddedSessionStore implements OpenedStore {
     owner?: string,
   ): Promise<KeepAliveResult | undefined> {
     const decide = (): SessionDecision<KeepAliveResult | undefined> => {
-      this.#ensureSameRules()
+      this.#ensureSameSettings()
       const tracked = ownedBy(owner, this.#tables.find(sessionId))
       if (!tracked) return { value: undefined }
-      const decision = decideKeepAlive(tracked, nowMs, this.#expiryNowMs(nowMs), this.#rules)
+      const decision = decideKeepAlive(tracked, nowMs, this.#expiryNowMs(nowMs), this.#settings)
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ session }, session)
-      const expiryMs = kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
+      const expiryMs = kind === 'alive' ? expiresAtMs(decision, this.#settings) : undefined
       if (kind !== 'alive' || expiryMs === undefined) return { value: { session } }
       return {
         value: { session, expiresAtMs: expiryMs },
@@ -202,10 +202,10 @@ class EmbeddedSessionStore implements OpenedStore {
 
   async move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
     const decide = (): SessionDecision<MoveResult | undefined> => {
-      this.#ensureSameRules()
+      this.#ensureSameSettings()
       const tracked = this.#tables.find(sessionId)
       if (!tracked) return { value: undefined }
-      const { kind, session } = decideMove(tracked, command, this.#expiryNowMs(command.nowMs), this.#rules)
+      const { kind, session } = decideMove(tracked, command, this.#expiryNowMs(command.nowMs), this.#settings)
       const value = { hasMoved: kind === 'move', session }
       if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'move' ? { value, write: () => this.#tables.move(session) } : { value }
@@ -293,7 +293,7 @@ class EmbeddedSessionStore implements OpenedStore {
   /** Tests a read and an empty transaction. If the last commit failed, also tests a write to disk. */
   async check(deadline: Deadline): Promise<void> {
     this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
-    this.#read('the readiness check', deadline, () => this.#ensureSameRules())
+    this.#read('the readiness check', deadline, () => this.#ensureSameSettings())
     if (this.#commits.waitedMs() > this.#commitTimeoutMs) throw this.#stuckError()
     const hasFailed = this.#commits.lastFailure !== undefined
     try {
@@ -331,12 +331,12 @@ class EmbeddedSessionStore implements OpenedStore {
     return this.#storePolicy.mayExpire() ? nowMs - this.#runtime.clockUncertaintyMs() : 0
   }
 
-  /** Throws if the stored rules have changed, so that servers never apply conflicting rules. */
-  #ensureSameRules(): void {
-    const storedRules = currentRules(this.#environment)
-    if (!storedRules || sameRules(storedRules, this.#rules)) return
+  /** Throws if the stored settings have changed, so that servers never apply conflicting settings. */
+  #ensureSameSettings(): void {
+    const storedSettings = currentSettings(this.#environment)
+    if (!storedSettings || sameSettings(storedSettings, this.#settings)) return
     throw new StoreUnavailableError(
-      `the session rules in ${this.#environment.path} were changed to ${describeRules(storedRules)}; restart this server with the new rules`,
+      `the session settings in ${this.#environment.path} were changed to ${describeSettings(storedSettings)}; restart this server with the new settings`,
     )
   }
 
@@ -349,7 +349,7 @@ class EmbeddedSessionStore implements OpenedStore {
   }
 
   #expireIfDue(tracked: TrackedSession | undefined, nowMs: number): EndedSession | undefined {
-    return tracked && expireIfDue(tracked, this.#expiryNowMs(nowMs), this.#rules)
+    return tracked && expireIfDue(tracked, this.#expiryNowMs(nowMs), this.#settings)
   }
 
   /** Returns the session's state at `nowMs`. If the session has expired, adds its ID to `expiredIds`. */

@@ -4,7 +4,7 @@ import { type Database, open, type RootDatabase } from 'lmdb'
 import { errorMessage, isError, OperatingError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import type { Move, SessionRules } from '../../sessions/session.ts'
+import type { Move, SessionSettings } from '../../sessions/session.ts'
 import { DATA_FILE } from './data-file.ts'
 
 /** A row of the server registry. */
@@ -28,8 +28,8 @@ export type MatchKey = [table: string, ...key: string[]]
 
 /** Renaming a table or a stored field requires a new `FORMAT`. */
 interface Tables {
-  /** Holds the session rules. */
-  readonly root: RootDatabase<SessionRules, string>
+  /** Holds the session settings. */
+  readonly root: RootDatabase<SessionSettings, string>
   /** Maps a session ID to a pointer into the user's session list. */
   readonly sessions: Database<Buffer, Buffer>
   /** Holds each user's session list, and a pointer to the user's active session. */
@@ -217,7 +217,7 @@ function openTables(path: string): Tables {
     permissionsMode: OWNER_ONLY,
   } as const
   for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
-    const root = open<SessionRules, string>(options)
+    const root = open<SessionSettings, string>(options)
     // Creating a missing table is a write, so check the transaction ID first.
     const tables = root.transactionSync(() => (followsLastCommit(root) ? openDatabases(root) : undefined))
     if (tables) return tables

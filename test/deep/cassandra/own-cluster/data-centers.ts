@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
 import { DEADLINE_MS, start } from './play.ts'
-import { open, READ_ATTEMPTS, rig, RULES, usedBy } from './shared-rig.ts'
+import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from './shared-rig.ts'
 
 const STARTS = 50
 
@@ -76,7 +76,7 @@ export function dataCenterTests(): void {
 
   describe('a keep-alive in one data center', () => {
     it('[CAS-31] is always seen by an expiry check in another data center, even if both use LOCAL_QUORUM', async () => {
-      const { ttlMs } = RULES
+      const { ttlMs } = SETTINGS
       const stores = await Promise.all(
         ['eu', 'us'].map((localDataCenter) => open({ localDataCenter, consistency: 'LOCAL_QUORUM' })),
       )

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { createApi } from '../../../support/sites/api.ts'
 import { Players } from '../../../support/sites/players.ts'
 import { mapConcurrently } from './play.ts'
-import { rig, RULES, setSessionTtl } from './shared-rig.ts'
+import { rig, SETTINGS, setSessionTtl } from './shared-rig.ts'
 
 const PLAYERS = 400
 const TTL_MS = 12_000
@@ -16,7 +16,7 @@ export function keepAliveTests(): void {
 
   afterAll(async () => {
     await rig.stopServers()
-    await setSessionTtl(RULES.ttlMs)
+    await setSessionTtl(SETTINGS.ttlMs)
   })
 
   it('[LOSS-6] keep-alives from the farthest site keep all 400 connected players from expiring', async () => {

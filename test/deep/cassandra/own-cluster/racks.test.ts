@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { checkCluster } from '../../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
@@ -24,7 +24,7 @@ it('[CRS-1] killing one of three racks and freezing another does not interrupt g
     consistency: 'LOCAL_QUORUM',
     serialConsistency: 'SERIAL',
     replication: { class: 'NetworkTopologyStrategy', main: 3 },
-    rules: DEFAULT_RULES,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
   } as const
   const stores: SessionStore[] = []
   const open = async () => {

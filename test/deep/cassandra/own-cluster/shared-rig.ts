@@ -5,7 +5,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import {
   openCassandraSessionStore,
-  updateCassandraRules,
+  updateCassandraSettings,
 } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
@@ -15,8 +15,8 @@ import { runtime } from '../../../cassandra/keyspaces.ts'
 import { operator } from '../../../cassandra/operator.ts'
 import { find, start } from './play.ts'
 
-/** The same rules as the rig's servers have. */
-export const RULES = { policy: 'resume', ttlMs: 3_600_000 } as const
+/** The same settings as the rig's servers have. */
+export const SETTINGS = { policy: 'resume', ttlMs: 3_600_000 } as const
 
 export let rig: Rig
 export let admin: cassandra.Client
@@ -37,7 +37,7 @@ export function open(overrides: Partial<CassandraOptions>, log = silentLogger): 
 }
 
 export async function setSessionTtl(ttlMs: number): Promise<void> {
-  await updateCassandraRules(defaultOptions(), { ttlMs }, runtime, silentLogger)
+  await updateCassandraSettings(defaultOptions(), { ttlMs }, runtime, silentLogger)
 }
 
 export function defaultOptions(): CassandraOptions {
@@ -47,7 +47,7 @@ export function defaultOptions(): CassandraOptions {
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
     replication: { class: 'NetworkTopologyStrategy', eu: 1, us: 1, asia: 1 },
-    rules: RULES,
+    sessionSettings: SETTINGS,
   }
 }
 

@@ -7,9 +7,9 @@ import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credent
 import { ClusterSecret, type HasClusterValues } from '../../../../src/backend/regions/cluster-secret.ts'
 import { generateSecret } from '../../../../src/backend/startup/open-access.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import {
-  updateCassandraRules,
+  updateCassandraSettings,
   openCassandraSessionStore,
 } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
@@ -42,7 +42,13 @@ afterAll(() => cluster?.stop())
 
 function optionsFor(keyspace: string): CassandraOptions {
   const levels = { consistency: 'QUORUM', serialConsistency: 'SERIAL' } as const
-  return { contactPoints: cluster.hosts, keyspace, ...levels, timeoutMs: 20_000, rules: DEFAULT_RULES }
+  return {
+    contactPoints: cluster.hosts,
+    keyspace,
+    ...levels,
+    timeoutMs: 20_000,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
+  }
 }
 
 async function withStore<T>(keyspace: string, use: (store: OpenedStore) => Promise<T>): Promise<T> {
@@ -90,9 +96,9 @@ it('[OPS-4] the documented commands back up sessions, scores and matches, and re
   })
 
   expect(documented('game_restored ./bin')).toBe(
-    'CASSANDRA_KEYSPACE=game_restored ./bin/gamemesh.js rules --apply\n',
+    'CASSANDRA_KEYSPACE=game_restored ./bin/gamemesh.js settings --apply\n',
   )
-  await updateCassandraRules(optionsFor('game_restored'), DEFAULT_RULES, runtime, silentLogger)
+  await updateCassandraSettings(optionsFor('game_restored'), DEFAULT_SESSION_SETTINGS, runtime, silentLogger)
   await shell(documented('nodetool import'))
 
   await withStore('game_restored', async (store) => {

@@ -6,7 +6,7 @@ import type cassandra from 'cassandra-driver'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
 import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
@@ -91,7 +91,7 @@ async function open(credentials: Credentials, keyspace = newKeyspace()): Promise
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
-    rules: DEFAULT_RULES,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
   }
   try {
     return await openCassandraSessionStore(options, runtime, noStoreEvents, log)

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraCluster } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
@@ -29,7 +29,7 @@ const open = () =>
       serialConsistency: 'SERIAL',
       timeoutMs: 1_500,
       connectTimeoutMs: 60_000,
-      rules: DEFAULT_RULES,
+      sessionSettings: DEFAULT_SESSION_SETTINGS,
     },
     runtime,
     noStoreEvents,

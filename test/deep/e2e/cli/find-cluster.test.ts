@@ -62,7 +62,7 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
   })
 
   it.each([
-    ['rules', /^stored rules: .* SESSION_TTL_SECONDS=90\nthe cluster is protected.*\n$/],
+    ['settings', /^stored settings: .* SESSION_TTL_SECONDS=90\nthe cluster is protected.*\n$/],
     ['backup copy', /^copied \S+elsewhere to copy/],
     ['top', /connected to main/],
     ['regions undrain eu', /no longer drained/],
@@ -82,9 +82,9 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
   })
 
   it("[CLI-25] environment variables take precedence over the cluster's settings", async () => {
-    const { stdout } = await run('rules', { SESSION_TTL_SECONDS: '5' })
+    const { stdout } = await run('settings', { SESSION_TTL_SECONDS: '5' })
     expect(stdout).toMatch(/^this environment has .* SESSION_TTL_SECONDS=5;/m)
-    const other = await run('rules', { STORAGE: 'embedded', DATA_DIR: join(root, 'other') })
+    const other = await run('settings', { STORAGE: 'embedded', DATA_DIR: join(root, 'other') })
     expect(other.stdout).toMatch(/SESSION_TTL_SECONDS=0\nthe cluster is open/)
   })
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
@@ -73,7 +73,7 @@ async function play(userId: string): Promise<GameSession> {
 
 /** A drain lets a region move its own connected players only if the region's lease says that it has live feeds. */
 async function waitForFeedsInLease(region: Name): Promise<void> {
-  const options = { dataDir: join(folder, 'data'), rules: DEFAULT_RULES }
+  const options = { dataDir: join(folder, 'data'), sessionSettings: DEFAULT_SESSION_SETTINGS }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
   try {
     await eventually('the lease reports live feeds', async () => {

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
 import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
-import type { SessionRules } from '../../../../src/backend/sessions/session.ts'
+import type { SessionSettings } from '../../../../src/backend/sessions/session.ts'
 import { Coordinator } from './coordinator.ts'
 import { CrashPlan, DatabaseHealth } from './faults.ts'
 import type { Consistency, DataCenter } from './sites.ts'
@@ -17,7 +17,7 @@ const CALL_MS = 5_000
 const SWEEP = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: CALL_MS / 2 }
 
 /** Creates production repositories on one simulated database, for regression tests of bugs that random seeds found. */
-export function repositoryOnTables(rules: SessionRules, consistency: Consistency) {
+export function repositoryOnTables(sessionSettings: SessionSettings, consistency: Consistency) {
   const scheduler = new Scheduler()
   const database = new SimDatabase()
   const health = new DatabaseHealth()
@@ -30,7 +30,14 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
     const random = seededStream(1, name)
     const deps = { health, scheduler, simProcess, dc, random, crashes, injectedFaults: new Tally() }
     const tables = new SimTables(database, consistency, new Coordinator(deps))
-    const store = new SessionRepository({ tables, rules, runtime, events, log: silentLogger, sweep: SWEEP })
+    const store = new SessionRepository({
+      tables,
+      sessionSettings,
+      runtime,
+      events,
+      log: silentLogger,
+      sweep: SWEEP,
+    })
     const play = async <T>(work: Promise<T>) => {
       const outcome = work.catch((error: unknown) => error)
       await scheduler.runUntil(scheduler.nowMs + CALL_MS)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_RULES, type Session } from '../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS, type Session } from '../../../../src/backend/sessions/session.ts'
 import { checkHistory } from './check-history.ts'
 import type { StoredSession } from './deletions.ts'
 import { LiveHistory } from './feeds.ts'
@@ -59,7 +59,7 @@ function brokenRules(steps: readonly Step[], sessions: readonly StoredSession[])
   const remaining = sessions.filter(({ deletedMs }) => deletedMs === Infinity)
   const violations = checkHistory({
     operations: history.operations,
-    rules: DEFAULT_RULES,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
     tolerance: TOLERANCE,
     final: new Map(remaining.map(({ session }) => [session.sessionId, session])),
     moves: new Map(),

@@ -70,7 +70,7 @@ function broken(scenario: Scenario = {}) {
   const last = stored.at(-1)
   const found = checkHistory({
     operations: [],
-    rules: { policy: 'resume', ttlMs: TTL_MS },
+    sessionSettings: { policy: 'resume', ttlMs: TTL_MS },
     tolerance: { ...tolerance, ...scenario.tolerance },
     final: new Map([['a', final]]),
     moves: new Map([['a', final.lastMove ? [final.lastMove] : []]]),

@@ -2,7 +2,11 @@ import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from './check-history.ts'
 import { LiveHistory } from './feeds.ts'
 import { type Tolerance, type Input, History, type ObservedSession, type Output } from './history.ts'
-import { DEFAULT_RULES, type Session, type SessionRules } from '../../../../src/backend/sessions/session.ts'
+import {
+  DEFAULT_SESSION_SETTINGS,
+  type Session,
+  type SessionSettings,
+} from '../../../../src/backend/sessions/session.ts'
 
 const EXACT: Tolerance = {
   skewMs: 0,
@@ -75,7 +79,7 @@ const rejected = (status: number, code: string, sessionId?: string): Output => (
 function broken(
   steps: readonly Step[],
   final: readonly Session[],
-  rules: SessionRules = DEFAULT_RULES,
+  sessionSettings: SessionSettings = DEFAULT_SESSION_SETTINGS,
   tolerance: Tolerance = EXACT,
 ) {
   const history = new History()
@@ -89,7 +93,7 @@ function broken(
   const moves = new Map(
     final.map(({ sessionId, lastMove }) => [sessionId, lastMove ? [lastMove] : []] as const),
   )
-  const deps = { operations: history.operations, rules, tolerance }
+  const deps = { operations: history.operations, sessionSettings, tolerance }
   const live = { live: new LiveHistory(), players: new Map() }
   const found = checkHistory({ ...deps, ...live, final: sessions, moves })
   return [...new Set(found.map(({ rule }) => rule))]
@@ -98,7 +102,7 @@ function broken(
 const a = active('a', 1)
 const b = active('b', 21)
 const TTL = 50
-const expiring: SessionRules = { policy: 'resume', ttlMs: TTL }
+const expiring: SessionSettings = { policy: 'resume', ttlMs: TTL }
 
 describe('the history checker', () => {
   it('[SIM-24] allows only lists to be stale with LOCAL_QUORUM', () => {
@@ -107,7 +111,7 @@ describe('the history checker', () => {
       broken(
         [[0, 5, START, output(a, 201)], write, [10, 12, input, response]],
         [final],
-        DEFAULT_RULES,
+        DEFAULT_SESSION_SETTINGS,
         tolerance,
       )
     const end = exited(a, 7)
@@ -164,7 +168,9 @@ describe('the history checker', () => {
     const released: Step[] = [...drained, [9, 10, drain(false), { kind: 'done' }]]
     expect(broken(released, [moved(a, 20_000)])).toEqual(['a session moved without a reason'])
     const failed = { ...EXACT, lapsedRegions: new Set(['eu']) }
-    expect(broken([[0, 5, START, output(a, 201)]], [moved(a, 7)], DEFAULT_RULES, failed)).toEqual([])
+    expect(broken([[0, 5, START, output(a, 201)]], [moved(a, 7)], DEFAULT_SESSION_SETTINGS, failed)).toEqual(
+      [],
+    )
   })
 
   it('[SIM-13] detects a start request that returns a session in a lost region', () => {
@@ -176,8 +182,8 @@ describe('the history checker', () => {
       ...EXACT,
       lost: { region: 'eu', knownFromMs, knownAt: new Set<string>() },
     })
-    expect(broken(steps, [a], DEFAULT_RULES, lost(21))).toEqual([])
-    expect(broken(steps, [a], DEFAULT_RULES, lost(20))).toEqual([
+    expect(broken(steps, [a], DEFAULT_SESSION_SETTINGS, lost(21))).toEqual([])
+    expect(broken(steps, [a], DEFAULT_SESSION_SETTINGS, lost(20))).toEqual([
       'a start returned a session in a lost region',
     ])
   })
@@ -193,7 +199,7 @@ describe('the history checker', () => {
     expect(broken(steps, [exited(a, 7)])).toEqual([])
   })
 
-  it.each<[rule: string, steps: Step[], final: Session[], rules?: SessionRules]>([
+  it.each<[rule: string, steps: Step[], final: Session[], sessionSettings?: SessionSettings]>([
     ['an acknowledged session was lost', [[0, 5, START, output(a, 201)]], []],
     [
       "a session's user, region or start time is inconsistent",
@@ -386,7 +392,7 @@ describe('the history checker', () => {
       [[6, 7, LIST, { kind: 'sessions', sessions: [shown(a), shown(a)], isWhole: true }]],
       [a],
     ],
-  ])('[SIM-13] detects: %s', (rule, steps, final, rules = DEFAULT_RULES) => {
-    expect(broken(steps, final, rules)).toContain(rule)
+  ])('[SIM-13] detects: %s', (rule, steps, final, sessionSettings = DEFAULT_SESSION_SETTINGS) => {
+    expect(broken(steps, final, sessionSettings)).toContain(rule)
   })
 })

@@ -70,7 +70,7 @@ function* checkRejection(history: HistoryIndex, operation: Operation): Findings 
 function* checkActiveSessionRejection(history: HistoryIndex, operation: Operation): Findings {
   const { output, input, userId } = operation
   if (output.kind !== 'rejected' || input.kind !== 'start') return
-  if (history.rules.policy !== 'reject')
+  if (history.sessionSettings.policy !== 'reject')
     yield ['a start was rejected, but the policy is not `reject`', describe(operation)]
   const { sessionId = '', region } = output
   const final = history.final.get(sessionId)
@@ -94,7 +94,12 @@ function* checkStart(history: HistoryIndex, operation: Operation): Findings {
   const matchesKey = input.idempotentSessionId === sessionId
   if (output.status === 200 && !matchesKey && !operation.isMain && status !== 'active')
     yield ['a start resumed a session that had ended', describe(operation)]
-  if (history.rules.policy === 'replace' && output.status === 200 && input.key !== undefined && !matchesKey)
+  if (
+    history.sessionSettings.policy === 'replace' &&
+    output.status === 200 &&
+    input.key !== undefined &&
+    !matchesKey
+  )
     yield ['a start resumed a session, but the policy is `replace`', describe(operation)]
 }
 

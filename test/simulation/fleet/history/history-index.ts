@@ -1,4 +1,4 @@
-import type { Move, Session, SessionRules } from '../../../../src/backend/sessions/session.ts'
+import type { Move, Session, SessionSettings } from '../../../../src/backend/sessions/session.ts'
 import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
 import { extractSessions, type Operation, type ObservedSession, type Tolerance } from './history.ts'
@@ -8,7 +8,7 @@ type FinalSessions = ReadonlyMap<string, Session>
 
 export interface HistoryDeps {
   readonly operations: readonly Operation[]
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   readonly tolerance: Tolerance
   readonly final: FinalSessions
   /** The moves of each session, newest first. */
@@ -33,7 +33,7 @@ export type HistoryIndex = ReturnType<typeof indexHistory>
 
 /** Indexes a finished history by session and by user. */
 export function indexHistory(deps: HistoryDeps) {
-  const { rules, tolerance } = deps
+  const { sessionSettings, tolerance } = deps
   const deletions = new DeletionFilter(deps.stored ?? new Map())
   const operations = deps.operations.map((operation) => deletions.apply(operation))
   const [final, moves] = [new Map(deps.final), new Map(deps.moves)]
@@ -115,7 +115,7 @@ export function indexHistory(deps: HistoryDeps) {
   const earliestEndMs = (sessionId: string, userId: string) => {
     const session = final.get(sessionId)
     const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ startedMs }) => startedMs)
-    const starts = rules.policy === 'replace' ? replacingStartTimes(sessionId, userId) : []
+    const starts = sessionSettings.policy === 'replace' ? replacingStartTimes(sessionId, userId) : []
     const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs - jumpMs : Infinity
     return Math.min(expiry, deletions.deletionStartedMs(sessionId), ...exits, ...starts)
   }

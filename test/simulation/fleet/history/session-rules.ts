@@ -137,7 +137,7 @@ function* checkCreator(history: HistoryIndex, userId: string): Findings {
         // session.
         (mayHaveCreated(other, sessionId) || other.endedMs >= history.deletions.deletionStartedMs(sessionId)),
     )
-    if (history.rules.policy !== 'resume')
+    if (history.sessionSettings.policy !== 'resume')
       yield ['a start without an idempotency key returned 200', describe(start)]
     else if (!creator) yield ['no start request was reported as creating the session', describe(start)]
   }
@@ -219,7 +219,7 @@ export function* checkExpiry(history: HistoryIndex): Findings {
     // Deleting a session removes its keep-alive rows first, so a partially deleted session can expire early.
     const stored = history.deletions.sessions.get(sessionId)
     if (stored && stored.changedMs >= stored.deletionStartedMs) continue
-    const { ttlMs } = history.rules
+    const { ttlMs } = history.sessionSettings
     if (ttlMs === 0) yield ['a session expired although expiry is disabled', JSON.stringify(final)]
     yield* checkPromisedExpiry(history, sessionId, final.exitedAtMs)
     yield* checkExpiryMoment(history, sessionId, final.startedAtMs, final.exitedAtMs)
@@ -246,8 +246,8 @@ function* checkExpiryMoment(
   startedAtMs: number,
   exitedAtMs: number,
 ): Findings {
-  const { rules, tolerance } = history
-  const lastSeenMs = exitedAtMs - rules.ttlMs
+  const { sessionSettings, tolerance } = history
+  const lastSeenMs = exitedAtMs - sessionSettings.ttlMs
   if (lastSeenMs === startedAtMs) return
   const clockMs = tolerance.skewMs + tolerance.jumpMs
   const hasHeartbeat = history.heartbeats(sessionId).some(({ output, startedMs, isRepeated }) => {
@@ -276,7 +276,7 @@ function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedA
 
 /** A user must have at most one active session, unless the policy is `allow`. */
 export function* checkOneActive(history: HistoryIndex): Findings {
-  if (history.rules.policy === 'allow') return
+  if (history.sessionSettings.policy === 'allow') return
   for (const [userId, sessions] of Map.groupBy(history.final.values(), (session) => session.userId)) {
     // If a session was deleted while still active, it has no end time.
     const comparable = sessions.filter(

@@ -3,7 +3,7 @@ import { errorMessage } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger-port.ts'
 import { between } from '../../../../base/rng.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
-import { RulesMismatchError } from '../../../sessions/errors.ts'
+import { SettingsMismatchError } from '../../../sessions/errors.ts'
 import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
@@ -250,7 +250,7 @@ export class Schema {
   }
 
   #throwIfFatal(error: unknown): void {
-    if (error instanceof CassandraStartError || error instanceof RulesMismatchError) throw error
+    if (error instanceof CassandraStartError || error instanceof SettingsMismatchError) throw error
     const code = responseCode(error)
     if (code === unauthorized) throw this.#permissionError(error, GRANT_HINT)
     if (code === syntaxError) {

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
-import type { Session, SessionRules } from '../../../sessions/session.ts'
+import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import { boundedMap, type Call } from '../connection/call.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
 
@@ -35,20 +35,20 @@ const MAX_CACHED_SESSIONS = 2 ** 17
  */
 export class KeepAlives {
   readonly #tables: TablePort
-  readonly #rules: SessionRules
+  readonly #settings: SessionSettings
   readonly #runtime: Runtime
   /** The last keep-alive that this server acknowledged for each session, least recently renewed first. */
   readonly #acknowledgedMs = new Map<string, number>()
 
-  constructor(tables: TablePort, rules: SessionRules, runtime: Runtime) {
+  constructor(tables: TablePort, settings: SessionSettings, runtime: Runtime) {
     this.#tables = tables
-    this.#rules = rules
+    this.#settings = settings
     this.#runtime = runtime
   }
 
   /** A keep-alive that arrives within this time of the session's expiry must also set the `kept_by` marker. */
   get marginMs(): number {
-    return Math.min(MAX_CLOCK_SKEW_MS, this.#rules.ttlMs / 2)
+    return Math.min(MAX_CLOCK_SKEW_MS, this.#settings.ttlMs / 2)
   }
 
   /**
@@ -57,13 +57,13 @@ export class KeepAlives {
    */
   async lastSeen(session: Session, atMs: number, call: Call, knownMs?: number): Promise<TrackedSession> {
     const known = knownMs === undefined ? { session } : { session, lastSeenMs: knownMs }
-    if (!expireIfDue(known, atMs, this.#rules)) return known
+    if (!expireIfDue(known, atMs, this.#settings)) return known
     if (this.#tables.usesLocalQuorum) {
       // Try a local read first. A recent keep-alive at this site shows that the session is alive, so the other sites
       // need to be read only if the session appears expired.
       const local = await call.read(() => this.#tables.readKeepAlives([session.sessionId], 'plain'))
       const lastSeenMs = local.get(session.sessionId)
-      if (lastSeenMs !== undefined && !expireIfDue({ session, lastSeenMs }, atMs, this.#rules))
+      if (lastSeenMs !== undefined && !expireIfDue({ session, lastSeenMs }, atMs, this.#settings))
         return { session, lastSeenMs }
     }
     const [tracked = { session }] = await this.lastSeenAll([session], atMs, call)
@@ -92,12 +92,12 @@ export class KeepAlives {
   }
 
   #needsKeepAlive(session: Session, atMs: number): boolean {
-    return expireIfDue({ session }, atMs, this.#rules) !== undefined
+    return expireIfDue({ session }, atMs, this.#settings) !== undefined
   }
 
   /** Writes a keep-alive. Call `confirm` before responding to the client. */
   async write(sessionId: string, seenAtMs: number, call: Call): Promise<void> {
-    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
+    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#settings.ttlMs) / 1000))
     const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
     await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
   }
@@ -117,7 +117,7 @@ export class KeepAlives {
     if (status !== 'active') return undefined
     const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
     const confirmedMs = Math.max(markedAtMs(row), this.#acknowledgedMs.get(sessionId) ?? 0)
-    const needsMarker = writtenMs >= confirmedMs + this.#rules.ttlMs - this.marginMs
+    const needsMarker = writtenMs >= confirmedMs + this.#settings.ttlMs - this.marginMs
     const keptBy = needsMarker ? `${this.#runtime.newId()}@${seenAtMs}` : undefined
     if (keptBy && !(await this.#markKeptAlive(row, keptBy, call))) return undefined
     this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))

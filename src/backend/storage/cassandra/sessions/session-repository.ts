@@ -36,7 +36,7 @@ import {
   MAX_MOVES_KEPT,
   type Move,
   type Session,
-  type SessionRules,
+  type SessionSettings,
 } from '../../../sessions/session.ts'
 import { ActiveList } from './active-list.ts'
 import { Call, RetryBudget } from '../connection/call.ts'
@@ -45,7 +45,7 @@ import { Erasure } from '../deletion/erasure.ts'
 import { KeepAlives } from './keep-alives.ts'
 import { isStale, Repair, RepairSweep, type SweepOptions } from './repair.ts'
 import { deleteEnded } from '../deletion/retention.ts'
-import { type ReadRules, RulesWatcher } from '../schema/rules.ts'
+import { type ReadSettings, SettingsWatcher } from '../schema/session-settings.ts'
 import { SessionDeleter } from '../deletion/session-deleter.ts'
 import { SessionResolver } from './session-resolver.ts'
 import { SessionStarter } from './session-starter.ts'
@@ -60,12 +60,12 @@ const READINESS_USER_ID = ' readiness check'
 
 export interface RepositoryDeps {
   readonly tables: TablePort
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   readonly runtime: Runtime
   readonly events: StoreEvents
   readonly log: Logger
-  /** Reads the keyspace's current rules. If this function is omitted, the rules are assumed never to change. */
-  readonly readRules?: ReadRules
+  /** Reads the keyspace's current settings. If this function is omitted, the settings are assumed never to change. */
+  readonly readSettings?: ReadSettings
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepOptions
 }
@@ -78,7 +78,7 @@ export interface RepositoryDeps {
  */
 export class SessionRepository implements SessionStore {
   readonly #tables: TablePort
-  readonly #rules: SessionRules
+  readonly #settings: SessionSettings
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #authority: UserAuthority
@@ -89,7 +89,7 @@ export class SessionRepository implements SessionStore {
   readonly #deleter: SessionDeleter
   readonly #starter: SessionStarter
   readonly #resolver: SessionResolver
-  readonly #rulesWatcher: RulesWatcher | undefined
+  readonly #settingsWatcher: SettingsWatcher | undefined
   readonly #sweep: RepairSweep | undefined
   readonly #queue = new UserQueue()
   readonly #retryBudget = new RetryBudget()
@@ -100,19 +100,19 @@ export class SessionRepository implements SessionStore {
   #closing: Promise<void> | undefined
 
   constructor(deps: RepositoryDeps) {
-    const { tables, rules, runtime, events, log, readRules, sweep } = deps
+    const { tables, sessionSettings, runtime, events, log, readSettings, sweep } = deps
     this.#log = log
     this.#tables = tables
-    this.#rules = rules
+    this.#settings = sessionSettings
     this.#runtime = runtime
-    this.#keepAlives = new KeepAlives(tables, rules, runtime)
-    this.#authority = new UserAuthority(tables, this.#keepAlives, rules, runtime)
+    this.#keepAlives = new KeepAlives(tables, sessionSettings, runtime)
+    this.#authority = new UserAuthority(tables, this.#keepAlives, sessionSettings, runtime)
     this.#active = new ActiveList(tables, runtime, log)
     this.#derived = new DerivedRows(tables, this.#active, runtime, log)
     this.#deleter = new SessionDeleter(tables, runtime)
     const shared = {
       tables,
-      rules,
+      sessionSettings,
       runtime,
       authority: this.#authority,
       derived: this.#derived,
@@ -126,7 +126,7 @@ export class SessionRepository implements SessionStore {
       events,
     })
     this.#starter = new SessionStarter({ ...shared, resolver: this.#resolver, queue: this.#queue })
-    this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
+    this.#settingsWatcher = readSettings && new SettingsWatcher(sessionSettings, readSettings, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
       this.#resolver.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
     const isAssigned = () => this.#storePolicy.shouldRepair()
@@ -136,7 +136,7 @@ export class SessionRepository implements SessionStore {
   /** Starts the background tasks, which run until the store is closed. */
   run(): void {
     const { signal } = this.#stop
-    this.#loops = Promise.all([this.#rulesWatcher?.run(signal), this.#sweep?.run(signal)])
+    this.#loops = Promise.all([this.#settingsWatcher?.run(signal), this.#sweep?.run(signal)])
   }
 
   setPolicy(storePolicy: StorePolicy): void {
@@ -146,7 +146,7 @@ export class SessionRepository implements SessionStore {
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
     return this.#runCall('starting the session', deadline, async (call) => {
       assert(isUserId(command.userId), 'a start request must have a valid user ID')
-      this.#rulesWatcher?.throwIfChanged()
+      this.#settingsWatcher?.throwIfChanged()
       return this.#starter.start(command, this.#expiryNowMs(command.nowMs), call)
     })
   }
@@ -162,7 +162,7 @@ export class SessionRepository implements SessionStore {
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
       const end = (tracked: TrackedSession) => {
-        const decision = decideExit(tracked, nowMs, expiryNowMs, this.#rules)
+        const decision = decideExit(tracked, nowMs, expiryNowMs, this.#settings)
         return decision.kind === 'repeat' ? undefined : decision.session
       }
       const resolved = await this.#queue.run(row.userId, () =>
@@ -184,7 +184,7 @@ export class SessionRepository implements SessionStore {
     known?: Session,
   ): Promise<KeepAliveResult | undefined> {
     return this.#runCall('keeping the session alive', deadline, async (call) => {
-      this.#rulesWatcher?.throwIfChanged()
+      this.#settingsWatcher?.throwIfChanged()
       const startedMs = this.#runtime.monotonicNowMs()
       const row = await this.#resolver.findRow(sessionId, owner, call, known)
       if (!row) return undefined
@@ -193,13 +193,13 @@ export class SessionRepository implements SessionStore {
         const session = await this.#resolver.currentState(row, expiryNowMs, call)
         return session && { session }
       }
-      if (this.#rules.ttlMs === 0) return currentState()
+      if (this.#settings.ttlMs === 0) return currentState()
       const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
-      const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#rules)
+      const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#settings)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
       if (!resolved) return undefined
-      const decision = decideKeepAlive(resolved.tracked, nowMs, expiryNowMs, this.#rules)
-      const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
+      const decision = decideKeepAlive(resolved.tracked, nowMs, expiryNowMs, this.#settings)
+      const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#settings) : undefined
       if (decision.kind !== 'alive' || expiryMs === undefined) {
         const mayBeStale = this.#tables.usesLocalQuorum && !resolved.didChange
         return mayBeStale ? currentState() : { session: decision.session }
@@ -225,12 +225,12 @@ export class SessionRepository implements SessionStore {
     known?: Session,
   ): Promise<MoveResult | undefined> {
     return this.#runCall('moving the session', deadline, async (call) => {
-      this.#rulesWatcher?.throwIfChanged()
+      this.#settingsWatcher?.throwIfChanged()
       const row = await this.#resolver.findRow(sessionId, undefined, call, known)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const move = async (tracked: TrackedSession) => {
-        const { kind, session } = decideMove(tracked, command, expiryNowMs, this.#rules)
+        const { kind, session } = decideMove(tracked, command, expiryNowMs, this.#settings)
         // Finish writing the previous move's derived rows first. The session stores only its last move, so
         // those rows could not be rebuilt after another move.
         if (kind === 'move' && tracked.session.lastMove) await this.#derived.ensure(tracked.session, call)
@@ -331,7 +331,7 @@ export class SessionRepository implements SessionStore {
 
   check(deadline: Deadline): Promise<void> {
     return this.#runCall('checking Cassandra', deadline, async (call) => {
-      this.#rulesWatcher?.throwIfChanged()
+      this.#settingsWatcher?.throwIfChanged()
       await call.read(() => this.#tables.readSlot(READINESS_USER_ID, 'serial'))
     })
   }

@@ -1,6 +1,6 @@
 import { expireIfDue } from '../../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../../sessions/ports.ts'
-import type { Session, SessionRules } from '../../../sessions/session.ts'
+import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import { boundedMap, type Call } from '../connection/call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import type { KeepAlives } from './keep-alives.ts'
@@ -23,7 +23,7 @@ type FoundRow = PublicRow & { readonly earlier?: EarlierRead | undefined }
 
 interface SessionResolverDeps {
   readonly tables: TablePort
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   readonly keepAlives: KeepAlives
   readonly authority: UserAuthority
   readonly derived: DerivedRows
@@ -142,7 +142,7 @@ export class SessionResolver {
 
   /** Returns a page of the user's sessions. With a status filter, a short page is not necessarily the last. */
   async listByUser(query: UserSessionsQuery, expiryNowMs: number, call: Call): Promise<SessionPage> {
-    const { tables, keepAlives, rules } = this.#deps
+    const { tables, keepAlives, sessionSettings } = this.#deps
     const { userId, status, limit, after } = query
     const listedPositions = await call.read(() => tables.readUserPage(userId, limit + 1, after))
     const positions = listedPositions.slice(0, limit)
@@ -150,7 +150,7 @@ export class SessionResolver {
     const loadedSessions = await this.#loadSessions(userId, positions, call)
     const trackedSessions = await keepAlives.lastSeenAll(loadedSessions, expiryNowMs, call)
     const resolved = await boundedMap(trackedSessions, EXPIRY_CONCURRENCY, async (tracked) => {
-      if (!expireIfDue(tracked, expiryNowMs, rules)) return tracked.session
+      if (!expireIfDue(tracked, expiryNowMs, sessionSettings)) return tracked.session
       return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? []
     })
     const sessions = resolved.flat().filter((session) => status === undefined || session.status === status)
@@ -223,6 +223,6 @@ export class SessionResolver {
   }
 
   #expireAt(expiryNowMs: number): NextState {
-    return (tracked) => expireIfDue(tracked, expiryNowMs, this.#deps.rules)
+    return (tracked) => expireIfDue(tracked, expiryNowMs, this.#deps.sessionSettings)
   }
 }

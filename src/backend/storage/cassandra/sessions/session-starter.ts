@@ -3,7 +3,7 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import { decideStart, type StartCommand } from '../../../sessions/decide.ts'
 import { ActiveSessionExistsError, SessionIdTakenError } from '../../../sessions/errors.ts'
 import type { StartResult } from '../../../sessions/ports.ts'
-import type { SessionRules } from '../../../sessions/session.ts'
+import type { SessionSettings } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import type { DerivedRows } from './derived-rows.ts'
 import type { SessionDeleter } from '../deletion/session-deleter.ts'
@@ -15,7 +15,7 @@ import type { UserQueue } from '../../user-queue.ts'
 
 interface SessionStarterDeps {
   readonly tables: TablePort
-  readonly rules: SessionRules
+  readonly sessionSettings: SessionSettings
   readonly runtime: Runtime
   readonly authority: UserAuthority
   readonly derived: DerivedRows
@@ -34,7 +34,7 @@ export class SessionStarter {
 
   async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
     const isKnown = command.idFrom === 'elsewhere' && (await this.#sessionExists(command, call))
-    return this.#deps.rules.policy === 'allow' && !command.mayRepeat && !isKnown
+    return this.#deps.sessionSettings.policy === 'allow' && !command.mayRepeat && !isKnown
       ? this.#insertUnconditionally(command, expiryNowMs, call)
       : this.#startConditionally(command, expiryNowMs, call)
   }
@@ -77,7 +77,7 @@ export class SessionStarter {
       { requested: undefined, active: undefined },
       command,
       expiryNowMs,
-      this.#deps.rules,
+      this.#deps.sessionSettings,
     )
     assert(decision.kind === 'create', 'a start without a conflict must create a session')
     const { session } = decision

@@ -13,7 +13,7 @@ import {
   type ActiveSession,
   type EndedSession,
   type Session,
-  type SessionRules,
+  type SessionSettings,
 } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import type { KeepAlives } from './keep-alives.ts'
@@ -94,20 +94,20 @@ const NO_SESSIONS: StartSnapshot = { requested: undefined, active: undefined, sl
  * partition, so the change takes effect at most once, even under contention.
  *
  * If a batch is rejected or its outcome is unknown, this class rereads the state at SERIAL consistency and reapplies
- * the session rules. Each row stores the ID of the operation that wrote it. That ID shows whether the earlier batch was
+ * the session policy. Each row stores the ID of the operation that wrote it. That ID shows whether the earlier batch was
  * applied.
  */
 export class UserAuthority {
   readonly #tables: TablePort
-  readonly #rules: SessionRules
+  readonly #settings: SessionSettings
   readonly #runtime: Runtime
   readonly #keepAlives: KeepAlives
   readonly #predictor = new SlotPredictor()
 
-  constructor(tables: TablePort, keepAlives: KeepAlives, rules: SessionRules, runtime: Runtime) {
+  constructor(tables: TablePort, keepAlives: KeepAlives, settings: SessionSettings, runtime: Runtime) {
     this.#tables = tables
     this.#keepAlives = keepAlives
-    this.#rules = rules
+    this.#settings = settings
     this.#runtime = runtime
   }
 
@@ -153,7 +153,7 @@ export class UserAuthority {
    */
   #slotChange({ status, sessionId }: Session, slot: Slot | undefined, isSerialRead: boolean): SlotChange {
     if (status === 'active') return { kind: 'keep' }
-    const mayKeep = isSerialRead || this.#rules.policy === 'allow'
+    const mayKeep = isSerialRead || this.#settings.policy === 'allow'
     return mayKeep && slot?.activeSessionId !== sessionId ? { kind: 'keep' } : { kind: 'free' }
   }
 
@@ -199,7 +199,7 @@ export class UserAuthority {
     return call.read(() => this.#tables.readUserSessions(userId, [sessionId], level))
   }
 
-  /** Creates a session, unless the session rules reject the request or return an existing session. */
+  /** Creates a session, unless the session policy rejects the request or returns an existing session. */
   async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartChanges> {
     const operation = this.#runtime.newId()
     const maybeEndedIds = new Set<string>()
@@ -209,7 +209,7 @@ export class UserAuthority {
       if (requested?.startedBy === operation)
         return await this.#recoverStart(requested, operation, maybeEndedIds, call)
       const startState = await this.#withKeepAlives(snapshot, expiryNowMs, call)
-      const decision = decideStart(startState, command, expiryNowMs, this.#rules)
+      const decision = decideStart(startState, command, expiryNowMs, this.#settings)
       const { kind, session } = decision
       if (kind === 'reject') throw new ActiveSessionExistsError(session)
       if (kind === 'repeat' || kind === 'resume') {
@@ -372,7 +372,7 @@ export class UserAuthority {
 
   /** Whether the policy limits each user to one active session. The user's slot enforces that limit. */
   get #usesSlot(): boolean {
-    return this.#rules.policy !== 'allow'
+    return this.#settings.policy !== 'allow'
   }
 }
 

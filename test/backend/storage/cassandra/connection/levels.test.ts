@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { DEFAULT_RULES } from '../../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../../src/backend/sessions/session.ts'
 import {
   checkSerialLevel,
   replicaDataCenters,
@@ -15,7 +15,7 @@ const options: CassandraOptions = {
   keyspace: 'game_backend',
   consistency: 'QUORUM',
   serialConsistency: 'LOCAL_SERIAL',
-  rules: DEFAULT_RULES,
+  sessionSettings: DEFAULT_SESSION_SETTINGS,
 }
 
 describe('consistency levels', () => {

@@ -4,11 +4,11 @@ import {
   EMPTY_SLOT,
   INSERT_TIMESTAMP_US,
 } from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { START_MS, createRepository, rulesOf } from '../sessions/repository-fixture.ts'
+import { START_MS, createRepository, settingsOf } from '../sessions/repository-fixture.ts'
 
 describe('the reject policy', () => {
   it('[CAS-20] does not report a start request as conflicting with itself after a lost response', async () => {
-    const { tables, start } = createRepository({ rules: rulesOf({ policy: 'reject' }) })
+    const { tables, start } = createRepository({ sessionSettings: settingsOf({ policy: 'reject' }) })
     tables.faults.push('applied-but-unknown')
     expect((await start('s1')).value).toMatchObject({ outcome: 'created', session: { sessionId: 's1' } })
     expect((await start('s2')).error).toBeInstanceOf(ActiveSessionExistsError)
@@ -17,7 +17,7 @@ describe('the reject policy', () => {
 })
 
 describe('the replace policy', () => {
-  const replacing = () => createRepository({ rules: rulesOf({ policy: 'replace' }) })
+  const replacing = () => createRepository({ sessionSettings: settingsOf({ policy: 'replace' }) })
 
   it('[SES-23] ends the old session and creates the new one in one conditional write', async () => {
     const { tables, start } = replacing()
@@ -64,7 +64,7 @@ describe('the replace policy', () => {
 })
 
 describe('the allow policy', () => {
-  const allowing = () => createRepository({ rules: rulesOf({ policy: 'allow' }) })
+  const allowing = () => createRepository({ sessionSettings: settingsOf({ policy: 'allow' }) })
 
   it('writes each table once for a new session, without reads or conditional writes', async () => {
     const { tables, runtime, start } = allowing()

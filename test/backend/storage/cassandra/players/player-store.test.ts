@@ -21,7 +21,7 @@ function openPlayers(execute: Execute) {
   const levels = consistencyLevels({
     contactPoints: [],
     keyspace: 'ks',
-    rules: { policy: 'resume', ttlMs: 0 },
+    sessionSettings: { policy: 'resume', ttlMs: 0 },
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
   })

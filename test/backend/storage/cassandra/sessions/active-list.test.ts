@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { withDeadline } from '../../../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../../../support/manual-runtime.ts'
 import { memorySessionStore, MemoryTables } from '../../../../support/memory-session-store.ts'
-import { createRepository, rulesOf } from './repository-fixture.ts'
+import { createRepository, settingsOf } from './repository-fixture.ts'
 
 const HOUR_MS = 3_600_000
 const TTL_MS = 60_000
@@ -10,7 +10,7 @@ const TTL_MS = 60_000
 describe('the hour index', () => {
   const swept = async (hoursAgo: number) => {
     const { tables, runtime, runToCompletion, repository } = createRepository({
-      rules: rulesOf({ ttlMs: TTL_MS }),
+      sessionSettings: settingsOf({ ttlMs: TTL_MS }),
     })
     const nowMs = runtime.wallNowMs()
     const hour = Math.floor(nowMs / HOUR_MS) - hoursAgo

@@ -7,7 +7,7 @@ import { consistencyLevels } from '../../../../../src/backend/storage/cassandra/
 const LEVELS = consistencyLevels({
   contactPoints: [],
   keyspace: 'ks',
-  rules: { policy: 'resume', ttlMs: 0 },
+  sessionSettings: { policy: 'resume', ttlMs: 0 },
   consistency: 'QUORUM',
   serialConsistency: 'SERIAL',
 })

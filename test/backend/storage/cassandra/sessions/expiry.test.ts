@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { START_MS, DEADLINE_MS, createRepository, rulesOf } from './repository-fixture.ts'
+import { START_MS, DEADLINE_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
 const END_MS = START_MS + TTL_MS
 
-const expiring = () => createRepository({ rules: rulesOf({ ttlMs: TTL_MS }) })
+const expiring = () => createRepository({ sessionSettings: settingsOf({ ttlMs: TTL_MS }) })
 
 describe('session expiry', () => {
   it('[SES-25] ends an expired session on the first read, and reports the expiry once', async () => {
@@ -20,8 +20,8 @@ describe('session expiry', () => {
   })
 
   it('[CAS-31] does not read keep-alives before the TTL has passed, or if expiry is disabled', async () => {
-    for (const rules of [rulesOf({ ttlMs: TTL_MS }), rulesOf({})]) {
-      const { tables, start, find, keepAlive } = createRepository({ rules })
+    for (const sessionSettings of [settingsOf({ ttlMs: TTL_MS }), settingsOf({})]) {
+      const { tables, start, find, keepAlive } = createRepository({ sessionSettings })
       await start('s1')
       await keepAlive('s1', START_MS + 1)
       await find('s1', END_MS - 1)
@@ -71,7 +71,7 @@ describe('session expiry', () => {
     await start('s1')
     const withClockDoubt = { ...runtime, clockUncertaintyMs: () => 3_600_000 }
     const { repository } = createRepository(
-      { rules: rulesOf({ ttlMs: TTL_MS }), runtime: withClockDoubt },
+      { sessionSettings: settingsOf({ ttlMs: TTL_MS }), runtime: withClockDoubt },
       tables,
     )
     const find = (nowMs: number) => repository.find('s1', nowMs, runtime.deadline(DEADLINE_MS))
@@ -99,7 +99,10 @@ describe('a keep-alive', () => {
   it('[CAS-31] keeps the session active if it arrives just in time, even if an expiry check has already read the keep-alives', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
-    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository(
+      { sessionSettings: settingsOf({ ttlMs: TTL_MS }), runtime },
+      tables,
+    ).repository
     let kept: Promise<unknown> | undefined
     // A keep-alive is acknowledged after the expiry has read the keep-alives, but before it writes.
     tables.afterKeepAlives = () => {
@@ -113,7 +116,10 @@ describe('a keep-alive', () => {
   it('[CAS-31] does not rely on an earlier keep-alive whose server may have crashed before marking the session', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
-    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository(
+      { sessionSettings: settingsOf({ ttlMs: TTL_MS }), runtime },
+      tables,
+    ).repository
     let kept: Promise<unknown> | undefined
     // After the expiry has read the keep-alives, one is written by a server that dies before marking it. A second
     // keep-alive is then acknowledged.
@@ -133,7 +139,10 @@ describe('a keep-alive', () => {
   it('[SES-27] returns the ended session if it loses a race with an expiry', async () => {
     const { tables, runtime, start, find, keepAlive } = expiring()
     await start('s1')
-    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository(
+      { sessionSettings: settingsOf({ ttlMs: TTL_MS }), runtime },
+      tables,
+    ).repository
     const markKept = tables.markKept.bind(tables)
     tables.markKept = async (row, by) => {
       tables.markKept = markKept

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { createRepository, DEADLINE_MS, rulesOf, START_MS } from './repository-fixture.ts'
+import { createRepository, DEADLINE_MS, settingsOf, START_MS } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
 /** By now, only its keep-alives prevent the session from expiring. */
@@ -7,12 +7,12 @@ const NOW_MS = START_MS + TTL_MS + 1_000
 
 /** Returns a server that has looked up a session, and the server that has kept the session alive until now. */
 async function createServers() {
-  const rules = rulesOf({ ttlMs: TTL_MS })
-  const previous = createRepository({ rules })
+  const sessionSettings = settingsOf({ ttlMs: TTL_MS })
+  const previous = createRepository({ sessionSettings })
   await previous.start('s1')
   await previous.keepAlive('s1', START_MS + 30_000)
   const { tables, runtime } = previous
-  const { repository } = createRepository({ rules, runtime }, tables)
+  const { repository } = createRepository({ sessionSettings, runtime }, tables)
   const deadline = () => runtime.deadline(DEADLINE_MS)
   const known = await repository.find('s1', NOW_MS, deadline())
   tables.statements.length = 0

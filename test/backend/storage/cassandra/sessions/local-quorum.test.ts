@@ -1,15 +1,15 @@
 import { describe, expect, it } from '@jest/globals'
 import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
-import type { SessionRules } from '../../../../../src/backend/sessions/session.ts'
+import type { SessionSettings } from '../../../../../src/backend/sessions/session.ts'
 import { SimDatabase } from '../../../../simulation/fleet/database/sim-database.ts'
 import { FaultyTables } from './faulty-tables.ts'
-import { createRepository, rulesOf, START_MS } from './repository-fixture.ts'
+import { createRepository, settingsOf, START_MS } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
 
-function localQuorumServer(rules: Partial<SessionRules> = {}) {
+function localQuorumServer(sessionSettings: Partial<SessionSettings> = {}) {
   const tables = new FaultyTables(new SimDatabase(), 'LOCAL_QUORUM')
-  return createRepository({ rules: rulesOf({ ttlMs: TTL_MS, ...rules }) }, tables)
+  return createRepository({ sessionSettings: settingsOf({ ttlMs: TTL_MS, ...sessionSettings }) }, tables)
 }
 
 /** Returns the statements of `operation` that wait for another site. */

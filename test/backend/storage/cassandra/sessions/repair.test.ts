@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { bucketFor } from '../../../../../src/backend/storage/cassandra/sessions/active-list.ts'
-import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
+import { START_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 const SWEEP = { pageSize: 10, concurrency: 2, pauseMs: 100, passIntervalMs: 1_000 }
 const TWO_PASSES_MS = 5_000
@@ -18,7 +18,7 @@ describe('the repair sweep', () => {
   it('[CAS-12] ends expired sessions', async () => {
     const { tables, start, repository, advance, events } = createRepository({
       sweep: SWEEP,
-      rules: rulesOf({ ttlMs: 60_000 }),
+      sessionSettings: settingsOf({ ttlMs: 60_000 }),
     })
     await start('s1')
     repository.run()
@@ -55,12 +55,12 @@ describe('the repair sweep', () => {
 })
 
 describe('after two servers run the same start request', () => {
-  const rules = rulesOf({ policy: 'allow' })
+  const sessionSettings = settingsOf({ policy: 'allow' })
   const late = { region: 'us', nowMs: START_MS + 50 }
 
   /** The second attempt commits first. The first attempt's unconditional writes then arrive with a later timestamp. */
   const afterDuplicateStart = async () => {
-    const server = createRepository({ rules })
+    const server = createRepository({ sessionSettings })
     await server.start('s1', { mayRepeat: true })
     await server.start('s1', late)
     server.tables.statements.length = 0

@@ -1,6 +1,9 @@
 import type { Deadline } from '../../../../../src/base/runtime-port.ts'
 import type { StartCommand } from '../../../../../src/backend/sessions/decide.ts'
-import { DEFAULT_RULES, type SessionRules } from '../../../../../src/backend/sessions/session.ts'
+import {
+  DEFAULT_SESSION_SETTINGS,
+  type SessionSettings,
+} from '../../../../../src/backend/sessions/session.ts'
 import type { RepositoryDeps } from '../../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { manualRuntime } from '../../../../support/manual-runtime.ts'
 import { memorySessionStore, MemoryTables } from '../../../../support/memory-session-store.ts'
@@ -69,4 +72,7 @@ export function createRepository(
   }
 }
 
-export const rulesOf = (changed: Partial<SessionRules>): SessionRules => ({ ...DEFAULT_RULES, ...changed })
+export const settingsOf = (changed: Partial<SessionSettings>): SessionSettings => ({
+  ...DEFAULT_SESSION_SETTINGS,
+  ...changed,
+})

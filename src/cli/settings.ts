@@ -3,32 +3,32 @@ import { silentLogger } from '../base/logger-port.ts'
 import { type Environment, getOrDefault, isSet } from '../platform/config/env.ts'
 import { SECRET_VARIABLES, variableGroups } from '../backend/config/variables.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
-import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
+import { describeSettings, sameSettings, type SessionSettings } from '../backend/sessions/session.ts'
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
 import { SHELL_COMMAND, shellQuote } from './terminal.ts'
 
-const RULES = {
-  name: 'rules',
+const SETTINGS = {
+  name: 'settings',
   description:
-    'Shows or changes the rules that are stored with the data, such as the session policy and TTL.',
+    'Shows or changes the settings that are stored with the data, such as the session policy and TTL.',
   flags: {
     apply: { description: 'store the values of ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
     open: { description: 'turn off authentication, so that servers can start without PLAYER_KEY' },
   },
 } satisfies Command
 
-export function rules(argv: readonly string[]): Promise<number> {
-  return runCommand(RULES, argv, ({ flags: { apply, open } }) =>
+export function settings(argv: readonly string[]): Promise<number> {
+  return runCommand(SETTINGS, argv, ({ flags: { apply, open } }) =>
     withServerConfig(async (config) => {
-      const stored = await storedRules(config, apply ? config.rules : {})
+      const stored = await storedSettings(config, apply ? config.sessionSettings : {})
       const needsToken = await useClusterValues(config, async (values) => {
         if (open) await setProtected(values, false)
         return isProtected(values)
       })
       const lines = [
-        ...reportLines(stored, config.rules, apply),
+        ...reportLines(stored, config.sessionSettings, apply),
         needsToken
           ? 'the cluster is protected: callers need a token'
           : 'the cluster is open: anyone who can reach a server can start and end sessions',
@@ -38,41 +38,44 @@ export function rules(argv: readonly string[]): Promise<number> {
   )
 }
 
-interface StoredRules {
-  readonly before: SessionRules | undefined
-  readonly now: SessionRules
+interface StoredSettings {
+  readonly before: SessionSettings | undefined
+  readonly now: SessionSettings
 }
 
-async function storedRules(config: ServerConfig, change: Partial<SessionRules>): Promise<StoredRules> {
+async function storedSettings(
+  config: ServerConfig,
+  change: Partial<SessionSettings>,
+): Promise<StoredSettings> {
   const { storage } = config
   if (storage.kind === 'embedded') {
-    const { updateFolderRules } = await import('../backend/storage/embedded/data-folder.ts')
-    return updateFolderRules(storage.dataDir, change, silentLogger)
+    const { updateFolderSettings } = await import('../backend/storage/embedded/data-folder.ts')
+    return updateFolderSettings(storage.dataDir, change, silentLogger)
   }
-  const { updateCassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
-  return updateCassandraRules(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
+  const { updateCassandraSettings } = await import('../backend/storage/cassandra/open-session-store.ts')
+  return updateCassandraSettings(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
-function reportLines({ before, now }: StoredRules, requested: SessionRules, apply: boolean): string[] {
-  const lines = [`stored rules: ${describeRules(now)}`]
-  if (apply && before && !sameRules(before, now)) {
+function reportLines({ before, now }: StoredSettings, requested: SessionSettings, apply: boolean): string[] {
+  const lines = [`stored settings: ${describeSettings(now)}`]
+  if (apply && before && !sameSettings(before, now)) {
     lines.push(
-      `previous rules: ${describeRules(before)}; servers that use them reject new sessions until you restart them with the new rules`,
+      `previous settings: ${describeSettings(before)}; servers that use them reject new sessions until you restart them with the new settings`,
     )
   }
-  if (!sameRules(now, requested)) {
+  if (!sameSettings(now, requested)) {
     lines.push(
-      `this environment has ${describeRules(requested)}; to store these rules, run this again with --apply and restart all servers with them`,
+      `this environment has ${describeSettings(requested)}; to store these settings, run this again with --apply and restart all servers with them`,
     )
   }
   return lines
 }
 
 /**
- * Builds a shell command that changes the stored rules or turns off authentication. The command omits variables that
+ * Builds a shell command that changes the stored settings or turns off authentication. The command omits variables that
  * contain secrets.
  */
-export function rulesCommand(
+export function settingsCommand(
   environment: Environment,
   config: ServerConfig,
   change: 'apply' | 'open',
@@ -84,10 +87,10 @@ export function rulesCommand(
   return [
     `STORAGE=${storage.kind}`,
     ...assignments,
-    ...(change === 'apply' ? [describeRules(config.rules)] : []),
+    ...(change === 'apply' ? [describeSettings(config.sessionSettings)] : []),
     // docker-compose.yml sets GAMEMESH_COMMAND to a command that works from the host. Running `gamemesh` inside the
     // container is impossible if the container exits at startup.
     getOrDefault(environment, 'GAMEMESH_COMMAND', shellQuote(SHELL_COMMAND)),
-    `rules --${change}`,
+    `settings --${change}`,
   ].join(' ')
 }

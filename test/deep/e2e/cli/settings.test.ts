@@ -12,51 +12,51 @@ const run = promisify(execFile)
 let folder: string
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-settings-'))
 })
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-function rules(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
-  return runGamemesh(['rules', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
+function settings(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['settings', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
     .finished
 }
 
-describe('gamemesh rules', () => {
-  it("[CAS-4] shows the stored rules and the environment's rules, and applies the environment's rules", async () => {
+describe('gamemesh settings', () => {
+  it("[CAS-4] shows the stored settings and the environment's settings, and applies the environment's settings", async () => {
     const wanted = { ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '90' }
-    const output = await rules([], wanted)
+    const output = await settings([], wanted)
     expect([output.status, output.stderr]).toEqual([0, ''])
-    expect(output.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
+    expect(output.stdout).toContain('stored settings: ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
     expect(output.stdout).toContain('run this again with --apply')
 
-    const applied = await rules(['--apply'], wanted)
+    const applied = await settings(['--apply'], wanted)
     expect(applied.status).toBe(0)
-    expect(applied.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+    expect(applied.stdout).toContain('stored settings: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
 
-    const back = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'reject' })
-    expect(back.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
-    expect(back.stdout).toContain('previous rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+    const back = await settings(['--apply'], { ACTIVE_SESSION_POLICY: 'reject' })
+    expect(back.stdout).toContain('stored settings: ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
+    expect(back.stdout).toContain('previous settings: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
   })
 
   it('[CAS-4] exits with status 2 for an invalid configuration, and reports a store that it cannot open', async () => {
-    const wrong = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'maybe' })
+    const wrong = await settings(['--apply'], { ACTIVE_SESSION_POLICY: 'maybe' })
     expect([wrong.status, wrong.stdout]).toEqual([2, ''])
     expect(wrong.stderr).toContain('ACTIVE_SESSION_POLICY: "maybe"')
-    const unusable = await rules([], { DATA_DIR: '/dev/null' })
+    const unusable = await settings([], { DATA_DIR: '/dev/null' })
     expect(unusable.status).toBe(1)
     expect(unusable.stderr).toContain('cannot write to the data folder /dev/null')
   })
 
-  it('[CAS-4] appears as a ready-to-paste command in the error of a server whose rules differ from the stored rules', async () => {
+  it('[CAS-4] appears as a ready-to-paste command in the error of a server whose settings differ from the stored settings', async () => {
     const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, "ann's data"), PORT: '0' }
-    await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })
+    await settings(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })
     const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '60' }
     const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
     expect(rejected).toMatchObject({ status: 1, stdout: '' })
     const [, command = ''] = / run: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
-    expect(stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
+    expect(stdout).toContain('stored settings: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
     const server = runGamemesh(['serve'], { folder, environment: wanted })
     await eventually('it serves', () => server.written().stdout.includes('"serving"') || undefined)
     server.signal('SIGTERM')
@@ -70,9 +70,9 @@ describe('gamemesh rules', () => {
     await eventually('it serves', () => first.written().stdout.includes('"serving"') || undefined)
     first.signal('SIGTERM')
     await first.finished
-    expect((await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })).stdout).toContain(
-      'is protected',
-    )
+    expect(
+      (await settings(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })).stdout,
+    ).toContain('is protected')
     const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'reject' }
     const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
     expect(rejected.status).toBe(1)
