@@ -24,8 +24,10 @@ export function isSetUp() {
   return !existsSync(lockfile) || (isInstalled() && isBuilt())
 }
 
+/** The pinned Node is missing if npm has omitted or pruned the development dependencies. */
 export function isInstalled() {
-  return existsSync(installedLockfile) && readFileSync(installedLockfile).equals(readFileSync(lockfile))
+  if (!existsSync(pinnedNode) || !existsSync(installedLockfile)) return false
+  return readFileSync(installedLockfile).equals(readFileSync(lockfile))
 }
 
 /**
@@ -35,8 +37,9 @@ export function isInstalled() {
 export function isBuilt() {
   if (!existsSync(buildStamp)) return false
   const builtAtMs = statSync(buildStamp).mtimeMs
-  const inputs = sources.flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
-  const paths = inputs.map((entry) => join(entry.parentPath, entry.name))
+  const paths = sources.flatMap((folder) =>
+    readdirSync(folder, { recursive: true }).map((path) => join(folder, path)),
+  )
   const configurations = ['tsconfig.json', 'tsconfig.build.json'].map((name) => join(root, name))
   const modifiedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
   return [...sources, ...paths, ...configurations].every((path) => modifiedAtMs(path) < builtAtMs)

@@ -2,7 +2,16 @@
 // server that runs from `dist` uses 30 MB less memory than a server that strips types at startup. This script must run
 // on Node 20, because it is what installs the pinned Node.
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import {
   buildStamp,
@@ -49,24 +58,35 @@ function sleep(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 }
 
-function npmCommand() {
-  const script = process.env.npm_execpath
-  if (script?.endsWith('.js')) return { file: process.execPath, leadingArgs: [script] }
-  return { file: process.platform === 'win32' ? 'npm.cmd' : 'npm', leadingArgs: [] }
+/** Uses a shell, because npm is a batch file on Windows. */
+function runNpm(command) {
+  const result = spawnSync(`npm ${command} --no-audit --no-fund --loglevel=error`, {
+    cwd: root,
+    stdio: ['ignore', 'inherit', 'inherit'],
+    shell: true,
+  })
+  if (result.error) throw result.error
+  return result.status === 0
+}
+
+function installPackages() {
+  // `npm ci` deletes node_modules, but Windows cannot delete the pinned Node while it runs this script.
+  const isNodeLocked = process.platform === 'win32' && existsSync(pinnedNode)
+  const command = isNodeLocked ? 'install --no-save' : 'ci'
+  // The build needs these packages even if NODE_ENV=production or npm's `omit` setting excludes them.
+  return runNpm(`${command} --include=dev --include=optional`)
+}
+
+/** The `node` package downloads its binary in an install script. If npm ignores scripts, this runs only that one. */
+function installPinnedNode() {
+  if (!existsSync(pinnedNode)) runNpm('rebuild node --ignore-scripts=false')
+  return existsSync(pinnedNode)
 }
 
 function install() {
   process.stderr.write('gamemesh: installing dependencies (once)\n')
-  const { file, leadingArgs } = npmCommand()
-  const flags = ['ci', '--no-audit', '--no-fund', '--loglevel=error']
-  const result = spawnSync(file, [...leadingArgs, ...flags], {
-    cwd: root,
-    stdio: ['ignore', 'inherit', 'inherit'],
-    shell: file.endsWith('.cmd'),
-  })
-  if (result.error) throw result.error
-  if (result.status !== 0) {
-    process.stderr.write('gamemesh: "npm ci" failed; see its message above, then run "npm run setup" again\n')
+  if (!installPackages() || !installPinnedNode()) {
+    process.stderr.write('gamemesh: the installation failed; see above, then run "npm run setup" again\n')
     process.exitCode = 1
     return false
   }

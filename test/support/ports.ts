@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer, type ListenOptions } from 'node:net'
 
@@ -25,31 +26,28 @@ export async function freePorts(count: number, hosts: readonly string[] = ['127.
   throw new Error(`found no ${count} neighbouring ports that are free on ${hosts.join(', ')}`)
 }
 
-/**
- * Reserves a port with a Linux abstract socket, which is released when the process exits. Other systems have no
- * reservation.
- */
+/** Reserves a TCP port by binding the UDP port with the same number, which is released when the process exits. */
 async function reserve(port: number): Promise<(() => void) | undefined> {
-  if (process.platform !== 'linux') return () => {}
-  const server = createServer().unref()
-  return (await listens(server, { path: `\0gamemesh-test-port-${port}` })) ? () => server.close() : undefined
-}
-
-async function canListen(address: ListenOptions): Promise<boolean> {
-  const server = createServer()
+  const socket = createSocket('udp4').unref()
   try {
-    return await listens(server, address)
-  } finally {
-    server.close()
+    const listening = once(socket, 'listening')
+    socket.bind(port, '127.0.0.1')
+    await listening
+    return () => socket.close()
+  } catch {
+    socket.close()
+    return undefined
   }
 }
 
-async function listens(server: ReturnType<typeof createServer>, address: ListenOptions): Promise<boolean> {
+export async function canListen(address: ListenOptions): Promise<boolean> {
+  const server = createServer()
   try {
-    server.listen(address)
-    await once(server, 'listening')
+    await once(server.listen(address), 'listening')
     return true
   } catch {
     return false
+  } finally {
+    server.close()
   }
 }

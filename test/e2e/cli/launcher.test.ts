@@ -13,9 +13,13 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { itNeeding } from '../../support/needs.ts'
+import { placeNode } from './place-node.ts'
 
 const LAUNCHER = fileURLToPath(new URL('../../../bin/gamemesh.js', import.meta.url))
 const SCRIPTS = fileURLToPath(new URL('../../../scripts', import.meta.url))
+
+const itWithShell = itNeeding('a POSIX shell')
 
 let root: string
 
@@ -98,8 +102,8 @@ describe('bin/gamemesh.js', () => {
   it('[CLI-10] runs setup, and then runs the build output', async () => {
     put('src/cli/main.ts', 'console.log("sources")')
     const build = `import { mkdirSync, writeFileSync } from 'node:fs'
-      mkdirSync('${root}/dist/cli', { recursive: true })
-      writeFileSync('${root}/dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2))')`
+      mkdirSync(new URL('../dist/cli', import.meta.url), { recursive: true })
+      writeFileSync(new URL('../dist/cli/main.js', import.meta.url), 'console.log("dist", ...process.argv.slice(2))')`
     put('scripts/setup.js', build)
     expect(await launch({ args: ['up', '--port', '1'] })).toEqual({
       status: 0,
@@ -119,6 +123,7 @@ describe('bin/gamemesh.js', () => {
 
   it('[CLI-10] skips setup until a source file changes', async () => {
     put('node_modules/.gamemesh-lock.json', '{}')
+    placeNode(join(root, 'node_modules/node'))
     for (const file of ['tsconfig.json', 'tsconfig.build.json']) put(file, '{}')
     const source = put('src/cli/main.ts', '')
     put('web/page.tsx', '')
@@ -128,7 +133,7 @@ describe('bin/gamemesh.js', () => {
     const builtMark = put('dist/.built', '')
     utimesSync(builtMark, inAnHour, inAnHour)
     // Emacs creates a dangling symlink like this for a file with unsaved changes.
-    symlinkSync('/nowhere', join(root, 'src/cli/.#main.ts'))
+    symlinkSync('/nowhere', join(root, 'src/cli/.#main.ts'), 'junction')
     expect(await launch()).toEqual({ status: 0, output: 'dist\n' })
     utimesSync(source, inTwoHours, inTwoHours)
     expect(await launch()).toEqual({ status: 0, output: 'set up, dist\n' })
@@ -142,21 +147,23 @@ describe('bin/gamemesh.js', () => {
     expect(await launch()).toEqual({ status: 3, output: '' })
   })
 
-  it.each([false, true])('[CLI-10] switches to the pinned Node (old Node: %s)', async (oldNode) => {
-    pinNode()
-    put('dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2)); process.exitCode = 2')
-    const launched = await launch({ args: ['serve', 'a b'], oldNode })
-    expect(launched).toEqual({ status: 2, output: 'set up, pinned, dist serve a b\n' })
-  })
+  for (const oldNode of [false, true]) {
+    itWithShell(`[CLI-10] switches to the pinned Node (old Node: ${oldNode})`, async () => {
+      pinNode()
+      put('dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2)); process.exitCode = 2')
+      const launched = await launch({ args: ['serve', 'a b'], oldNode })
+      expect(launched).toEqual({ status: 2, output: 'set up, pinned, dist serve a b\n' })
+    })
 
-  it.each([false, true])('[CLI-10] forwards signals to the command (old Node: %s)', async (oldNode) => {
-    pinNode()
-    put('dist/cli/main.js', WAITS)
-    const launched = await launch({ oldNode, whenWaiting: (launcher) => launcher.kill('SIGTERM') })
-    expect(launched).toEqual({ status: 7, output: 'set up, pinned, waiting\nSIGTERM\n' })
-  })
+    itWithShell(`[CLI-10] forwards signals to the command (old Node: ${oldNode})`, async () => {
+      pinNode()
+      put('dist/cli/main.js', WAITS)
+      const launched = await launch({ oldNode, whenWaiting: (launcher) => launcher.kill('SIGTERM') })
+      expect(launched).toEqual({ status: 7, output: 'set up, pinned, waiting\nSIGTERM\n' })
+    })
+  }
 
-  it('[CLI-10] disconnects from the command when the launcher is killed', async () => {
+  itWithShell('[CLI-10] disconnects from the command when the launcher is killed', async () => {
     pinNode()
     put('dist/cli/main.js', WAITS)
     const { output } = await launch({ oldNode: true, whenWaiting: (launcher) => launcher.kill('SIGKILL') })

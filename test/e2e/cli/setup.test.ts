@@ -1,10 +1,13 @@
-import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { placeNode } from './place-node.ts'
 
 const SCRIPTS = join(import.meta.dirname, '../../../scripts')
+const PLACE_NODE = new URL('place-node.ts', import.meta.url).href
+const INSTALL_TIMEOUT_MS = 120_000
 
 let root: string
 
@@ -25,14 +28,14 @@ beforeEach(() => {
   for (const tool of ['node_modules/typescript/bin/tsc', 'scripts/build-web.js']) put(tool)
   for (const script of ['setup.js', 'setup-state.js'])
     copyFileSync(join(SCRIPTS, script), join(root, 'scripts', script))
-  mkdirSync(join(root, 'node_modules/node/bin'), { recursive: true })
-  symlinkSync(process.execPath, join(root, 'node_modules/node/bin/node'))
+  placeNode(join(root, 'node_modules/node'))
 })
 
 afterEach(() => rmSync(root, { recursive: true }))
 
-function setUp(timeout: number) {
-  return spawnSync(process.execPath, [join(root, 'scripts/setup.js')], { timeout, encoding: 'utf8' })
+function setUp(timeout: number, variables: Record<string, string> = {}) {
+  const env = { ...process.env, ...variables }
+  return spawnSync(process.execPath, [join(root, 'scripts/setup.js')], { timeout, env, encoding: 'utf8' })
 }
 
 it('[CLI-10] setup takes over the lock of a killed setup process', () => {
@@ -47,4 +50,54 @@ it('[CLI-10] setup waits for a concurrent setup process', () => {
   put('.setup-running/pid', String(process.pid))
   expect(setUp(1_500)).toMatchObject({ status: null, signal: 'SIGTERM' })
   expect(existsSync(join(root, 'dist/.built'))).toBe(false)
+})
+
+it('[CLI-10] setup runs on early versions of Node 20, whose directory entries have no parentPath', () => {
+  for (const file of ['examples/cards/game.ts', 'examples/tic-tac-toe/game.ts', 'dist/.built']) put(file)
+  const earlyNode = `import { Dirent } from 'node:fs'
+    Object.defineProperty(Dirent.prototype, 'parentPath', { set() {} })`
+  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(earlyNode)}"`
+
+  expect(setUp(20_000, { NODE_OPTIONS })).toMatchObject({ status: 0, stderr: '' })
+})
+
+describe('a checkout without its build tools', () => {
+  /** Declares the tools as local packages, so that the real npm can install them offline. */
+  beforeEach(() => {
+    rmSync(join(root, 'node_modules'), { recursive: true })
+    put('tools/node/package.json', '{"version":"1.0.0","scripts":{"preinstall":"node install.mjs"}}')
+    put('tools/node/install.mjs', `import { placeNode } from ${JSON.stringify(PLACE_NODE)}; placeNode('.')`)
+    put('tools/typescript/package.json', '{"version":"1.0.0"}')
+    put('tools/typescript/bin/tsc')
+
+    const dependencies = {
+      devDependencies: { node: 'file:tools/node' },
+      // The real compiler's native binary is an optional dependency.
+      optionalDependencies: { typescript: 'file:tools/typescript' },
+    }
+    const packages = {
+      '': dependencies,
+      'node_modules/node': { resolved: 'tools/node', link: true },
+      'node_modules/typescript': { resolved: 'tools/typescript', link: true },
+      'tools/node': { version: '1.0.0', dev: true, hasInstallScript: true },
+      'tools/typescript': { version: '1.0.0', optional: true },
+    }
+    const allowScripts = { 'file:tools/node': true }
+    put('package.json', JSON.stringify({ type: 'module', ...dependencies, allowScripts }))
+    put('package-lock.json', JSON.stringify({ lockfileVersion: 3, packages }))
+  })
+
+  it('[CLI-10] is set up with NODE_ENV=production, even if an earlier setup recorded success', () => {
+    copyFileSync(join(root, 'package-lock.json'), put('node_modules/.gamemesh-lock.json'))
+
+    expect(setUp(INSTALL_TIMEOUT_MS, { NODE_ENV: 'production' })).toMatchObject({ status: 0 })
+    expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  })
+
+  it('[CLI-10] is set up if npm is configured to omit dependencies and ignore scripts', () => {
+    put('.npmrc', 'omit[]=dev\nomit[]=optional\nignore-scripts=true\n')
+
+    expect(setUp(INSTALL_TIMEOUT_MS)).toMatchObject({ status: 0 })
+    expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  })
 })

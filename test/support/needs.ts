@@ -1,0 +1,44 @@
+import { it } from '@jest/globals'
+import { execFileSync } from 'node:child_process'
+import { canListen } from './ports.ts'
+
+const PROBE_TIMEOUT_MS = 30_000
+
+const isLinux = process.platform === 'linux'
+const isPosix = process.platform !== 'win32'
+const hasLoopbackRange = await canListen({ host: '127.0.0.2', port: 0 })
+
+/** What some tests need and some machines lack, each with a check of this machine. */
+const NEEDS = {
+  Linux: () => isLinux,
+  'POSIX signals': () => isPosix,
+  'POSIX file modes': () => isPosix,
+  'a POSIX shell': () => isPosix,
+  'loopback addresses besides 127.0.0.1': () => hasLoopbackRange,
+  'permission to mount': () => succeeds('unshare', '--mount', 'true'),
+  curl: () => succeeds('curl', '--version'),
+  strace: () => succeeds('strace', '-f', '-o', '/dev/null', 'true'),
+}
+
+type DefineTest = (title: string, test: () => void | Promise<void>) => void
+
+/**
+ * Returns an `it` that skips its test if this machine lacks a need, and adds the reason to the title. CI on Linux must
+ * run every test, so the test runs and fails there instead.
+ */
+export function itNeeding(...needs: (keyof typeof NEEDS)[]): DefineTest {
+  if (isLinux && process.env['CI']) return it
+
+  const missing = needs.filter((need) => !NEEDS[need]())
+  if (missing.length === 0) return it
+  return (title, test) => it.skip(`${title} (skipped: needs ${missing.join(' and ')})`, test)
+}
+
+function succeeds(program: string, ...args: string[]): boolean {
+  try {
+    execFileSync(program, args, { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS })
+    return true
+  } catch {
+    return false
+  }
+}
