@@ -33,8 +33,8 @@ function serverManifest(): Manifest {
 }
 
 function sdkManifest(name: string): Manifest {
-  const { version, license, engines } = rootManifest
-  return { ...readJson(`packages/${name}/package.json`), version, license, engines, files: [DIST] }
+  const { version, license } = rootManifest
+  return { ...readJson(`packages/${name}/package.json`), version, license, files: [DIST] }
 }
 
 /** Returns the path of the tarball. */
@@ -92,7 +92,8 @@ try {
       ...rootManifest.files.filter((file: string) => file !== DIST),
       WEB_DIST,
     ]),
-    pack('mesh', sdkManifest('mesh')),
+    pack('mesh', { ...sdkManifest('mesh'), engines: rootManifest.engines }),
+    // The client has no `engines`, because a browser game can be built with any version of Node.
     pack('client', sdkManifest('client')),
   ]
   for (const tarball of tarballs) {

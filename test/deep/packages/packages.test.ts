@@ -64,7 +64,8 @@ it.each(NAMES)('[PACK-1] %s contains built modules and types, but no sources or 
   expect(files).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'package.json']))
   expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|\.test\./.test(path))).toEqual([])
   const manifest = JSON.parse(readFileSync(join(installed(name), 'package.json'), 'utf8'))
-  expect(manifest).toMatchObject({ name, version, license, engines, sideEffects: false })
+  expect(manifest).toMatchObject({ name, version, license, sideEffects: false })
+  expect(manifest.engines).toEqual(name === '@gamemesh/client' ? undefined : engines)
 })
 
 it.each(NAMES)('[SIM-13] %s contains no planted bugs', (name) => {
