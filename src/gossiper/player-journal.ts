@@ -2,6 +2,7 @@ import { type FileHandle, open, readFile, rename } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { isError } from '../base/errors.ts'
+import { syncFolder } from '../mesh/sdk/generations.ts'
 
 export interface JournalSource {
   /** Returns a JSON map that contains only this player. */
@@ -39,7 +40,8 @@ interface Waiter {
 export class PlayerJournal {
   readonly #path: string
   readonly #source: JournalSource
-  #file: FileHandle
+  /** Undefined while a compaction is unfinished. */
+  #file: FileHandle | undefined
   #lines: number
   /** True if a failed write may have left a partial line at the end of the file. */
   #isTorn: boolean
@@ -84,7 +86,7 @@ export class PlayerJournal {
   async close(): Promise<void> {
     await this.saved().catch(() => {})
     await this.#flushing
-    await this.#file.close()
+    await this.#file?.close()
   }
 
   async #flush(): Promise<void> {
@@ -110,7 +112,7 @@ export class PlayerJournal {
 
   async #write(ids: ReadonlySet<string>): Promise<void> {
     const isLong = this.#lines > MIN_LINES_TO_COMPACT && this.#lines > LINES_PER_PLAYER * this.#source.size
-    if (isLong) return this.#rewrite()
+    if (isLong || !this.#file) return this.#rewrite()
     const text = (this.#isTorn ? '\n' : '') + this.#formatLines(ids)
     this.#isTorn = true
     await this.#file.appendFile(text)
@@ -129,11 +131,12 @@ export class PlayerJournal {
     } finally {
       await file.close()
     }
+    // Windows cannot replace a file that is open. If a step fails, the next write repeats the compaction.
+    await this.#file?.close()
+    this.#file = undefined
     await rename(next, this.#path)
     await syncFolder(dirname(this.#path))
-    const before = this.#file
     this.#file = await open(this.#path, 'a', FILE_MODE)
-    await before.close()
     this.#lines = ids.length
     this.#isTorn = false
   }
@@ -145,16 +148,6 @@ export class PlayerJournal {
       text += `${checksum(player)} ${player}\n`
     }
     return text
-  }
-}
-
-/** A rename is durable only after its directory is synced. */
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
   }
 }
 

@@ -1,7 +1,8 @@
-import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import fs, { type FileHandle, appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { Generations } from '../../src/mesh/sdk/generations.ts'
 import { PlayerJournal } from '../../src/gossiper/player-journal.ts'
 
@@ -22,6 +23,33 @@ function source(players: Map<string, number>) {
 }
 
 const file = () => join(folder, 'players.journal')
+
+/** Windows can neither sync a directory nor replace an open file. Returns a function that ends the simulation. */
+function simulateWindows(): () => void {
+  const { open, rename } = fs
+  const { platform } = process
+  const handles: FileHandle[] = []
+
+  const openSpy = jest.spyOn(fs, 'open').mockImplementation(async (path, ...rest) => {
+    const handle = await open(path, ...rest)
+    if (path === folder) handle.sync = () => Promise.reject(new Error('EPERM: fsync'))
+    if (path === file()) handles.push(handle)
+    return handle
+  })
+  const renameSpy = jest.spyOn(fs, 'rename').mockImplementation(async (from, to) => {
+    if (handles.some(({ fd }) => fd !== -1)) throw new Error('EPERM: rename')
+    await rename(from, to)
+  })
+  syncBuiltinESMExports()
+  Object.defineProperty(process, 'platform', { value: 'win32' })
+
+  return () => {
+    Object.defineProperty(process, 'platform', { value: platform })
+    openSpy.mockRestore()
+    renameSpy.mockRestore()
+    syncBuiltinESMExports()
+  }
+}
 
 describe("a gossiper's journal", () => {
   it('[GSP-8] restores the saved players', async () => {
@@ -63,24 +91,29 @@ describe("a gossiper's journal", () => {
     await journal.close()
   })
 
-  it('[GSP-8] compacts the file when most lines are obsolete', async () => {
-    const players = new Map([['a', 0]])
-    const { journal } = await PlayerJournal.open(folder, source(players))
-    await writeFile(file(), '')
-    for (let round = 0; round < 12; round++) {
-      for (let id = 0; id < 1000; id++) {
-        players.set(`p${id}`, round)
-        journal.changed(`p${id}`)
+  it.each(['this system', 'Windows'])(
+    '[GSP-8] compacts the file when most lines are obsolete, on %s',
+    async (system) => {
+      using cleanup = new DisposableStack()
+      if (system === 'Windows') cleanup.defer(simulateWindows())
+      const players = new Map([['a', 0]])
+      const { journal } = await PlayerJournal.open(folder, source(players))
+      await writeFile(file(), '')
+      for (let round = 0; round < 12; round++) {
+        for (let id = 0; id < 1000; id++) {
+          players.set(`p${id}`, round)
+          journal.changed(`p${id}`)
+        }
+        await journal.saved()
       }
-      await journal.saved()
-    }
-    await journal.close()
-    const again = await PlayerJournal.open(folder, source(players))
-    expect(again.lines.length).toBeLessThan(3000)
-    const state = Object.assign({}, ...again.lines.map((line) => JSON.parse(line)))
-    expect(state).toEqual(Object.fromEntries(players))
-    await again.journal.close()
-  })
+      await journal.close()
+      const again = await PlayerJournal.open(folder, source(players))
+      expect(again.lines.length).toBeLessThan(3000)
+      const state = Object.assign({}, ...again.lines.map((line) => JSON.parse(line)))
+      expect(state).toEqual(Object.fromEntries(players))
+      await again.journal.close()
+    },
+  )
 
   it('[GSP-8] increases the generation on every restart, regardless of the clock', async () => {
     const startedAt = (wallMs: number) => new Generations(folder, () => wallMs).next()

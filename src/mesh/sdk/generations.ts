@@ -71,7 +71,7 @@ async function save(folder: string, generation: number): Promise<void> {
 }
 
 /** Makes a rename durable. Skipped on Windows, which cannot sync a directory. */
-async function syncFolder(folder: string): Promise<void> {
+export async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return
   const handle = await open(folder, 'r')
   try {
