@@ -19,7 +19,11 @@ export function execPinnedNode(args) {
     process.execve(pinnedNode, [pinnedNode, ...args], process.env)
   // The IPC channel carries no messages. It closes when this process dies, even from SIGKILL, which lets the child stop too.
   const child = spawn(pinnedNode, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'] })
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
+  const forward = (signal) => {
+    // On Windows, the console sends Ctrl-C to the child too, and `kill` would interrupt its graceful shutdown.
+    if (process.platform !== 'win32') child.kill(signal)
+  }
+  process.on('SIGINT', forward).on('SIGTERM', forward)
   child.once('error', (error) => {
     process.stderr.write(`gamemesh: cannot run ${pinnedNode}: ${error.message}\n`)
     process.exit(1)

@@ -37,12 +37,12 @@ const NPM_CHECK_MS = 500
 
 /**
  * Stops this process when its parent exits, so that no orphaned process keeps a port open. If the parent is `gamemesh
- * up` or the `bin/gamemesh.js` launcher, this process detects the exit when the IPC channel closes.
+ * up` or the `bin/gamemesh.js` launcher, this process detects the exit when the IPC channel closes. The parent
+ * can also close the channel to request a shutdown.
  */
 export function stopWithParent(): void {
-  const stop = () => void process.kill(process.pid, 'SIGTERM')
   const startedWithChannel = 'connected' in process
-  if (!startedWithChannel) return stopWithNpm(stop)
+  if (!startedWithChannel) return stopWithNpm()
   // The parent may have died while this process was still loading.
   if (!process.connected) return stop()
   process.once('disconnect', stop)
@@ -50,11 +50,17 @@ export function stopWithParent(): void {
   process.channel?.unref()
 }
 
+/** Calls the SIGTERM listeners directly, because on Windows a real signal kills the process without calling them. */
+function stop(): void {
+  const isHandled = process.emit('SIGTERM', 'SIGTERM')
+  if (!isHandled) process.kill(process.pid, 'SIGTERM')
+}
+
 /**
  * Polls the parent PID, and stops the command when npm exits. Polling is needed because sending SIGTERM to `npm start`
  * kills npm and its shell, but not the command.
  */
-function stopWithNpm(stop: () => void): void {
+function stopWithNpm(): void {
   if (!startedByNpm()) return
   const shell = process.ppid
   const timer = setInterval(() => {

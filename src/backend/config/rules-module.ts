@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { pathToFileURL } from 'node:url'
 import { types } from 'node:util'
 import { errorMessage, isError } from '../../base/errors.ts'
 import type { Queue } from '../matches/queue.ts'
@@ -23,7 +24,10 @@ export function loadRules(path: string, report: (message: string) => void): Queu
 }
 
 function findLine(error: unknown, path: string): string {
-  const [, line] = /^:(\d+)/.exec((isError(error) && error.stack?.split(path)[1]) || '') ?? []
+  const stack = (isError(error) && error.stack) || ''
+  // A stack names an ES module by its URL, which differs from the path on Windows or if the path has a space.
+  const afterName = stack.split(path)[1] ?? stack.split(pathToFileURL(path).pathname)[1] ?? ''
+  const [, line] = /^:(\d+)/.exec(afterName) ?? []
   if (line !== undefined) return ` (line ${line})`
   return error instanceof SyntaxError ? '; to find the line, run "node --check" on the file' : ''
 }

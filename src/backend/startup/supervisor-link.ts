@@ -32,7 +32,8 @@ export function linkToSupervisor(): Demo | undefined {
     get state() {
       return state
     },
-    send: (command: DemoCommand) => void process.send?.(command),
+    // Without the callback, sending after the supervisor has disconnected would crash this process.
+    send: (command: DemoCommand) => void process.send?.(command, () => {}),
     onEvent: (listener) => (notify = listener),
   }
 }

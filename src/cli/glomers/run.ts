@@ -204,7 +204,9 @@ export function removeOldFolders(parent = tmpdir()): void {
       ? name.slice(TEMPORARY_PREFIX.length - 1).split('-')
       : []
     const stats = pid === undefined ? undefined : lstatSync(path, { throwIfNoEntry: false })
-    if (!stats?.isDirectory() || stats.uid !== process.getuid?.() || isInUse(Number(pid))) return []
+    if (!stats?.isDirectory() || isInUse(Number(pid))) return []
+    // Windows has no user IDs, but gives each user a separate temporary folder.
+    if (process.getuid && stats.uid !== process.getuid()) return []
     return [{ path, changedMs: stats.mtimeMs }]
   })
   const old = finished.toSorted((a, b) => b.changedMs - a.changedMs).slice(KEPT_TEMPORARY_FOLDERS)

@@ -188,7 +188,8 @@ export async function demoPlayers([url = '']: readonly string[]): Promise<number
   const tokens = secret === '' ? undefined : await import('../../backend/auth/player-tokens.ts')
   const players = new DemoPlayers(
     url,
-    (state) => process.send?.(state),
+    // Without the callback, sending after the supervisor has disconnected would crash this process.
+    (state) => process.send?.(state, () => {}),
     tokens &&
       ((userId) =>
         tokens.signPlayerToken(secret, userId, environment['PLAYER_AUDIENCE'], environment['PLAYER_ISSUER'])),

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import type { DemoCommand, DemoEvent, DemoState, Kill } from '../../backend/console/state.ts'
 import { type SupervisorMessage, NO_DEMO } from '../../backend/startup/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
+import { requestStop, untilEnded } from './child-process.ts'
 import type { PlayersState, PlayersCommand } from './demo-players.ts'
 
 interface DemoDeps {
@@ -63,8 +63,8 @@ export class SupervisedDemo {
   async stop(): Promise<void> {
     const players = this.#players
     if (!players) return
-    players.kill('SIGTERM')
-    await once(players, 'close')
+    requestStop(players)
+    await untilEnded(players)
   }
 
   /** Kills the player simulation process immediately. */

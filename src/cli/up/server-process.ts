@@ -4,6 +4,7 @@ import type { DemoCommand } from '../../backend/console/state.ts'
 import type { SupervisorMessage } from '../../backend/startup/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
 import { SERVER_V8_FLAGS } from '../v8-flags.ts'
+import { requestStop, untilEnded } from './child-process.ts'
 import { LineSplitter } from './server-output.ts'
 
 export interface ServerProcess {
@@ -41,13 +42,14 @@ export function launchServer(
   child.on('message', onCommand)
   const ended = new Promise<string>((resolve) => {
     child.once('error', (error) => resolve(error.message))
-    child.once('close', (code, signal) =>
-      resolve(signal === null ? `exit status ${code}` : `killed by ${signal}`),
-    )
+    void untilEnded(child).then(() => {
+      const { exitCode, signalCode } = child
+      resolve(signalCode === null ? `exit status ${exitCode}` : `killed by ${signalCode}`)
+    })
   })
   return {
     ended,
-    terminate: () => void child.kill('SIGTERM'),
+    terminate: () => requestStop(child),
     kill: () => void child.kill('SIGKILL'),
     // Without the callback, sending to a server that has just exited would crash this process.
     send: (message) => void (child.connected && child.send(message, () => {})),

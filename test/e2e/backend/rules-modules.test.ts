@@ -11,7 +11,8 @@ const SOLO = { teams: 1, team_size: 1 }
 const VIEW = 'export const view = (state) => state\n'
 
 it('[RULES-6] a server does not start if a rules module cannot be loaded, and names each file and reason', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
+  // The space makes a module's URL differ from its path, as it always does on Windows.
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh rules-'))
   const modules = {
     missing: [undefined, 'no such file'],
     syntax: [`${VIEW}export const reduce = (`, 'Unexpected end of input'],

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { eventually } from '../../support/eventually.ts'
+import { requestStop } from '../../../src/cli/up/child-process.ts'
 
 const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
 
@@ -24,7 +25,7 @@ it('the demo players print a one-line error if the server rejects them', async (
   players.send({ play: 1 })
   await eventually('the error is printed', () => stderr.includes('rejected') || undefined)
   const stoppedMs = performance.now()
-  players.kill('SIGTERM')
+  requestStop(players)
   expect(await ended).toEqual([0, null])
   expect(performance.now() - stoppedMs).toBeLessThan(2_500)
   expect(stderr).toBe('gamemesh: cannot add demo players: the token was rejected\n')

@@ -80,6 +80,13 @@ describe('the server supervisor', () => {
     expect([notices, output]).toEqual([[], ['finished']])
   })
 
+  it('[CLI-8] stops a server gracefully even if a real signal would kill it, as on Windows', async () => {
+    const { server, output } = await supervise('dies from signals')
+    await server.start()
+    await server.stop()
+    expect(output).toEqual(['finished'])
+  })
+
   it('[CLI-7] restarts a crashed server and reports the reason', async () => {
     const { server, url, notices } = await supervise('serves')
     await server.start()
@@ -87,7 +94,8 @@ describe('the server supervisor', () => {
     process.kill(first, 'SIGKILL')
     await untilNotice(notices, 'is running again')
     expect(await pidAt(url)).not.toBe(first)
-    expect(notices[0]).toBe('eu exited (killed by SIGKILL); restarting in 0.25 s')
+    const reason = process.platform === 'win32' ? 'exit status 1' : 'killed by SIGKILL'
+    expect(notices[0]).toBe(`eu exited (${reason}); restarting in 0.25 s`)
   })
 
   it('[CLI-7] backs off between restarts while the server keeps crashing', async () => {
