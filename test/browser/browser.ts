@@ -11,6 +11,8 @@ const SYSTEM_BROWSERS = [
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',
   '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
+  'C:/Program Files/Google/Chrome/Application/chrome.exe',
+  'C:/Program Files (x86)/Microsoft/Edge/Application/msedge.exe',
 ]
 const UNPACKED = join(import.meta.dirname, '../../node_modules/.cache/gamemesh/browser')
 /** Use only the browser's bundled fonts, so that page widths are the same on every machine. */
@@ -36,6 +38,7 @@ async function launchOptions() {
   const args = ['--disable-gpu', '--font-render-hinting=none']
   const installed = SYSTEM_BROWSERS.find((path) => existsSync(path))
   if (installed !== undefined) return { executablePath: installed, args }
+  if (process.platform !== 'linux') throw new Error('install Google Chrome; the bundled browser needs Linux')
   if (!existsSync(UNPACKED)) await unpack()
   return {
     executablePath: join(UNPACKED, 'chromium'),

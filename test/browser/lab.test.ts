@@ -5,6 +5,7 @@ import { type SimulatorServer, serveSimulator } from '../../src/lab/simulator/se
 import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
 import { playToEnd, readStatus } from './sim-visit.ts'
+import { itNeeding } from '../support/needs.ts'
 
 let server: SimulatorServer
 let browser: Browser
@@ -36,6 +37,8 @@ async function copied(page: Page, button: string): Promise<string> {
   )
 }
 
+const itWithShell = itNeeding('a POSIX shell')
+
 /** Runs the command that the page copied, and returns its JSON report. */
 function runCommand(command: string) {
   expect(command).toMatch(/^\.\/bin\/gamemesh\.js /)
@@ -46,21 +49,24 @@ function runCommand(command: string) {
   return JSON.parse(stdout)
 }
 
-it('[SIMS-8] the copied command produces the hash shown on the page, and the copied link reproduces the run', async () => {
-  const page = await visit('message?nodes=25&drop=0.2&latency=exponential:20ms&seed=7')
-  await page.getByLabel('Speed').selectOption('100000')
-  await page.getByRole('button', { name: 'Play' }).click()
-  const hash = page.locator('#hash', { hasText: /^[0-9a-f]{16}$/ })
-  await hash.waitFor()
-  expect(runCommand(await copied(page, 'Copy as a command')).traceHash).toBe(await hash.innerText())
-  await page.getByLabel('Fanout').fill('2')
-  await page.getByLabel('Fanout').press('Enter')
-  const link = await copied(page, 'Copy link')
-  expect(new URL(link).hash).toMatch(/^#message\?nodes=25&fanout=2&drop=0\.2&latency=exponential/)
-  await page.context().close()
-})
+itWithShell(
+  '[SIMS-8] the copied command produces the hash shown on the page, and the copied link reproduces the run',
+  async () => {
+    const page = await visit('message?nodes=25&drop=0.2&latency=exponential:20ms&seed=7')
+    await page.getByLabel('Speed').selectOption('100000')
+    await page.getByRole('button', { name: 'Play' }).click()
+    const hash = page.locator('#hash', { hasText: /^[0-9a-f]{16}$/ })
+    await hash.waitFor()
+    expect(runCommand(await copied(page, 'Copy as a command')).traceHash).toBe(await hash.innerText())
+    await page.getByLabel('Fanout').fill('2')
+    await page.getByLabel('Fanout').press('Enter')
+    const link = await copied(page, 'Copy link')
+    expect(new URL(link).hash).toMatch(/^#message\?nodes=25&fanout=2&drop=0\.2&latency=exponential/)
+    await page.context().close()
+  },
+)
 
-it('[SIMS-8] the real mesh behaves identically under the same faults', async () => {
+itWithShell('[SIMS-8] the real mesh behaves identically under the same faults', async () => {
   const page = await visit('cluster?seed=4&nodes=5')
   await page.getByRole('img', { name: /^Membership of 5 nodes: 1 deaths/ }).waitFor()
   await page.getByText('Options', { exact: true }).click()
@@ -72,7 +78,7 @@ it('[SIMS-8] the real mesh behaves identically under the same faults', async () 
   await page.context().close()
 })
 
-it('[SIMS-8] a challenge gets the same verdict in the browser as on the command line', async () => {
+itWithShell('[SIMS-8] a challenge gets the same verdict in the browser as on the command line', async () => {
   const page = await visit('3c?seed=2')
   const messages = page.getByRole('term').filter({ hasText: 'Messages between servers' }).locator('+ dd')
   await messages.waitFor()

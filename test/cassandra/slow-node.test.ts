@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { BlackholeProxy, PROXY_HOST } from '../support/blackhole-proxy.ts'
+import { BlackholeProxy } from '../support/blackhole-proxy.ts'
 import { CapacityProxy } from '../support/capacity-proxy.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePorts } from '../support/ports.ts'
@@ -38,9 +38,9 @@ it.concurrent('[LOAD-5] a node stays up while hundreds of statements time out in
 it.concurrent('[LOAD-5] a frozen node is marked as down after a few timeouts, and as up when it responds again', async () => {
   const proxy = new BlackholeProxy()
   const port = await freePorts(1)
-  await proxy.forward(Number(testHosts()[0]?.split(':')[1]), port)
+  await proxy.forward(Number(testHosts()[0]?.split(':')[1]), port, '127.0.0.1')
   try {
-    await using node = await openNode(`${PROXY_HOST}:${port}`)
+    await using node = await openNode(`127.0.0.1:${port}`)
     proxy.cut()
     await node.timeOut(4)
     await eventually('the node is down', () => node.events.includes('down') || undefined)

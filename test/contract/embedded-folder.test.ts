@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { open } from 'lmdb'
@@ -18,6 +18,7 @@ import { updateFolderSettings, withFolderValues } from '../../src/backend/storag
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { snapshotFolder } from '../support/folder-snapshot.ts'
 import { noStoreEvents } from '../support/no-events.ts'
+import { itNeeding } from '../support/needs.ts'
 
 describe('the embedded store and its data folder', () => {
   const runtime = systemRuntime()
@@ -55,7 +56,7 @@ describe('the embedded store and its data folder', () => {
     return error instanceof Error ? error.message : ''
   }
 
-  it('[EMB-63] makes the files readable only by their owner', async () => {
+  itNeeding('POSIX file modes')('[EMB-63] makes the files readable only by their owner', async () => {
     await (await openStore()).close()
     for (const file of [DATA_FILE, LOCK_FILE]) expect(statSync(join(folder, file)).mode & 0o777).toBe(0o600)
   })
@@ -198,7 +199,7 @@ describe('the embedded store and its data folder', () => {
   it('[EMB-4] reports the path of an unusable folder and how to fix the problem', async () => {
     const file = join(folder, 'file')
     await writeFile(file, '')
-    for (const dataDir of [file, join(file, 'below'), '/dev/null']) {
+    for (const dataDir of [file, join(file, 'below'), devNull]) {
       const message = await rejection(openStore(dataDir))
       expect(message).toContain(`cannot write to the data folder ${dataDir}`)
       expect(message).toContain('DATA_DIR')

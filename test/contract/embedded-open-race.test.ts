@@ -3,20 +3,18 @@ import { once } from 'node:events'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it as always } from '@jest/globals'
+import { expect } from '@jest/globals'
 import type { ClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import { withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { eventually } from '../support/eventually.ts'
-import { straceSkipReason } from './support/strace.ts'
+import { itNeeding } from '../support/needs.ts'
 
 const ENVIRONMENT_MODULE = new URL('../../src/backend/storage/embedded/environment.ts', import.meta.url)
 const PAUSE_MICROSECONDS = 1_000_000
 
-const skipReason = await straceSkipReason()
-if (skipReason !== undefined) console.warn(`opening a folder during a commit was not tested: ${skipReason}`)
-const it = skipReason === undefined || process.env['CI'] ? always : always.skip
+const it = itNeeding('strace')
 
 /** Opens the folder in another process, and runs `commit` after that process has read the transaction ID. */
 async function openDuring(folder: string, script: string, commit: () => Promise<unknown>): Promise<void> {

@@ -13,6 +13,7 @@ import {
   unknownVariables,
   wrongVariables,
 } from './server-environment.ts'
+import { itNeeding } from '../support/needs.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -73,6 +74,8 @@ function playerUrls(variables: Readonly<Record<string, string>>): (string | unde
 /** These describe one server or its connection to the store, so they must never come from `.env`. */
 const CONTAINER_SPECIFIC =
   /^(HOST|PORT|REGION|IS_MAIN|INSTANCE_ID|MESH_ADDRESS|STORAGE|DATA_DIR|\w+_URL|REGION_LOCATION|CASSANDRA_(HOSTS|USERNAME|PASSWORD|LOCAL_DC|REPLICATION|TLS\w*))$/
+
+const itWithShell = itNeeding('a POSIX shell')
 
 const compose = readCompose()
 const { cassandra, main, eu, us, caddy } = compose.services
@@ -204,19 +207,22 @@ describe('docker-compose.yml', () => {
     expect(passedTo(services.main)).toEqual(expected.filter((name) => name !== 'REGION_CAPACITY'))
   })
 
-  it("[MATCH-21] configures every server with the image's duel queue, or with the host file named in MATCH_QUEUES", () => {
-    const { services } = readCompose({ MATCH_QUEUES: './mine.json' })
-    for (const name of ['main', 'eu', 'us'] as const) {
-      expect(parseConfig(serverEnvironment(compose.services[name])).getSecrets().queues?.has('duel')).toBe(
-        true,
-      )
-      expect(serverEnvironment(services[name])['MATCH_QUEUES']).toBe('./mine.json')
-    }
-    expect(read('Dockerfile')).toContain('COPY examples/queues.json ./examples/')
-    expect(read('Dockerfile')).toContain('COPY examples/cards/rules.js ./examples/cards/')
-  })
+  itWithShell(
+    "[MATCH-21] configures every server with the image's duel queue, or with the host file named in MATCH_QUEUES",
+    () => {
+      const { services } = readCompose({ MATCH_QUEUES: './mine.json' })
+      for (const name of ['main', 'eu', 'us'] as const) {
+        expect(parseConfig(serverEnvironment(compose.services[name])).getSecrets().queues?.has('duel')).toBe(
+          true,
+        )
+        expect(serverEnvironment(services[name])['MATCH_QUEUES']).toBe('./mine.json')
+      }
+      expect(read('Dockerfile')).toContain('COPY examples/queues.json ./examples/')
+      expect(read('Dockerfile')).toContain('COPY examples/cards/rules.js ./examples/cards/')
+    },
+  )
 
-  it('[MATCH-21] gives public servers only the queues in MATCH_QUEUES', () => {
+  itWithShell('[MATCH-21] gives public servers only the queues in MATCH_QUEUES', () => {
     const variables = { DOMAIN: 'game.example', PLAYER_KEY }
     const { services: withoutFile } = readCompose(variables)
     const { services: withFile } = readCompose({ ...variables, MATCH_QUEUES: './mine.json' })
@@ -226,7 +232,7 @@ describe('docker-compose.yml', () => {
     }
   })
 
-  it('[OPS-9] advertises URLs that players can reach', () => {
+  itWithShell('[OPS-9] advertises URLs that players can reach', () => {
     expect(playerUrls({})).toEqual([8080, 8081, 8082].map((port) => `http://localhost:${port}`))
     expect(playerUrls({ BIND: '10.0.0.4' })).toEqual(
       [8080, 8081, 8082].map((port) => `http://10.0.0.4:${port}`),
@@ -235,7 +241,7 @@ describe('docker-compose.yml', () => {
       expect(playerUrls({ BIND })).toEqual([undefined, undefined, undefined])
   })
 
-  it('[OPS-2] advertises only URLs under DOMAIN when DOMAIN is set', () => {
+  itWithShell('[OPS-2] advertises only URLs under DOMAIN when DOMAIN is set', () => {
     for (const BIND of ['', '0.0.0.0'])
       expect(playerUrls({ DOMAIN: 'game.example', PLAYER_KEY, BIND })).toEqual([
         'https://game.example',
@@ -268,17 +274,20 @@ describe('docker-compose.yml', () => {
     ])
   })
 
-  it('[OPS-2] requires a player key on every server when DOMAIN is set, and passes the domain to main', () => {
-    const open = readCompose({ DOMAIN: 'game.example' }).services
-    for (const service of [open.main, open.eu, open.us]) {
-      expect(wrongVariables(serverEnvironment(service))).toEqual(['PLAYER_KEY'])
-    }
-    const { services } = readCompose({ DOMAIN: 'game.example', PLAYER_KEY })
-    expect(services.caddy.environment).toEqual({ DOMAIN: 'game.example' })
-    expect(parseConfig(serverEnvironment(services.main)).allowedHosts).toEqual(['game.example'])
-  })
+  itWithShell(
+    '[OPS-2] requires a player key on every server when DOMAIN is set, and passes the domain to main',
+    () => {
+      const open = readCompose({ DOMAIN: 'game.example' }).services
+      for (const service of [open.main, open.eu, open.us]) {
+        expect(wrongVariables(serverEnvironment(service))).toEqual(['PLAYER_KEY'])
+      }
+      const { services } = readCompose({ DOMAIN: 'game.example', PLAYER_KEY })
+      expect(services.caddy.environment).toEqual({ DOMAIN: 'game.example' })
+      expect(parseConfig(serverEnvironment(services.main)).allowedHosts).toEqual(['game.example'])
+    },
+  )
 
-  it('[OPS-2] does not start Caddy without a DOMAIN', () => {
+  itWithShell('[OPS-2] does not start Caddy without a DOMAIN', () => {
     const [shell = '', flag = '', script = ''] = caddy.command ?? []
     // Compose turns $$ into $.
     const args = [flag, script.replaceAll('$$', '$').replace('exec caddy', 'echo caddy')]

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
 import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
+import { itNeeding } from '../support/needs.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -61,7 +62,8 @@ describe('the Dockerfile', () => {
     expect(launcher).toContain(`'${SERVER_V8_FLAGS.join(' ')}'`)
   })
 
-  it('passes its health check only if /health on PORT responds with 200', async () => {
+  // The check uses `mapfile`, which the Bash of macOS lacks.
+  itNeeding('Linux')('passes its health check only if /health on PORT responds with 200', async () => {
     const check = one(runtime, 'HEALTHCHECK')
     const [program = '', ...args]: string[] = JSON.parse(check.slice(check.indexOf('[')))
     let status = 200

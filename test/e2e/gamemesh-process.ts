@@ -1,7 +1,10 @@
-import { spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { spawn, spawnSync } from 'node:child_process'
 import { type Server, createServer } from 'node:net'
+import { requestStop, untilEnded } from '../../src/cli/up/child-process.ts'
 import { ENTRY } from '../support/server-process.ts'
+
+/** On Windows, every signal kills immediately, so tests request a graceful shutdown over IPC instead. */
+const HAS_SIGNALS = process.platform !== 'win32'
 
 export interface Finished {
   readonly status: number | null
@@ -38,35 +41,39 @@ export function runGamemesh(argv: readonly string[], options: RunOptions): Runni
   const child = spawn(program, args, {
     cwd: folder,
     env: { PATH, NODE_COMPILE_CACHE, ...environment },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', HAS_SIGNALS ? 'ignore' : 'ipc'],
   })
   const written = { stdout: '', stderr: '' }
-  child.stdout.setEncoding('utf8').on('data', (text: string) => void (written.stdout += text))
-  child.stderr.setEncoding('utf8').on('data', (text: string) => void (written.stderr += text))
+  child.stdout?.setEncoding('utf8').on('data', (text: string) => void (written.stdout += text))
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => void (written.stderr += text))
   const finished = new Promise<Finished>((resolve, reject) => {
     child.once('error', reject)
-    child.once('close', (status, signal) => resolve({ status, signal, ...written }))
+    void untilEnded(child).then(() =>
+      resolve({ status: child.exitCode, signal: child.signalCode, ...written }),
+    )
   })
   if (child.pid === undefined) throw new Error('gamemesh could not be started')
   return {
     pid: child.pid,
     written: () => ({ ...written }),
-    signal: (name) => void child.kill(name),
-    closeOutput: () => void child.stdout.destroy(),
+    signal: (name) => (HAS_SIGNALS || name === 'SIGKILL' ? void child.kill(name) : requestStop(child)),
+    closeOutput: () => void child.stdout?.destroy(),
     finished,
   }
 }
 
 /** Returns the process IDs of the servers that `gamemesh up` started. */
 export function serverPids(supervisor: number): number[] {
-  const children = readFileSync(`/proc/${supervisor}/task/${supervisor}/children`, 'utf8')
+  const children = spawnSync('pgrep', ['-P', String(supervisor)], { encoding: 'utf8' }).stdout
   return children.trim().split(/\s+/).map(Number)
 }
 
 /** Returns the process ID of the server whose environment sets this region. */
 export function pidOf(supervisor: number, region: string): number {
-  const isOurs = (pid: number) =>
-    readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0').includes(`REGION=${region}`)
+  const isOurs = (pid: number) => {
+    const commandAndEnvironment = spawnSync('ps', ['eww', String(pid)], { encoding: 'utf8' }).stdout
+    return commandAndEnvironment.split(/\s/).includes(`REGION=${region}`)
+  }
   const found = serverPids(supervisor).find(isOurs)
   if (found === undefined) throw new Error(`no process of ${region}`)
   return found

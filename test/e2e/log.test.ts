@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { itNeeding } from '../support/needs.ts'
 
 const LOG = JSON.stringify(new URL('../../src/platform/log.ts', import.meta.url).href)
 
@@ -77,22 +78,33 @@ describe('the log', () => {
       process.stderr.write('goes on')
       await flush()`
 
-    it.each(['reads no more', 'has gone'])(
-      '[TEL-6] neither stops the server nor blocks its shutdown if the reader %s',
-      (what) => {
+    // Only Linux can reopen a pipe in non-blocking mode.
+    itNeeding('Linux')(
+      '[TEL-6] neither stops the server nor blocks its shutdown if the reader reads no more',
+      () => {
         const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
         const writer = openSync(pipe, 'w')
-        if (what === 'has gone') closeSync(reader)
         expect(run(SERVER, writer)).toMatchObject({ status: 0, stderr: 'goes on' })
         closeSync(writer)
-        if (what !== 'has gone') closeSync(reader)
+        closeSync(reader)
       },
     )
 
-    it('[TEL-6] neither stops the server nor delays its shutdown if the disk is full', () => {
-      const full = openSync('/dev/full', 'w')
-      expect(run(SERVER, full)).toMatchObject({ status: 0, stderr: 'goes on' })
-      closeSync(full)
+    itNeeding('a POSIX shell')(
+      '[TEL-6] neither stops the server nor blocks its shutdown if the reader has gone',
+      () => {
+        const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
+        const writer = openSync(pipe, 'w')
+        closeSync(reader)
+        expect(run(SERVER, writer)).toMatchObject({ status: 0, stderr: 'goes on' })
+        closeSync(writer)
+      },
+    )
+
+    it('[TEL-6] neither stops the server nor delays its shutdown if every write fails, as on a full disk', () => {
+      const readOnly = openSync(join(folder, 'log'), constants.O_RDONLY | constants.O_CREAT)
+      expect(run(SERVER, readOnly)).toMatchObject({ status: 0, stderr: 'goes on' })
+      closeSync(readOnly)
     })
   })
 })

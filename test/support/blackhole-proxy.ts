@@ -11,15 +11,15 @@ export class BlackholeProxy {
   /** The deliveries that are withheld during a cut. Undefined while traffic flows. */
   #withheld: (() => void)[] | undefined
 
-  /** Forwards connections from `listenPort` on `PROXY_HOST` to `port` on 127.0.0.1. */
-  async forward(port: number, listenPort = port): Promise<void> {
+  /** Forwards connections from `listenPort` on `listenHost` to `port` on 127.0.0.1. */
+  async forward(port: number, listenPort = port, listenHost = PROXY_HOST): Promise<void> {
     const listener = createServer({ noDelay: true }, (client) => {
       const server = connect({ port, host: '127.0.0.1', noDelay: true })
       this.#pipe(client, server)
       this.#pipe(server, client)
     })
     this.#listeners.push(listener)
-    await once(listener.listen(listenPort, PROXY_HOST), 'listening')
+    await once(listener.listen(listenPort, listenHost), 'listening')
   }
 
   cut(): void {

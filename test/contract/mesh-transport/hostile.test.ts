@@ -6,6 +6,7 @@ import { eventually } from '../../support/eventually.ts'
 import { RawClient, UNKNOWN_PEER } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { type TestNode, encodeFrame } from './test-node.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const nodes = new TcpNodes()
 const clients: RawClient[] = []
@@ -86,39 +87,45 @@ describe('a TCP node with hostile peers', () => {
     await expectServed(node)
   })
 
-  it('[TRANS-15] still accepts other clients when one address opens hundreds of connections', async () => {
-    const node = await nodes.open({
-      limits: { maxIncoming: 300, maxIncomingPerIp: 100, maxUnknownPerIp: 40, helloTimeoutMs: 60_000 },
-    })
-    for (const ip of UNKNOWN_PEER_ADDRESSES) {
-      for (let batch = 0; batch < 2; batch++) {
-        await Promise.all(Array.from({ length: 100 }, () => client(node, ip)))
+  itNeeding('loopback addresses besides 127.0.0.1')(
+    '[TRANS-15] still accepts other clients when one address opens hundreds of connections',
+    async () => {
+      const node = await nodes.open({
+        limits: { maxIncoming: 300, maxIncomingPerIp: 100, maxUnknownPerIp: 40, helloTimeoutMs: 60_000 },
+      })
+      for (const ip of UNKNOWN_PEER_ADDRESSES) {
+        for (let batch = 0; batch < 2; batch++) {
+          await Promise.all(Array.from({ length: 100 }, () => client(node, ip)))
+        }
       }
-    }
-    await eventually(
-      'the excess links are rejected',
-      () => node.transport.counts.rejected['too_many_unknown_links_of_ip'] === 320,
-    )
-    expect(node.transport.counts.links).toBe(80)
-    await expectServed(node)
-    expect(node.transport.counts.links).toBe(81)
-  })
+      await eventually(
+        'the excess links are rejected',
+        () => node.transport.counts.rejected['too_many_unknown_links_of_ip'] === 320,
+      )
+      expect(node.transport.counts.links).toBe(80)
+      await expectServed(node)
+      expect(node.transport.counts.links).toBe(81)
+    },
+  )
 
-  it('[TRANS-15] still accepts other peers when one address completes many handshakes', async () => {
-    const node = await nodes.open({ limits: { maxIncomingPerIp: 30, maxUnknownPerIp: 10 } })
-    const [ip] = UNKNOWN_PEER_ADDRESSES
-    for (let index = 0; index < 60; index++) {
-      const hostile = await client(node, ip)
-      hostile.greet({ address: `10.0.0.1:${index + 1}`, instance: `i${index}` })
-      const open = Math.min(index + 1, 30)
-      await eventually('the link opens', () => node.transport.counts.links === open)
-    }
-    await eventually(
-      'the excess links are rejected',
-      () => node.transport.counts.rejected['too_many_links_of_ip'] === 30,
-    )
-    await expectServed(node)
-  })
+  itNeeding('loopback addresses besides 127.0.0.1')(
+    '[TRANS-15] still accepts other peers when one address completes many handshakes',
+    async () => {
+      const node = await nodes.open({ limits: { maxIncomingPerIp: 30, maxUnknownPerIp: 10 } })
+      const [ip] = UNKNOWN_PEER_ADDRESSES
+      for (let index = 0; index < 60; index++) {
+        const hostile = await client(node, ip)
+        hostile.greet({ address: `10.0.0.1:${index + 1}`, instance: `i${index}` })
+        const open = Math.min(index + 1, 30)
+        await eventually('the link opens', () => node.transport.counts.links === open)
+      }
+      await eventually(
+        'the excess links are rejected',
+        () => node.transport.counts.rejected['too_many_links_of_ip'] === 30,
+      )
+      await expectServed(node)
+    },
+  )
 
   it('[TRANS-15] rate-limits a flooding peer and keeps serving the others', async () => {
     const limits = { framesInPerSecond: 1_000, framesInBurst: 100, bytesInPerSecond: 1e9, bytesInBurst: 1e9 }

@@ -50,13 +50,3 @@ export class SmallDisk {
     return join(this.folder, 'filler')
   }
 }
-
-/** Returns why this machine cannot create a small disk, or undefined if it can. */
-export async function smallDiskSkipReason(): Promise<string | undefined> {
-  try {
-    await (await SmallDisk.mount(64)).unmount()
-    return undefined
-  } catch (error) {
-    return `no file system can be mounted here (${error instanceof Error ? error.message.trim() : String(error)})`
-  }
-}

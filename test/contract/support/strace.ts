@@ -1,19 +1,8 @@
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-
-/** Returns why this machine cannot trace system calls, or undefined if it can. */
-export async function straceSkipReason(): Promise<string | undefined> {
-  try {
-    await promisify(execFile)('strace', ['-f', '-o', '/dev/null', 'true'])
-    return undefined
-  } catch (error) {
-    return `strace does not run here (${error instanceof Error ? error.message.trim() : String(error)})`
-  }
-}
 
 /** One system call. All threads use the same clock, so calls from different threads can be ordered. */
 export interface SystemCall {

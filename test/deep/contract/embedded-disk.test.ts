@@ -1,25 +1,19 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it as always } from '@jest/globals'
+import { afterEach, describe, expect } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { freePorts } from '../../support/ports.ts'
 import { FLUSH_CALLS } from '../../contract/support/flush-order.ts'
 import { RecordedServer } from '../../contract/support/recorded-server.ts'
-import { SmallDisk, smallDiskSkipReason } from '../../contract/support/small-disk.ts'
-import { failing, straceSkipReason } from '../../contract/support/strace.ts'
+import { SmallDisk } from '../../contract/support/small-disk.ts'
+import { failing } from '../../contract/support/strace.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const DISK_KIB = 1024
 /** The data file still has free pages when the disk fills up. This many starts is enough to use them all. */
 const MAX_STARTS_ON_FULL_DISK = 500
 const DISK_ERRORS = ['EIO', 'ENOSPC']
-
-const skipReasons = { disk: await smallDiskSkipReason(), tracer: await straceSkipReason() }
-/** Skips the test with a reason if the requirement is missing. In CI, the test fails instead. */
-function itRequiring(need: keyof typeof skipReasons): typeof always | typeof always.skip {
-  if (skipReasons[need] !== undefined) console.warn(`a failing disk was not tested: ${skipReasons[need]}`)
-  return skipReasons[need] === undefined || process.env['CI'] ? always : always.skip
-}
 
 describe('a server whose disk fails', () => {
   const opened: (() => Promise<void>)[] = []
@@ -40,10 +34,9 @@ describe('a server whose disk fails', () => {
     return path
   }
 
-  itRequiring('disk')(
+  itNeeding('permission to mount')(
     '[DSK-2] returns 503 for writes while the disk is full, keeps serving reads, and recovers when space is freed',
     async () => {
-      expect(skipReasons.disk).toBeUndefined()
       const disk = await SmallDisk.mount(DISK_KIB)
       opened.push(() => disk.unmount())
       const server = await startServer(join(disk.folder, 'data'))
@@ -63,28 +56,29 @@ describe('a server whose disk fails', () => {
     },
   )
 
-  itRequiring('disk')('[DSK-2] does not start on a full disk, and explains what to do', async () => {
-    expect(skipReasons.disk).toBeUndefined()
-    const disk = await SmallDisk.mount(DISK_KIB)
-    opened.push(() => disk.unmount())
-    const server = await startServer(join(disk.folder, 'data'))
-    await server.serve()
-    await server.starts(5)
-    await server.kill()
-    await disk.fill()
-    const { status, stderr } = await server.launch().finished
-    expect(status).toBe(1)
-    expect(stderr).toMatch(/^gamemesh: cannot write to the data folder .*ENOSPC.*free space\n$/)
+  itNeeding('permission to mount')(
+    '[DSK-2] does not start on a full disk, and explains what to do',
+    async () => {
+      const disk = await SmallDisk.mount(DISK_KIB)
+      opened.push(() => disk.unmount())
+      const server = await startServer(join(disk.folder, 'data'))
+      await server.serve()
+      await server.starts(5)
+      await server.kill()
+      await disk.fill()
+      const { status, stderr } = await server.launch().finished
+      expect(status).toBe(1)
+      expect(stderr).toMatch(/^gamemesh: cannot write to the data folder .*ENOSPC.*free space\n$/)
 
-    await disk.makeRoom()
-    await server.serve()
-    await server.expectWritesResume()
-  })
+      await disk.makeRoom()
+      await server.serve()
+      await server.expectWritesResume()
+    },
+  )
 
-  itRequiring('tracer')(
+  itNeeding('strace')(
     '[DSK-2] returns 503 after a failed flush, and does not treat the unflushed data as written',
     async () => {
-      expect(skipReasons.tracer).toBeUndefined()
       const server = await startServer(join(await folder(), 'data'))
       await server.serve()
       await server.starts(5)
@@ -101,10 +95,9 @@ describe('a server whose disk fails', () => {
     },
   )
 
-  itRequiring('tracer')(
+  itNeeding('strace')(
     '[DSK-2] returns 503 while the meta page cannot be written, and recovers automatically',
     async () => {
-      expect(skipReasons.tracer).toBeUndefined()
       const server = await startServer(join(await folder(), 'data'))
       await server.serve()
       await server.starts(5)

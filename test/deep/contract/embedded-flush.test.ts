@@ -1,20 +1,18 @@
-import { describe, expect, it as always } from '@jest/globals'
+import { describe, expect } from '@jest/globals'
 import { prematureResponses } from '../../contract/support/flush-order.ts'
-import { straceSkipReason } from '../../contract/support/strace.ts'
 import { UNSAFE_FLUSH_MS, visibilityDelayMs, watchFlushes } from '../../contract/support/watched-flushes.ts'
+import { itNeeding } from '../../support/needs.ts'
 
-const closed = await straceSkipReason()
-if (closed !== undefined) console.warn(`careless servers were not tested: ${closed}`)
-const it = closed === undefined || process.env['CI'] ? always : always.skip
+const it = itNeeding('strace')
 
 describe('the flush check detects a server that does not wait for its disk', () => {
-  it.each([['never-flushes'], ['does-not-wait']])('[DSK-1] %s', async (unsafe) => {
-    expect(closed).toBeUndefined()
-    expect(prematureResponses(await watchFlushes(unsafe))).not.toEqual([])
-  })
+  for (const unsafe of ['never-flushes', 'does-not-wait']) {
+    it(`[DSK-1] ${unsafe}`, async () => {
+      expect(prematureResponses(await watchFlushes(unsafe))).not.toEqual([])
+    })
+  }
 
   it('[DSK-1] shows-early', async () => {
-    expect(closed).toBeUndefined()
     expect(await visibilityDelayMs('shows-early')).toBeLessThan(UNSAFE_FLUSH_MS)
   })
 })

@@ -3,11 +3,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, expect } from '@jest/globals'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { type Running, runGamemesh } from '../gamemesh-process.ts'
+import { itNeeding } from '../../support/needs.ts'
 
+const it = itNeeding('a POSIX shell', 'curl')
 const run = promisify(execFile)
 const PAGE = readFileSync(new URL('../../../docs/api.md', import.meta.url), 'utf8')
 const FIRST_PORT = 8080

@@ -1,7 +1,8 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect } from '@jest/globals'
 import { Agent, request } from 'undici'
 import { readUsage } from '../process-usage.ts'
 import { startSingleServer } from './single-server.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const SENDERS = 12
 const REQUESTS_PER_SENDER = 8
@@ -24,10 +25,10 @@ const ROUTES = [
   },
 ]
 
-// The test reads /proc, and sends from many loopback addresses.
-const onLinux = process.platform === 'linux' ? describe : describe.skip
+// The test reads the server's CPU time and memory from /proc.
+const it = itNeeding('Linux', 'loopback addresses besides 127.0.0.1')
 
-onLinux.each(ROUTES)('$field', ({ path, body, status }) => {
+describe.each(ROUTES)('$field', ({ path, body, status }) => {
   it('[HTTP-46] costs about as much with numeric keys as with ordinary keys', async () => {
     const server = await startSingleServer()
 

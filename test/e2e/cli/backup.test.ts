@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type Running, runGamemesh } from '../gamemesh-process.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
 /** The restore commands from the documentation, and the command that renews the secret afterward. */
@@ -71,32 +72,37 @@ describe('gamemesh backup', () => {
     expect(readdirSync(folder).toSorted()).toEqual(['.env', 'data'])
   })
 
-  it('[OPS-4] backs up a running server, and the documented restore keeps sessions but revokes operator tokens', async () => {
-    const before = await serve()
-    const kept = await start(before.url, 'user123')
-    const revoked = await operator()
-    expect(await backup('backups/monday')).toMatchObject({
-      status: 0,
-      stdout: expect.stringMatching(/^copied \.\/data to backups\/monday: [\d.]+ MB\n$/),
-      stderr: '',
-    })
-    expect(readdirSync(join(folder, 'backups'))).toEqual(['monday'])
-    expect(statSync(join(folder, 'backups/monday', DATA_FILE)).mode & 0o777).toBe(0o600)
-    const later = await start(before.url, 'user456')
-    before.server.signal('SIGTERM')
-    await before.server.finished
+  itNeeding('a POSIX shell')(
+    '[OPS-4] backs up a running server, and the documented restore keeps sessions but revokes operator tokens',
+    async () => {
+      const before = await serve()
+      const kept = await start(before.url, 'user123')
+      const revoked = await operator()
+      expect(await backup('backups/monday')).toMatchObject({
+        status: 0,
+        stdout: expect.stringMatching(/^copied \.\/data to backups\/monday: [\d.]+ MB\n$/),
+        stderr: '',
+      })
+      expect(readdirSync(join(folder, 'backups'))).toEqual(['monday'])
+      expect(statSync(join(folder, 'backups/monday', DATA_FILE)).mode & 0o777).toBe(0o600)
+      const later = await start(before.url, 'user456')
+      before.server.signal('SIGTERM')
+      await before.server.finished
 
-    execFileSync('sh', ['-ec', RESTORE], { cwd: folder })
-    expect(RENEW).toBe('STORAGE=embedded ./bin/gamemesh.js secret --renew')
-    const renewed = await runGamemesh(['secret', '--renew'], { folder, environment: { STORAGE: 'embedded' } })
-      .finished
-    expect(renewed.status).toBe(0)
-    const { url } = await serve({ PLAYER_KEY: 'the secret of the login service 01' })
-    expect(await statusOf(url, kept, revoked)).toBe(401)
-    const headers = await operator()
-    expect([await statusOf(url, kept, headers), await statusOf(url, later, headers)]).toEqual([200, 404])
-    expect(await start(url, 'user123', headers)).toBe(kept)
-  })
+      execFileSync('sh', ['-ec', RESTORE], { cwd: folder })
+      expect(RENEW).toBe('STORAGE=embedded ./bin/gamemesh.js secret --renew')
+      const renewed = await runGamemesh(['secret', '--renew'], {
+        folder,
+        environment: { STORAGE: 'embedded' },
+      }).finished
+      expect(renewed.status).toBe(0)
+      const { url } = await serve({ PLAYER_KEY: 'the secret of the login service 01' })
+      expect(await statusOf(url, kept, revoked)).toBe(401)
+      const headers = await operator()
+      expect([await statusOf(url, kept, headers), await statusOf(url, later, headers)]).toEqual([200, 404])
+      expect(await start(url, 'user123', headers)).toBe(kept)
+    },
+  )
 
   it('[OPS-4] rejects a folder without a store, and never overwrites a backup', async () => {
     const none = await backup('copy')

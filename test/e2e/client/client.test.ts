@@ -6,6 +6,7 @@ import { connect, GamemeshError, type GameSession } from '../../../src/client/in
 import { eventually } from '../../support/eventually.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 let cluster: LocalCluster
 let lines: FaultyProxy
@@ -67,15 +68,18 @@ describe('the client', () => {
 })
 
 describe('a player', () => {
-  it('[CLIENT-2] continues on another server when their region is restarted', async () => {
-    await bothRegions()
-    const { session, waitForEvent } = await play('ida')
-    cluster.restart(session.region)
-    await waitForEvent('reconnecting')
-    session.score(8)
-    expect(await session.saved()).toBe(true)
-    expect(await stored('ida')).toMatchObject({ score: 8 })
-  })
+  itNeeding('POSIX signals')(
+    '[CLIENT-2] continues on another server when their region is restarted',
+    async () => {
+      await bothRegions()
+      const { session, waitForEvent } = await play('ida')
+      cluster.restart(session.region)
+      await waitForEvent('reconnecting')
+      session.score(8)
+      expect(await session.saved()).toBe(true)
+      expect(await stored('ida')).toMatchObject({ score: 8 })
+    },
+  )
 })
 
 describe('a page', () => {

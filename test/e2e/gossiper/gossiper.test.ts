@@ -13,6 +13,7 @@ import {
   textAt,
   update,
 } from './gossiper-nodes.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const TEST_MS = 120_000
 const curl = async (...args: string[]) => (await promisify(execFile)('curl', ['-s', ...args])).stdout
@@ -26,25 +27,28 @@ afterEach(() => nodes.stopAll(), TEST_MS)
 const FAST = ['--gossip-interval=100ms']
 
 describe('gossipers', () => {
-  it('[GSP-16] replicate an update across three nodes using the documented commands', async () => {
-    const cluster = await clusterOf(3)
-    for (const { args } of cluster) nodes.run(args)
-    for (const { port } of cluster) await isServing(port)
-    const [one = 0, two = 0] = cluster.map(({ port }) => port)
-    await curl(`http://localhost:${one}/update?playerId=alice&score=100`)
-    await eventually(
-      'alice on node2',
-      async () =>
-        (await curl(`http://localhost:${two}/state`)).startsWith('{"alice":{"score":100,"timestamp":') ||
-        undefined,
-    )
-    const state = await agreed(
-      cluster.map(({ port }) => port),
-      ({ alice }) => alice?.score === 100,
-    )
-    const timestamp = BigInt(/"timestamp":(\d+)/.exec(state)?.[1] ?? 0)
-    expect(Number(timestamp / 1_000_000n) / Date.now()).toBeCloseTo(1, 6)
-  })
+  itNeeding('curl')(
+    '[GSP-16] replicate an update across three nodes using the documented commands',
+    async () => {
+      const cluster = await clusterOf(3)
+      for (const { args } of cluster) nodes.run(args)
+      for (const { port } of cluster) await isServing(port)
+      const [one = 0, two = 0] = cluster.map(({ port }) => port)
+      await curl(`http://localhost:${one}/update?playerId=alice&score=100`)
+      await eventually(
+        'alice on node2',
+        async () =>
+          (await curl(`http://localhost:${two}/state`)).startsWith('{"alice":{"score":100,"timestamp":') ||
+          undefined,
+      )
+      const state = await agreed(
+        cluster.map(({ port }) => port),
+        ({ alice }) => alice?.score === 100,
+      )
+      const timestamp = BigInt(/"timestamp":(\d+)/.exec(state)?.[1] ?? 0)
+      expect(Number(timestamp / 1_000_000n) / Date.now()).toBeCloseTo(1, 6)
+    },
+  )
 
   it('[GSP-16] start in any order, survive a node failure, and resync the node when it restarts empty', async () => {
     const cluster = await clusterOf(3, FAST)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { readGlomersCommand } from '../../../src/cli/glomers/options.ts'
 import { runOnce } from '../../../src/cli/glomers/run.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const COMMAND = join(import.meta.dirname, 'glomers', 'run-glomers.ts')
 const NODE = join(import.meta.dirname, 'glomers', 'node.js')
@@ -14,9 +15,11 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 /** The arguments for a short run with two node processes. `mode` selects how the nodes misbehave. */
 const echo = (mode: string, ...flags: string[]) => [
-  ...`run -w echo --node-count 2 --rate 100 --time-limit 0.2 --bin ${NODE}`.split(' '),
+  ...'run -w echo --node-count 2 --rate 100 --time-limit 0.2 --bin'.split(' '),
+  process.execPath,
   ...flags,
   '--',
+  NODE,
   mode,
 ]
 
@@ -40,7 +43,7 @@ function glomers(
   const temporary = mkdtempSync(join(folder, 'tmp-'))
   const child = spawn(process.execPath, [COMMAND, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, TMPDIR: temporary },
+    env: { ...process.env, TMPDIR: temporary, TEMP: temporary },
   })
   let [stdout, stderr] = ['', '']
   child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text))
@@ -94,23 +97,28 @@ describe('a run with real processes', () => {
     )
   })
 
-  it('aborts when a node exits and leaves a child running, shows the partial last line, and kills the child', async () => {
-    const ended = run(...echo('leaves a child', '--out', join(folder, 'child')))
-    const { message } = await ended.then(
-      () => new Error('it went on'),
-      (error: Error) => error,
-    )
-    expect(message).toMatch(/n\d exited with status 9 before the run finished[^]*half a line/)
-    expect(pidsIn(message).length).toBeGreaterThan(1)
-    await allExited(pidsIn(message))
-  })
+  itNeeding('POSIX signals')(
+    'aborts when a node exits and leaves a child running, shows the partial last line, and kills the child',
+    async () => {
+      const ended = run(...echo('leaves a child', '--out', join(folder, 'child')))
+      const { message } = await ended.then(
+        () => new Error('it went on'),
+        (error: Error) => error,
+      )
+      expect(message).toMatch(/n\d exited with status 9 before the run finished[^]*half a line/)
+      expect(pidsIn(message).length).toBeGreaterThan(1)
+      await allExited(pidsIn(message))
+    },
+  )
 
   it('reports an executable that does not exist', async () => {
     const out = ['--out', join(folder, 'missing')]
     const missing = run('run', '-w', 'echo', '--bin', join(folder, 'nothing'), ...out)
     await expect(missing).rejects.toThrow(/n0 failed to start .*ENOENT/)
     const below = run('run', '-w', 'echo', '--bin', join(NODE, 'file'), ...out)
-    await expect(below).rejects.toThrow(/n0 failed to start: .*ENOTDIR/)
+    await expect(below).rejects.toThrow(
+      process.platform === 'win32' ? /n0 failed to start .*ENOENT/ : /n0 failed to start: .*ENOTDIR/,
+    )
   })
 
   it('[GLOM-16] reports an unusable output folder, before the run if possible', async () => {
@@ -155,7 +163,7 @@ describe('gamemesh glomers', () => {
     expect(status).toBe(0)
   })
 
-  it('kills its nodes when its terminal closes', async () => {
+  itNeeding('POSIX signals')('kills its nodes when its terminal closes', async () => {
     let isStopped = false
     const args = echo('deaf', '--log-stderr').map((arg) => (arg === '0.2' ? '600' : arg))
     const { status, stderr } = await glomers(args, (log, stop) => {
@@ -168,7 +176,7 @@ describe('gamemesh glomers', () => {
     await allExited(pidsIn(stderr))
   })
 
-  it('skips the remaining challenges after Ctrl-C', async () => {
+  itNeeding('POSIX signals')('skips the remaining challenges after Ctrl-C', async () => {
     let isStopped = false
     const { status, stdout, stderr } = await glomers(['all', '--processes'], (log, stop) => {
       if (isStopped || !log.includes('challenge 1 plain')) return

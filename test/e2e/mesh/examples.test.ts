@@ -2,6 +2,7 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { ExampleProcess } from './example-process.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 const running: ExampleProcess[] = []
 
@@ -39,23 +40,26 @@ describe('the examples', () => {
 })
 
 describe('the basic node example', () => {
-  it('[SDK-21] joins, broadcasts a greeting, and prints members that leave or die', async () => {
-    const one = start('basic-node', 'one', '127.0.0.1:0')
-    const [, seed = ''] = await one.waitForLine(/^Member: one (\S+)/)
-    const two = start('basic-node', 'two', '127.0.0.1:0', seed)
-    await two.waitForLine(/^Seeds contacted: 1$/)
-    await two.waitForLine(/^Member: one /)
-    await one.waitForLine(/^Node joined: two$/)
-    await one.waitForLine(/^two says: Hello, cluster!$/)
-    const three = start('basic-node', 'three', '127.0.0.1:0', seed)
-    await Promise.all([one, two].map((node) => node.waitForLine(/^Node joined: three$/)))
+  itNeeding('POSIX signals')(
+    '[SDK-21] joins, broadcasts a greeting, and prints members that leave or die',
+    async () => {
+      const one = start('basic-node', 'one', '127.0.0.1:0')
+      const [, seed = ''] = await one.waitForLine(/^Member: one (\S+)/)
+      const two = start('basic-node', 'two', '127.0.0.1:0', seed)
+      await two.waitForLine(/^Seeds contacted: 1$/)
+      await two.waitForLine(/^Member: one /)
+      await one.waitForLine(/^Node joined: two$/)
+      await one.waitForLine(/^two says: Hello, cluster!$/)
+      const three = start('basic-node', 'three', '127.0.0.1:0', seed)
+      await Promise.all([one, two].map((node) => node.waitForLine(/^Node joined: three$/)))
 
-    two.signal('SIGINT')
-    await one.waitForLine(/^Node left: two$/)
-    expect(await two.ended()).toBe(0)
-    three.signal('SIGKILL')
-    await one.waitForLine(/^Node left: three$/)
-  })
+      two.signal('SIGINT')
+      await one.waitForLine(/^Node left: two$/)
+      expect(await two.ended()).toBe(0)
+      three.signal('SIGKILL')
+      await one.waitForLine(/^Node left: three$/)
+    },
+  )
 })
 
 describe('the service catalog', () => {

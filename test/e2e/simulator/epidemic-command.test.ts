@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { freshFolder, gamemeshSim } from './sim-commands.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 describe('gamemesh sim', () => {
   it('[SIMR-2] runs the default simulation and prints the standard report', () => {
@@ -98,20 +99,27 @@ describe('gamemesh sim', () => {
     )
   })
 
-  it("[SIMR-5] exits quietly when the trace's reader closes the pipe, and buffers at most one chunk", () => {
-    const command = `"${process.execPath}" --max-old-space-size=64 dist/cli/main.js sim --nodes 100000 --trace`
-    const { stdout, stderr } = spawnSync('bash', ['-c', `${command} | head -n 2; echo "\${PIPESTATUS[0]}"`], {
-      encoding: 'utf8',
-    })
-    expect(stderr).toBe('')
-    expect(stdout.trim().split('\n')).toEqual([
-      expect.stringContaining('"type":"broadcast"'),
-      expect.stringContaining('"type":"broadcast"'),
-      '0',
-    ])
-  })
+  itNeeding('a POSIX shell')(
+    "[SIMR-5] exits quietly when the trace's reader closes the pipe, and buffers at most one chunk",
+    () => {
+      const command = `"${process.execPath}" --max-old-space-size=64 dist/cli/main.js sim --nodes 100000 --trace`
+      const { stdout, stderr } = spawnSync(
+        'bash',
+        ['-c', `${command} | head -n 2; echo "\${PIPESTATUS[0]}"`],
+        {
+          encoding: 'utf8',
+        },
+      )
+      expect(stderr).toBe('')
+      expect(stdout.trim().split('\n')).toEqual([
+        expect.stringContaining('"type":"broadcast"'),
+        expect.stringContaining('"type":"broadcast"'),
+        '0',
+      ])
+    },
+  )
 
-  it('[SIMR-5] delivers the whole trace to a slow reader', () => {
+  itNeeding('a POSIX shell')('[SIMR-5] delivers the whole trace to a slow reader', () => {
     const command = `"${process.execPath}" dist/cli/main.js sim --nodes 20000 --trace 2>/dev/null | (sleep 0.5; wc -l)`
     const { stdout } = spawnSync('bash', ['-c', command], { encoding: 'utf8' })
     const total = JSON.parse(gamemeshSim('--nodes', '20000', '--json').stdout).result.totalMessages

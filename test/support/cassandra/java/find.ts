@@ -8,10 +8,17 @@ const run = promisify(execFile)
 
 /** Cassandra 5.0 supports Java 11 and 17, and rejects newer versions. */
 const REQUIRED_VERSION = '17'
-const INSTALL_FOLDERS = ['/usr/lib/jvm', '/Library/Java/JavaVirtualMachines', '/opt/java']
+const INSTALL_FOLDERS = [
+  '/usr/lib/jvm',
+  '/Library/Java/JavaVirtualMachines',
+  '/opt/homebrew/opt',
+  '/opt/java',
+]
 
 /** Finds the home folder of Java 17. Tries `JAVA_HOME`, then the usual install folders, and then `java` on the PATH. */
 export async function findJava17(): Promise<string> {
+  if (process.platform === 'win32')
+    throw new ProviderUnavailableError('Cassandra does not run natively on Windows')
   const seen: string[] = []
   for (const command of await candidates()) {
     const found = await inspect(command)
