@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { type Offer, toParty } from '../../src/backend/matches/ticket.ts'
+import { type Offer, toParty } from '../../src/backend/matchmaking/ticket.ts'
 import { distanceKm } from '../../src/backend/regions/location.ts'
 import { between, SeededRandom } from '../../src/base/rng.ts'
 import { parseScenario } from '../../src/lab/simulator/placement/scenario.ts'

@@ -28,7 +28,7 @@ import { sessionsRouter, type SessionsRouterDeps } from './api/sessions.ts'
 import { startsRouter, type StartsRouterDeps } from './api/starts.ts'
 import { ticketsRouter, type TicketsRouterDeps } from './api/tickets.ts'
 import { usersRouter, type UsersRouterDeps } from './api/users.ts'
-import type { QueueOverview } from './matches/queue-report.ts'
+import type { QueueOverview } from './matchmaking/queue-report.ts'
 
 /** Everything that the middleware and the routers need. `wiring/api.ts` provides it. */
 export type AppDeps = MiddlewareDeps &
@@ -68,7 +68,9 @@ export function createApp(deps: AppDeps): Express {
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
   app.use(ticketsRouter({ queues, tickets, lobbies, viewState }, middleware))
-  app.use(matchesRouter({ matches, lobbies, viewState, tokenKey: deps.tokenKey, runtime }, middleware))
+  app.use(
+    matchesRouter({ matches, tickets, lobbies, viewState, tokenKey: deps.tokenKey, runtime }, middleware),
+  )
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))

@@ -5,7 +5,7 @@ import {
   type MatchmakingPorts,
 } from '../../src/backend/wiring/matchmaking.ts'
 import type { MatchStore, VersionedRow } from '../../src/backend/matches/ports.ts'
-import type { Queue, Queues } from '../../src/backend/matches/queue.ts'
+import type { Queue, Queues } from '../../src/backend/matchmaking/queue.ts'
 import { MAX_LIMIT } from '../../src/backend/storage/adaptive-limit.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'

@@ -99,6 +99,11 @@ describe('the import direction check', () => {
     ['src/platform/a.ts', '../backend/b.ts', 'src/backend/ is above src/platform/'],
     ['src/backend/sessions/a.ts', '../regions/b.ts', 'src/backend/regions/ is above src/backend/sessions/'],
     ['src/backend/regions/a.ts', '../api/b.ts', 'src/backend/api/ is above src/backend/regions/'],
+    [
+      'src/backend/matches/a.ts',
+      '../matchmaking/b.ts',
+      'src/backend/matchmaking/ is above src/backend/matches/',
+    ],
     ['src/backend/live/a.ts', '../api/b.ts', 'src/backend/api/ is above src/backend/live/'],
     ['src/backend/a.ts', '../gossiper/b.ts', 'src/gossiper/ is above src/backend/'],
     ['src/backend/a.ts', '../cli/b.ts', 'src/cli/ is above src/backend/'],

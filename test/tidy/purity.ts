@@ -8,7 +8,7 @@ import { readSource } from './source-text.ts'
  */
 const PURE: readonly RegExp[] = [
   /^src\/(base|mesh)\//,
-  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|schemas|sessions|wiring)\//,
+  /^src\/backend\/(api|auth|console|forwarding|live|matches|matchmaking|players|regions|schemas|sessions|wiring)\//,
   /^src\/gossiper\/(full-exchange|http-frames|player-board|player-form|router)\.ts$/,
   /^src\/platform\/http\//,
   /^src\/lab\/simulator\//,

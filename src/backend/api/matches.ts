@@ -1,19 +1,19 @@
 import type { Request, RequestHandler, Response, Router } from 'express'
 import type { z } from 'zod'
 import { parseJson } from '../../base/exact-json.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isSuperseded } from '../matches/match-access.ts'
+import { MAX_STATE_BYTES } from '../matches/match-config.ts'
+import type { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
-import type { Runtime } from '../../base/runtime-port.ts'
-import { MAX_HISTORY_LENGTH, type MatchService } from '../matches/match-service.ts'
-import type { LobbyService } from '../matches/lobbies/lobby-service.ts'
-import { MAX_STATE_BYTES } from '../matches/queue.ts'
 import type { ViewState } from '../matches/rules/rules-engine.ts'
-import type { Middleware } from './middleware.ts'
+import type { LobbyService } from '../matchmaking/lobby-service.ts'
+import { MAX_HISTORY_LENGTH, type TicketService } from '../matchmaking/ticket-service.ts'
 import {
   backfillRequest,
   endRequest,
@@ -33,11 +33,13 @@ import {
   serverMatchView,
 } from '../schemas/match-views.ts'
 import { playerParams } from '../schemas/player.ts'
+import type { Middleware } from './middleware.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
+  readonly tickets: Pick<TicketService, 'listMatches'>
   readonly lobbies: Pick<LobbyService, 'start'>
   readonly viewState: ViewState
   readonly tokenKey: string
@@ -46,7 +48,7 @@ export interface MatchesRouterDeps {
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter(
-  { matches, lobbies, viewState, tokenKey, runtime }: MatchesRouterDeps,
+  { matches, tickets, lobbies, viewState, tokenKey, runtime }: MatchesRouterDeps,
   middleware: Middleware,
 ): Router {
   const { allowStrictly, matchBytes } = middleware
@@ -70,7 +72,7 @@ export function matchesRouter(
         const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
         checkUser(caller, userId)
         middleware.charge(caller, MAX_HISTORY_LENGTH)
-        sendJson(res, { matches: (await matches.listByPlayer(userId, context)).map(matchSummary) })
+        sendJson(res, { matches: (await tickets.listMatches(userId, context)).map(matchSummary) })
       },
     )
     .all(methodNotAllowed)

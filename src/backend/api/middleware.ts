@@ -4,18 +4,19 @@ import type { Caller, Role } from '../../platform/http/callers.ts'
 import { type Auth, type Authenticator, authorize, createAuth } from '../../platform/http/middleware/auth.ts'
 import { jsonBody, jsonBytes } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
+import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
 import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../platform/http/problems.ts'
 import { isUpgrade } from '../../platform/http/sockets.ts'
 import { parsingCost, type PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
-import { MAX_STATE_BYTES } from '../matches/queue.ts'
+import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { ViewState } from '../matches/rules/rules-engine.ts'
+import { TicketRejectedError } from '../matchmaking/errors.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
-import { ActiveSessionExistsError } from '../sessions/errors.ts'
-import type { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import { stateView, ticketView } from '../schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from '../schemas/problem.ts'
+import { ActiveSessionExistsError } from '../sessions/errors.ts'
 
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024
@@ -127,7 +128,8 @@ export const sessionProblemDetails: ExtendProblem = (error) => {
 export function problemDetails(viewState: ViewState): ExtendProblem {
   return (error) => {
     if (!(error instanceof MatchRejectedError)) return sessionProblemDetails(error)
-    const { ticket, match, userId } = error.current
+    const { match, userId } = error.current
+    const ticket = error instanceof TicketRejectedError ? error.ticket : undefined
     return {
       detail: error.message.slice(0, MAX_DETAIL_LENGTH),
       ...(ticket && { ticket: ticketView(ticket, viewState) }),

@@ -1,6 +1,6 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { QueueOverview } from '../matches/queue-report.ts'
+import type { QueueOverview } from '../matchmaking/queue-report.ts'
 import type { Middleware } from './middleware.ts'
 import { queueListView } from '../schemas/queue.ts'
 

@@ -1,6 +1,6 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import type { TicketService } from '../matches/ticket-service.ts'
+import type { TicketService } from '../matchmaking/ticket-service.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { SessionsPort } from './ports.ts'
 import type { Middleware } from './middleware.ts'

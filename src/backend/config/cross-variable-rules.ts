@@ -1,6 +1,6 @@
 import { accessSync, constants, statSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
-import type { Queues } from '../matches/queue.ts'
+import type { Queues } from '../matchmaking/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'

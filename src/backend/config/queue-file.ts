@@ -9,7 +9,7 @@ import {
   type Queue,
   type Queues,
   type WideningLimit,
-} from '../matches/queue.ts'
+} from '../matchmaking/queue.ts'
 import { loadRules } from './rules-module.ts'
 
 const FILE_IN_FOLDER = 'queues.json'

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { types } from 'node:util'
 import { errorMessage, isError } from '../../base/errors.ts'
-import type { Queue } from '../matches/queue.ts'
+import type { Queue } from '../matchmaking/queue.ts'
 
 /** Loads a queue's rules. The module loads synchronously, so it cannot use top-level `await`. */
 export function loadRules(path: string, report: (message: string) => void): Queue['rules'] {

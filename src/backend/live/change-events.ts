@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { type PlayerState, stateJsonFields } from '../players/player.ts'
-import type { PlayerListener } from '../players/player-service.ts'
-import type { TicketPosition } from './followed-tickets.ts'
-import type { Session } from '../sessions/session.ts'
 import { Throttle } from '../../base/throttle.ts'
+import type { PlayerListener } from '../players/player-service.ts'
+import { type PlayerState, stateJsonFields } from '../players/player.ts'
+import type { Session } from '../sessions/session.ts'
+import type { TicketPosition } from './tickets/ticket-position.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50

@@ -2,7 +2,7 @@ import { errorMessage, OperatingError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Priority, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
-import type { Match } from './match.ts'
+import type { MatchFields } from './match.ts'
 
 const STORE_TIMEOUT_MS = 5_000
 
@@ -49,7 +49,7 @@ export class BackgroundTasks {
   }
 
   /** Starts a tracing span, or returns undefined if none of the match's tickets is traced. */
-  startSpan(name: string, { trace, matchId, queue }: Match): Span | undefined {
+  startSpan(name: string, { trace, matchId, queue }: MatchFields): Span | undefined {
     return (
       trace && this.#tracer?.resume(name, trace, { 'gamemesh.match_id': matchId, 'gamemesh.queue': queue })
     )

@@ -1,6 +1,5 @@
 import { OperatingError } from '../../base/errors.ts'
 import type { Match } from './match.ts'
-import type { TicketState } from './ticket.ts'
 
 export type MatchErrorCode =
   | 'invalid_request'
@@ -26,9 +25,8 @@ export type MatchErrorCode =
   | 'illegal_move'
   | 'rules_failed'
 
-/** The current ticket or match. It is included in the error, so that the caller can recover without another request. */
+/** The current match. It is included in the error, so that the caller can recover without another request. */
 interface Current {
-  readonly ticket?: TicketState
   readonly match?: Match
   /** The player whose view of the match the error includes. Without a player, it includes the whole state. */
   readonly userId?: string | undefined
@@ -43,14 +41,5 @@ export class MatchRejectedError extends OperatingError {
     super(message)
     this.code = code
     this.current = current
-  }
-}
-
-export class CooldownError extends MatchRejectedError {
-  override readonly retryAfterSeconds: number
-
-  constructor(seconds: number) {
-    super('cooldown', `The player left a match early or was matched too often. Try again in ${seconds} s.`)
-    this.retryAfterSeconds = seconds
   }
 }

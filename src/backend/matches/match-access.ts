@@ -1,7 +1,7 @@
 import { MatchRejectedError } from './errors.ts'
+import { verifyServerToken } from './hosting/tokens.ts'
 import { currentEpoch, hasRules, hasStarted, isActive, isVisible, type Match } from './match.ts'
 import { findHost, findMember, isCurrentMember } from './roster.ts'
-import { verifyServerToken } from './hosting/tokens.ts'
 
 /** The sender of a request about a match. */
 export type Actor =

@@ -2,11 +2,11 @@ import { OverloadedError } from '../../base/errors.ts'
 import { between } from '../../base/rng.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
-import { expireMatch, type Match } from './match.ts'
+import { expireMatch } from './life-cycle.ts'
+import type { EndedMatch, Match } from './match.ts'
 import type { MatchListener, MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
-import { closeTicket } from './ticket-commands.ts'
-import { claimedMember, isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
+import { type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
 import { addReminder, reminderBefore } from './webhooks/reminders.ts'
 
 const MAX_ATTEMPTS = 10
@@ -70,29 +70,17 @@ export class MatchRows {
   }
 
   /**
-   * Claims a ticket without reading it first. Returns false if the ticket has changed since the matcher received it.
-   */
-  claim(claimed: Ticket, deadline: Deadline): Promise<boolean> {
-    const { userId, version } = claimed
-    return this.#deps.store.compareAndSet('tickets', userId, version - 1, toRow(claimed), deadline)
-  }
-
-  /**
-   * Inserts the match row, which commits the match's ticket claims. Returns false if another server has already
+   * Inserts the match row, which commits the match's ticket claims. Returns undefined if another server has already
    * inserted a row for the match.
    */
-  async insertMatch(match: Match, deadline: Deadline): Promise<boolean> {
-    const { store, listener } = this.#deps
-    await remindBefore(store, undefined, match, deadline)
-    const isInserted = await store.compareAndSet('matches', match.matchId, undefined, toRow(match), deadline)
-    if (isInserted) listener.matchChanged(match, undefined)
-    return isInserted
+  insertMatch(match: Match, deadline: Deadline): Promise<Match | undefined> {
+    return tryWriteMatch(this.#deps, undefined, match, deadline)
   }
 
   /** Records that an ended match's webhook was delivered. Only another delivery can conflict with this write. */
-  async markDelivered(match: Match, deadline: Deadline): Promise<void> {
-    const row = toRow({ ...match, version: match.version + 1, webhook: 'delivered' })
-    await this.#deps.store.compareAndSet('matches', match.matchId, match.version, row, deadline)
+  async markDelivered(match: EndedMatch, deadline: Deadline): Promise<void> {
+    const next: EndedMatch = { ...match, webhook: 'delivered' }
+    await tryWriteRow(this.#deps.store, matchWrite(match, next), deadline)
   }
 }
 
@@ -109,47 +97,34 @@ export class Attempt {
     this.#deadline = deadline
   }
 
-  /**
-   * Reads a ticket and its match. First closes the ticket if its match's row says so, or if it is unclaimed and has
-   * timed out.
-   */
-  async readTicket(userId: string): Promise<TicketState | undefined> {
-    const ticket = await this.readTicketRow(userId)
-    if (!ticket) return undefined
-    const match =
-      ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
-    const state = ticketState(ticket, match)
-    if (match?.isRejected) return this.writeTicket(ticket, closeTicket(state, 'rejected'))
-    // A cancellation that stopped after voiding the match must not escape its cooldown.
-    if (match?.status === 'void' && claimedMember(ticket, match)?.departure)
-      return this.writeTicket(ticket, closeTicket(state, 'canceled'))
-    if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state
-    return this.writeTicket(ticket, closeTicket(state, 'timed_out'))
-  }
-
-  readTicketRow(userId: string): Promise<Ticket | undefined> {
-    return this.#readRow<Ticket>('tickets', userId)
-  }
-
   /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
   async readMatch(matchId: string): Promise<Match | undefined> {
-    const match = await this.#readRow<Match>('matches', matchId)
     const { rules, runtime } = this.#deps
-    // Timers use the same time as moves do. After a clock jump, `#expiryNowMs` would stall them for minutes.
-    return (
-      match &&
-      this.writeMatch(match, expireMatch(rules.fireTimer(match, runtime.wallNowMs()), this.#expiryNowMs()))
-    )
+    const match = await this.readRow<Match>('matches', matchId)
+    if (!match) return undefined
+
+    // Timers use the same time as moves do. After a clock jump, `expiryNowMs` would stall them for minutes.
+    const afterTimer = rules.fireTimer(match, runtime.wallNowMs())
+    return this.writeMatch(match, expireMatch(afterTimer, this.expiryNowMs()))
   }
 
-  async writeTicket(previous: Ticket | undefined, next: Ticket): Promise<TicketState> {
-    await this.#writeRow('tickets', next.userId, previous, next)
-    this.#deps.listener.ticketChanged(next)
-    return ticketState(next, undefined)
+  /** Returns the match with its new version. Writes nothing if `next` is the same object as `previous`. */
+  async writeMatch(previous: Match | undefined, next: Match): Promise<Match> {
+    if (next === previous) return next
+    return this.#checkWrite(await tryWriteMatch(this.#deps, previous, next, this.#deadline))
   }
 
-  writeClaim(previous: Ticket, claimed: Ticket): Promise<void> {
-    return this.#writeRow('tickets', claimed.userId, previous, claimed)
+  async readRow<T extends Versioned>(table: MatchTable, key: string): Promise<T | undefined> {
+    const row = await this.#deps.store.read(table, key, this.level, this.#deadline)
+    return row && { ...JSON.parse(row.data), version: row.version }
+  }
+
+  async writeRow<T extends Versioned>(write: RowWrite<T>): Promise<T> {
+    return this.#checkWrite(await tryWriteRow(this.#deps.store, write, this.#deadline))
+  }
+
+  async deleteTicket(userId: string, version: number): Promise<void> {
+    this.#checkWrite(await this.#deps.store.deleteTicket(userId, version, this.#deadline))
   }
 
   /** Runs the operation again, with serial reads. */
@@ -157,51 +132,33 @@ export class Attempt {
     throw new ConflictError()
   }
 
-  /** Writes nothing if `next` is the same object as `previous`. */
-  async writeMatch(previous: Match | undefined, next: Match): Promise<Match> {
-    if (next === previous) return next
-    await remindBefore(this.#deps.store, previous, next, this.#deadline)
-    await this.#writeRow('matches', next.matchId, previous, next)
-    this.#deps.listener.matchChanged(next, previous)
-    return next
-  }
-
-  async deleteTicket({ userId, version }: Ticket): Promise<void> {
-    this.#checkWrite(await this.#deps.store.deleteTicket(userId, version, this.#deadline))
-  }
-
-  async #readRow<T>(table: MatchTable, key: string): Promise<T | undefined> {
-    const row = await this.#deps.store.read(table, key, this.level, this.#deadline)
-    return row && { ...JSON.parse(row.data), version: row.version }
-  }
-
-  async #writeRow<T extends Ticket | Match>(
-    table: MatchTable,
-    key: string,
-    previous: T | undefined,
-    next: T,
-  ) {
-    this.#checkWrite(
-      await this.#deps.store.compareAndSet(table, key, previous?.version, toRow(next), this.#deadline),
-    )
-  }
-
-  #checkWrite(isApplied: boolean): void {
-    if (!isApplied) throw new ConflictError()
-    this.hasWritten = true
-  }
-
-  #expiryNowMs(): number {
+  /** Allows for the clock's uncertainty, so that a clock jump expires nothing early. */
+  expiryNowMs(): number {
     return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
   }
+
+  #checkWrite<T>(result: T | false | undefined): T {
+    if (!result) throw new ConflictError()
+    this.hasWritten = true
+    return result
+  }
 }
 
-/** The reminder comes first, so that the webhook is delivered even if this server crashes right after its write. */
-async function remindBefore(store: MatchStore, previous: Match | undefined, next: Match, deadline: Deadline) {
+async function tryWriteMatch(
+  { store, listener }: MatchRowsDeps,
+  previous: Match | undefined,
+  next: Match,
+  deadline: Deadline,
+): Promise<Match | undefined> {
+  // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
   const dueAtMs = reminderBefore(previous, next)
   if (dueAtMs !== undefined) await addReminder(store, next, dueAtMs, deadline)
+
+  const written = await tryWriteRow(store, matchWrite(previous, next), deadline)
+  if (written) listener.matchChanged(written, previous)
+  return written
 }
 
-function toRow({ version, ...data }: Ticket | Match) {
-  return { version, data: JSON.stringify(data) }
+function matchWrite(previous: Match | undefined, next: Match): RowWrite<Match> {
+  return { table: 'matches', key: next.matchId, previous, next }
 }

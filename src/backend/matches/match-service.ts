@@ -1,9 +1,10 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
-import { isPlacing, isRunningEpoch, markEpochRunning } from './hosting/epochs.ts'
+import { isRunningEpoch } from './hosting/epochs.ts'
 import type { GameServers } from './hosting/game-servers.ts'
 import type { Heartbeats } from './hosting/heartbeats.ts'
+import { runOnGameServer } from './life-cycle.ts'
 import {
   type Actor,
   checkCurrentServer,
@@ -14,18 +15,14 @@ import {
   isSuperseded,
   superseded,
 } from './match-access.ts'
+import type { MatchConfigs } from './match-config.ts'
 import type { MatchRows } from './match-rows.ts'
 import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
-import { hasStarted, isActive, type Match } from './match.ts'
-import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
+import { hasStarted, isRunningOnGameServer, type Match } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
-import type { Queues } from './queue.ts'
 import { findMember } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
-import { claimedMember } from './ticket.ts'
-
-export const MAX_HISTORY_LENGTH = 20
 
 type AllocatedServer = Extract<Actor, { kind: 'allocated-server' }>
 
@@ -38,7 +35,7 @@ export interface Leave {
 }
 
 export interface MatchServiceDeps {
-  readonly queues: Queues
+  readonly queues: MatchConfigs
   readonly rows: MatchRows
   readonly gameServers: Pick<GameServers, 'failOver'>
   readonly heartbeats: Heartbeats
@@ -57,31 +54,6 @@ export class MatchService {
     const match = checkReader(await this.#read(matchId, 'serial', deadline), matchId, actor)
     if (isSuperseded(match, actor)) throw superseded()
     return match
-  }
-
-  /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
-  async listByPlayer(userId: string, { deadline }: RequestContext): Promise<Match[]> {
-    const state = await this.#deps.rows.read('serial', deadline, (attempt) => attempt.readTicket(userId))
-    if (!state) return []
-    const { ticket, match: current } = state
-    const matches = new Map<string, Match>()
-    if (current && hasPlayed(current, claimedMember(ticket, current))) matches.set(current.matchId, current)
-    let link: HistoryLink | undefined = {
-      previousMatchId: ticket.history?.lastMatchId,
-      ticketVersion: ticket.version,
-    }
-    for (
-      let count = matches.size;
-      link?.previousMatchId !== undefined && count < MAX_HISTORY_LENGTH;
-      count++
-    ) {
-      const local: Match | undefined = await this.#read(link.previousMatchId, 'local', deadline)
-      const match: Match | undefined =
-        local && !isActive(local) ? local : await this.#read(link.previousMatchId, 'serial', deadline)
-      if (match) matches.set(match.matchId, match)
-      link = match && olderLink(match, userId, link)
-    }
-    return [...matches.values()]
   }
 
   /** Applies a state update and returns the current match. After a retry, the result can include later updates. */
@@ -140,8 +112,9 @@ export class MatchService {
   ): Promise<Match> {
     return this.#change(matchId, server, deadline, (match) => {
       checkCurrentServer(match, server)
-      if (isPlacing(match)) return markEpochRunning(match, serverJson, this.#deps.runtime.wallNowMs())
-      if (match.hosting?.serverJson !== serverJson) throw superseded()
+      if (match.status === 'placing')
+        return runOnGameServer(match, serverJson, this.#deps.runtime.wallNowMs())
+      if (!isRunningOnGameServer(match) || match.serverJson !== serverJson) throw superseded()
       return match
     })
   }

@@ -1,4 +1,5 @@
 import { MatchRejectedError } from './errors.ts'
+import { closeMatch } from './life-cycle.ts'
 import {
   type Actor,
   checkEpoch,
@@ -8,7 +9,7 @@ import {
   isSuperseded,
   superseded,
 } from './match-access.ts'
-import { closeMatch, isActive, type Match, setBackfill, withState } from './match.ts'
+import { isActive, type Match, setBackfill, withState } from './match.ts'
 
 export const UPDATES_PER_SECOND = 5
 const SAVES_PER_SECOND = 1

@@ -1,19 +1,20 @@
 import type { TraceContext } from '../../base/tracer-port.ts'
-import type { Queue } from './queue.ts'
 
 /** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
 const MAX_UPDATE_IDS = 100
 
-/** A match is one row, stored as JSON. */
-export interface Match {
+/**
+ * A match is one row, stored as JSON. Only `life-cycle.ts` changes its status, and only a write raises its version.
+ * A function that changes a match returns the same object if there is nothing to write.
+ */
+export type Match = ActiveMatch | EndedMatch | VoidMatch
+export type ActiveMatch = LobbyMatch | PlacingMatch | RunningMatch
+export type RunningMatch = SharedStateMatch | RulesMatch | HostedMatch
+
+/** The fields that a match keeps when its status changes. */
+export interface MatchFields {
   readonly matchId: string
   readonly version: number
-  /**
-   * - `lobby`: players can join with the code until the host starts the match.
-   * - `placing`: the match is waiting for a game server.
-   * - `void`: the match will never start, so its tickets return to the queue.
-   */
-  readonly status: 'lobby' | 'placing' | 'running' | 'ended' | 'void'
   readonly queue: string
   readonly pool: string
   /** The regions, sorted by the highest latency of any player, lowest first. */
@@ -25,8 +26,8 @@ export interface Match {
   readonly members: readonly Member[]
   /** A claim can be seated only while the match has the roster version that the claim expects. */
   readonly rosterVersion: number
-  /** When the match first became `running`. Players cannot see a public match before then. */
-  readonly startedAtMs?: number
+  /** True if new players can take the free seats while the match is running. */
+  readonly backfill: boolean
   readonly expiresAtMs: number
   /** The `…Json` fields are kept as strings, because parsing a malicious value can take 20 ms. */
   readonly stateJson: string
@@ -34,25 +35,83 @@ export interface Match {
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]
-  readonly endedAtMs?: number
-  readonly endReason?: EndReason
-  readonly resultJson?: string
-  /** True if the match is void because the allocator or the rules rejected its tickets. */
-  readonly isRejected?: boolean
-  /** The state of the `match.ended` webhook. Absent if the queue has no webhook, and in a lobby. */
-  readonly webhook?: 'pending' | 'delivered' | undefined
-  /** True while new players can take the free seats of the running match. */
-  readonly backfill?: boolean | undefined
   /** Present if the match is private, even after it has started. */
-  readonly lobby?: Lobby
-  /** The key for the rules' random numbers. It is never exposed. A match has rules if and only if it has this key. */
-  readonly rulesSecret?: string
-  /** When the rules get their next `timer` event. */
-  readonly timerAtMs?: number | undefined
-  /** Present only in game-server mode. */
-  readonly hosting?: Hosting
+  readonly lobby: Lobby | undefined
+  /** Present once the match has requested a game server, so that old server tokens are still recognized. */
+  readonly hosting: Hosting | undefined
+  /** The state of the `match.ended` webhook. Absent if the queue has no webhook. */
+  readonly webhook: 'pending' | 'delivered' | undefined
   /** The trace context of one of the tickets. */
-  readonly trace?: TraceContext | undefined
+  readonly trace: TraceContext | undefined
+}
+
+/** A match that is being created. It is not a `Match`, so it cannot be stored. */
+export interface MatchDraft extends MatchFields {
+  readonly status: 'draft'
+}
+
+/** Players can join with the code until the host starts the match. */
+export interface LobbyMatch extends MatchFields {
+  readonly status: 'lobby'
+  readonly lobby: Lobby
+  readonly webhook: undefined
+}
+
+/** The match is waiting for its first game server, or for a replacement. */
+export interface PlacingMatch extends MatchFields {
+  readonly status: 'placing'
+  /** Present only in a failover. */
+  readonly startedAtMs: number | undefined
+  readonly hosting: Hosting
+  readonly wait: Wait
+}
+
+interface RunningFields extends MatchFields {
+  readonly status: 'running'
+  /** When the match first became `running`. Players cannot see a public match before then. */
+  readonly startedAtMs: number
+}
+
+/** The members write the state. */
+export interface SharedStateMatch extends RunningFields {
+  readonly mode: 'shared_state'
+  readonly hosting: undefined
+}
+
+/** The queue's rules write the state. */
+export interface RulesMatch extends RunningFields {
+  readonly mode: 'rules'
+  readonly hosting: undefined
+  /** The key for the rules' random numbers. It is never exposed. */
+  readonly rulesSecret: string
+  /** When the rules get their next `timer` event. */
+  readonly timerAtMs: number | undefined
+}
+
+/** A game server writes the state. */
+export interface HostedMatch extends RunningFields {
+  readonly mode: 'game_server'
+  readonly hosting: Hosting
+  /** The allocator's description of the current game server. */
+  readonly serverJson: string
+}
+
+export interface EndedMatch extends MatchFields {
+  readonly status: 'ended'
+  /** Absent if a private match ended before its start. */
+  readonly startedAtMs: number | undefined
+  readonly endedAtMs: number
+  readonly endReason: EndReason
+  readonly resultJson: string
+  /** If true, players still receive only their view of the state. */
+  readonly hasRules: boolean
+}
+
+/** The match will never start. Its tickets return to the queue, unless they were rejected. */
+export interface VoidMatch extends MatchFields {
+  readonly status: 'void'
+  /** True if the allocator or the rules rejected the tickets. */
+  readonly isRejected: boolean
 }
 
 /** One successful claim. A player who leaves and rejoins is listed once for each claim. */
@@ -102,10 +161,6 @@ export interface Hosting {
   readonly secret: string
   /** The epochs that had a game server, and the most recent others. The last one is the current epoch. */
   readonly epochs: readonly Epoch[]
-  /** The allocator's description of the current game server. Absent while the match is `placing`. */
-  readonly serverJson?: string
-  /** Present while the match is `placing`. */
-  readonly wait?: Wait
 }
 
 /** The progress of a match that is waiting for a game server. Durations come from timers, so no clocks are compared. */
@@ -139,8 +194,13 @@ export interface Epoch {
   readonly isAllocated: boolean
 }
 
+/** Returns when the match first became `running`, or undefined if it never has. */
+export function startTimeMs(match: Match | MatchDraft): number | undefined {
+  return 'startedAtMs' in match ? match.startedAtMs : undefined
+}
+
 export function hasStarted(match: Match): boolean {
-  return match.startedAtMs !== undefined
+  return startTimeMs(match) !== undefined
 }
 
 /** Returns true if the match's members can see it. */
@@ -148,72 +208,45 @@ export function isVisible(match: Match): boolean {
   return hasStarted(match) || match.lobby !== undefined
 }
 
-export function isActive({ status }: Match): boolean {
-  return status === 'lobby' || status === 'placing' || status === 'running'
+export function isActive(match: Match): match is ActiveMatch {
+  return match.status === 'lobby' || match.status === 'placing' || match.status === 'running'
 }
 
-export function hasRules({ rulesSecret }: Match): boolean {
-  return rulesSecret !== undefined
+export function isRejected(match: Match): boolean {
+  return match.status === 'void' && match.isRejected
+}
+
+export function isRunningOnGameServer(match: Match): match is HostedMatch {
+  return match.status === 'running' && match.mode === 'game_server'
+}
+
+export function isRunningWithRules(match: Match): match is RulesMatch {
+  return match.status === 'running' && match.mode === 'rules'
+}
+
+export function hasRules(match: Match): boolean {
+  return match.status === 'ended' ? match.hasRules : isRunningWithRules(match)
 }
 
 export function acceptsBackfill(match: Match): boolean {
-  return match.backfill === true && match.status === 'running' && !isEmpty(match)
+  return match.backfill && match.status === 'running' && !isEmpty(match)
 }
 
 export function isEmpty({ members }: Match): boolean {
   return members.every(({ departure }) => departure)
 }
 
-export function currentEpoch({ hosting }: Match): number {
+export function currentEpoch({ hosting }: MatchFields): number {
   return hosting?.epochs.at(-1)?.number ?? 0
 }
 
-export function currentRegion({ hosting, regions }: Match): string {
+export function currentRegion({ hosting, regions }: MatchFields): string {
   return hosting?.epochs.at(-1)?.region ?? regions[0] ?? ''
 }
 
-/** Builds a new match with the status `void`. */
-export function draftMatch(
-  matchId: string,
-  { name, teams, teamSize }: Pick<Queue, 'name' | 'teams' | 'teamSize'>,
-  pool: string,
-  regions: readonly string[],
-  members: readonly Member[],
-): Match {
-  return {
-    matchId,
-    version: 1,
-    status: 'void',
-    queue: name,
-    pool,
-    regions,
-    teams,
-    teamSize,
-    members,
-    rosterVersion: 1,
-    expiresAtMs: 0,
-    stateJson: 'null',
-    stateVersion: 0,
-    updateIds: [],
-    updateTimesMs: [],
-  }
-}
-
-/**
- * Returns a `void` match row, which cancels a claim. After this row is stored, the matcher cannot insert the real
- * match.
- */
-export function voidMatch(matchId: string): Match {
-  return draftMatch(matchId, { name: '', teams: 0, teamSize: 0 }, '', [], [])
-}
-
-// Each state transition function in this folder returns a later version of the match, or the same object if nothing
-// changes.
-
-export function withState(match: Match, stateJson: string, updateId: string): Match {
+export function withState<M extends ActiveMatch>(match: M, stateJson: string, updateId: string): M {
   return {
     ...match,
-    version: match.version + 1,
     stateJson,
     stateVersion: match.stateVersion + 1,
     updateIds: [...match.updateIds, updateId].slice(-MAX_UPDATE_IDS),
@@ -221,36 +254,5 @@ export function withState(match: Match, stateJson: string, updateId: string): Ma
 }
 
 export function setBackfill(match: Match, backfill: boolean): Match {
-  return backfill === (match.backfill ?? false) ? match : { ...match, version: match.version + 1, backfill }
-}
-
-/** Ends an active match. A public match that never started becomes `void` instead, and its tickets return to the queue. */
-export function closeMatch(match: Match, endReason: EndReason, nowMs: number, resultJson = 'null'): Match {
-  if (!isActive(match)) return match
-  const version = match.version + 1
-  if (!isVisible(match)) return { ...match, version, status: 'void' }
-  const webhook = hasStarted(match) ? match.webhook : undefined
-  return { ...match, version, status: 'ended', endedAtMs: nowMs, endReason, resultJson, webhook }
-}
-
-/** Gives up on a match that is waiting for its first game server. A private match becomes a lobby again. */
-export function cancelStart(match: Match, startError: StartError): Match {
-  const { lobby } = match
-  const version = match.version + 1
-  if (!lobby)
-    return { ...match, version, status: 'void', ...(startError === 'rejected' && { isRejected: true }) }
-  const { expiresAtMs } = lobby
-  return {
-    ...match,
-    version,
-    status: 'lobby',
-    expiresAtMs,
-    webhook: undefined,
-    lobby: { ...lobby, startError },
-  }
-}
-
-export function expireMatch(match: Match, nowMs: number): Match {
-  if (nowMs < match.expiresAtMs) return match
-  return closeMatch(match, isEmpty(match) ? 'abandoned' : 'expired', match.expiresAtMs)
+  return backfill === match.backfill ? match : { ...match, backfill }
 }

@@ -1,7 +1,6 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import type { EndReason, Match } from './match.ts'
-import type { ClosedStatus, Ticket } from './ticket.ts'
+import type { Match } from './match.ts'
 
 /**
  * How long the store keeps a row after its last write. A match is written after the claims on its tickets, so it outlives
@@ -112,27 +111,11 @@ export interface Allocator {
 
 /** Is notified of this server's writes after the store has acknowledged them. */
 export interface MatchListener {
-  /** Called when a ticket is created or closed. It is not called when a ticket is claimed. */
-  ticketChanged(ticket: Ticket): void
   matchChanged(match: Match, previous: Match | undefined): void
 }
 
-export interface QueueSize {
-  readonly waiting: number
-  readonly oldestWaitMs: number
-}
-
 export interface MatchMetrics {
-  ticketChanged(queue: string, outcome: 'created' | ClosedStatus): void
-  ticketMatched(queue: string, waitSeconds: number): void
-  matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void
-  matchEnded(queue: string, reason: EndReason): void
-  failoverStarted(queue: string): void
   allocatorCalled(queue: string, region: string, outcome: AllocatorOutcome): void
   waitingForCapacity(queue: string, change: 1 | -1): void
   webhookSent(queue: string, outcome: 'delivered' | 'failed' | 'overdue' | 'dropped'): void
-  offersTransferred(queue: string, direction: 'sent' | 'received'): void
-  roundCompleted(queue: string): void
-  /** Registers the queue names and the gauges. The gauges are read on each scrape. Call this method only once. */
-  observe(queues: readonly string[], size: (queue: string) => QueueSize): void
 }

@@ -1,15 +1,14 @@
+import { cancelStart, closeMatch } from './life-cycle.ts'
 import {
-  cancelStart,
-  closeMatch,
   type Departure,
   hasRules,
   hasStarted,
   isActive,
   isEmpty,
+  isRunningOnGameServer,
   type Match,
   type Member,
 } from './match.ts'
-import type { Offer } from './ticket.ts'
 
 /** Members who left stay listed, so that their claims stay decided. This limit bounds the size of the row. */
 export const MAX_MEMBERS = 400
@@ -17,20 +16,6 @@ export const MAX_MEMBERS = 400
 const RESULT_GRACE_MS = 30_000
 /** The first member who leaves a match this soon after its start is penalized. */
 const EARLY_LEAVE_MS = 30_000
-
-export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {
-  const { userId, request, createdAtMs, history } = offer
-  return {
-    userId,
-    team,
-    skill: request.skill,
-    dataJson: request.dataJson,
-    ticketVersion,
-    queuedAtMs: createdAtMs,
-    joinedAtMs: nowMs,
-    previousMatchId: history?.lastMatchId,
-  }
-}
 
 /** Returns the player's most recent claim. */
 export function findMember({ members }: Match, userId: string): Member | undefined {
@@ -97,17 +82,17 @@ export function findTeam(match: Match, groupSize: number, requested?: number): n
 
 /** Seating a member keeps the roster version, so that concurrent joins do not void each other. */
 export function addMember(match: Match, member: Member): Match {
-  return { ...match, version: match.version + 1, members: [...match.members, member] }
+  return { ...match, members: [...match.members, member] }
 }
 
-export function updateMember(match: Match, member: Member, changes: Partial<Member>): Match {
+export function updateMember<M extends Match>(match: M, member: Member, changes: Partial<Member>): M {
   const members = match.members.map((other) => (other === member ? { ...member, ...changes } : other))
-  return { ...match, version: match.version + 1, members }
+  return { ...match, members }
 }
 
 /** Voids every claim on the match that has not been seated yet. */
 export function voidPendingClaims(match: Match): Match {
-  return { ...match, version: match.version + 1, rosterVersion: match.rosterVersion + 1 }
+  return { ...match, rosterVersion: match.rosterVersion + 1 }
 }
 
 /** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
@@ -130,27 +115,22 @@ export function leaveMatch(match: Match, userId: string, nowMs: number, isRemove
     ...(isRemoved && { isRemoved }),
   }
   const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
-  return match.status === 'placing' && !hasStarted(match) ? cancelStart(left, 'member_left') : left
+  return left.status === 'placing' && !hasStarted(left) ? cancelStart(left, 'member_left') : left
 }
 
 /** Ends a match that has no members left. A running game server first gets time to send the result. */
 export function closeIfEmpty(match: Match, nowMs: number): Match {
   if (!isEmpty(match)) return match
-  if (!match.hosting || match.status !== 'running') return closeMatch(match, 'abandoned', nowMs)
-  return {
-    ...match,
-    version: match.version + 1,
-    expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS),
-  }
+  if (!isRunningOnGameServer(match)) return closeMatch(match, 'abandoned', nowMs)
+  return { ...match, expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS) }
 }
 
 /** A member is excused if they joined late, if someone else has already left, or if the match has lost its game server. */
-function isEarlyLeave(
-  { members, status, startedAtMs }: Match,
-  { joinedAtMs }: Member,
-  nowMs: number,
-): boolean {
-  if (startedAtMs === undefined) return true
+function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): boolean {
+  if (!hasStarted(match)) return true
+  if (match.status !== 'running') return false
+
+  const { members, startedAtMs } = match
   const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)
-  return isFirst && joinedAtMs <= startedAtMs && status === 'running' && nowMs - startedAtMs < EARLY_LEAVE_MS
+  return isFirst && joinedAtMs <= startedAtMs && nowMs - startedAtMs < EARLY_LEAVE_MS
 }

@@ -2,14 +2,8 @@
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
 import { parseCode } from '../matches/lobbies/codes.ts'
-import {
-  MAX_MATCH_PLAYERS,
-  MAX_MOVE_BYTES,
-  MAX_SERVER_BYTES,
-  MAX_SKILL,
-  MAX_STATE_BYTES,
-  MAX_TICKET_DATA_BYTES,
-} from '../matches/queue.ts'
+import { MAX_MOVE_BYTES, MAX_SERVER_BYTES, MAX_STATE_BYTES } from '../matches/match-config.ts'
+import { MAX_MATCH_PLAYERS, MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
 const MAX_NAME_LENGTH = 64

@@ -1,5 +1,13 @@
 import { SerializedJson } from '../../base/serialized-json.ts'
-import { currentEpoch, currentRegion, type Match } from '../matches/match.ts'
+import { joinToken } from '../matches/hosting/tokens.ts'
+import {
+  currentEpoch,
+  currentRegion,
+  isRunningOnGameServer,
+  type Match,
+  startTimeMs,
+  type Wait,
+} from '../matches/match.ts'
 import {
   currentMembers,
   departedUserIds,
@@ -10,8 +18,7 @@ import {
   participants,
 } from '../matches/roster.ts'
 import type { ViewState } from '../matches/rules/rules-engine.ts'
-import type { TicketState } from '../matches/ticket.ts'
-import { joinToken } from '../matches/hosting/tokens.ts'
+import type { TicketState } from '../matchmaking/ticket.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
@@ -33,13 +40,12 @@ export function ticketView({ ticket, match, status }: TicketState, viewState: Vi
 
 /** Returns a player's view of a match. Without a player, the view has neither a join token nor a state that rules hide. */
 export function memberMatchView(match: Match, userId: string | undefined, viewState: ViewState) {
-  const { hosting, status } = match
-  const canJoin = hosting && status === 'running' && userId !== undefined && isCurrentMember(match, userId)
+  const canJoin = isRunningOnGameServer(match) && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
     ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
     ...stateView(match, viewState(match, userId)),
-    ...(canJoin && { join_token: joinToken(hosting.secret, currentEpoch(match), userId) }),
+    ...(canJoin && { join_token: joinToken(match.hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
   }
 }
@@ -77,31 +83,22 @@ export function stateView({ stateVersion }: Match, stateJson: string | undefined
 }
 
 function hostingView(match: Match, hasAddress: boolean) {
-  const { hosting, status } = match
-  if (!hosting) return undefined
-  const isWaitingForCapacity = hosting.wait && hosting.wait.rounds > 0 && hosting.wait.step !== 'starting'
+  if (!match.hosting) return undefined
   return {
     epoch: currentEpoch(match),
-    ...(status === 'placing' && { waiting_for: isWaitingForCapacity ? 'capacity' : 'server' }),
-    ...(status === 'running' &&
-      hasAddress &&
-      hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
+    ...(match.status === 'placing' && { waiting_for: waitingFor(match.wait) }),
+    ...(isRunningOnGameServer(match) && hasAddress && { server: new SerializedJson(match.serverJson) }),
   }
+}
+
+function waitingFor({ rounds, step }: Wait): 'capacity' | 'server' {
+  return rounds > 0 && step !== 'starting' ? 'capacity' : 'server'
 }
 
 /** Returns the fields that every caller can see. */
 export function matchSummary(match: Match) {
-  const {
-    matchId,
-    version,
-    status,
-    queue,
-    lobby,
-    startedAtMs,
-    endedAtMs,
-    endReason,
-    resultJson = 'null',
-  } = match
+  const { matchId, version, status, queue, lobby } = match
+  const startedAtMs = startTimeMs(match)
   return {
     match_id: matchId,
     version,
@@ -112,9 +109,12 @@ export function matchSummary(match: Match) {
     left: departedUserIds(match),
     private: lobby !== undefined,
     ...(lobby && { code: lobby.code, host: findHost(match)?.userId, start_error: lobby.startError }),
-    backfill: match.backfill ?? false,
+    backfill: match.backfill,
     ...(startedAtMs !== undefined && { started_at: new Date(startedAtMs).toISOString() }),
-    ...(endedAtMs !== undefined && { ended_at: new Date(endedAtMs).toISOString() }),
-    ...(status === 'ended' && { end_reason: endReason, result: new SerializedJson(resultJson) }),
+    ...(match.status === 'ended' && {
+      ended_at: new Date(match.endedAtMs).toISOString(),
+      end_reason: match.endReason,
+      result: new SerializedJson(match.resultJson),
+    }),
   }
 }

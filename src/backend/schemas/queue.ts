@@ -1,8 +1,8 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { timestamp } from './session.ts'
-import { MAX_RECENT_MATCHES, type QueueOverview, WINDOW_MINUTES } from '../matches/queue-report.ts'
-import { QUEUE_MODES } from '../matches/queue.ts'
+import { MAX_RECENT_MATCHES, type QueueOverview, WINDOW_MINUTES } from '../matchmaking/queue-report.ts'
+import { QUEUE_MODES } from '../matchmaking/queue.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 
 const count = z.int().min(0)

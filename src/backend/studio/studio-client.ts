@@ -5,8 +5,8 @@ import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.t
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { JSON_TYPE } from '../../platform/http/headers.ts'
+import { MAX_SERVER_BYTES } from '../matches/match-config.ts'
 import type { Allocation, AllocationRequest, Allocator, WebhookClient } from '../matches/ports.ts'
-import { MAX_SERVER_BYTES } from '../matches/queue.ts'
 
 /** Leaves room for whitespace and extra fields. Only the `server` field of the response is used. */
 const MAX_RESPONSE_BYTES = 16 * 1024

@@ -1,9 +1,9 @@
 import type { createRegistry } from '../../platform/metrics-registry.ts'
-import type { MatchMetrics } from '../matches/ports.ts'
+import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 
 const WAIT_BUCKETS_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 900]
 
-export function createMatchMetrics(registry: ReturnType<typeof createRegistry>): MatchMetrics {
+export function createMatchMetrics(registry: ReturnType<typeof createRegistry>): MatchmakingMetrics {
   const { counter, histogram, gauges } = registry
   const queueCounter = <Label extends string = never>(name: string, help: string, ...labels: Label[]) =>
     counter<Label | 'queue'>(name, help, 'queue', ...labels)

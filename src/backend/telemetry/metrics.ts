@@ -1,8 +1,8 @@
-import type { MatchMetrics } from '../matches/ports.ts'
+import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
+import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
 import type { StoreLimit } from '../storage/store-limit.ts'
-import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
 import { createMatchMetrics } from './match-metrics.ts'
 
 const BUCKETS_SECONDS = [...LATENCY_BUCKETS_SECONDS, 10]
@@ -33,7 +33,7 @@ export interface GaugeSources {
   readonly breakersOpen?: () => ReadonlyMap<string, number>
 }
 
-export function createMetrics(region: string): Metrics & { readonly matches: MatchMetrics } {
+export function createMetrics(region: string): Metrics & { readonly matches: MatchmakingMetrics } {
   const registry = createRegistry('gamemesh_', { server_region: region })
   const { counter, counters, histogram, gauge, gauges } = registry
   const requestDuration = histogram(

@@ -2,30 +2,33 @@ import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundTracer } from '../../base/tracer-port.ts'
 import type { ChangePublisher } from '../live/change-events.ts'
-import { FollowedTickets, type TicketPosition } from '../live/followed-tickets.ts'
+import { FollowedTickets } from '../live/tickets/followed-tickets.ts'
+import type { TicketPosition } from '../live/tickets/ticket-position.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
-import { LobbyService } from '../matches/lobbies/lobby-service.ts'
 import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
-import { MatchStarter } from '../matches/match-starter.ts'
 import type { Match } from '../matches/match.ts'
-import { Matchmaker } from '../matches/matchmaker.ts'
-import { OfferSender, parseOffers, queueOf, queuesDigest, selectMatcher } from '../matches/offers.ts'
-import type { Allocator, MatchListener, MatchMetrics, MatchStore, WebhookClient } from '../matches/ports.ts'
-import { QueueMonitor } from '../matches/queue-monitor.ts'
-import { mergeReports, type QueueOverview, type QueueReport } from '../matches/queue-report.ts'
-import type { Queues } from '../matches/queue.ts'
+import type { Allocator, MatchListener, MatchStore, WebhookClient } from '../matches/ports.ts'
 import { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
+import { ResultSender } from '../matches/webhooks/result-sender.ts'
+import { LobbyService } from '../matchmaking/lobby-service.ts'
+import { MatchStarter } from '../matchmaking/match-starter.ts'
+import { Matchmaker } from '../matchmaking/matchmaker.ts'
+import { OfferSender, parseOffers, queueOf, queuesDigest, selectMatcher } from '../matchmaking/offers.ts'
+import type { MatchmakingMetrics, TicketListener } from '../matchmaking/ports.ts'
+import { QueueMonitor } from '../matchmaking/queue-monitor.ts'
+import { mergeReports, type QueueOverview, type QueueReport } from '../matchmaking/queue-report.ts'
+import type { Queues } from '../matchmaking/queue.ts'
+import { TicketRows } from '../matchmaking/ticket-rows.ts'
 import {
   type TicketGuard,
   type TicketLeases,
   TicketService,
   type TicketServiceDeps,
-} from '../matches/ticket-service.ts'
-import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
-import { ResultSender } from '../matches/webhooks/result-sender.ts'
+} from '../matchmaking/ticket-service.ts'
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { RegionHealth } from '../regions/failover/region-health.ts'
@@ -41,7 +44,7 @@ export interface MatchmakingPorts {
   /** The cluster-wide key for the second signature of server tokens. */
   readonly tokenKey: string
   readonly guardTicket?: TicketGuard | undefined
-  readonly metrics?: MatchMetrics | undefined
+  readonly metrics?: MatchmakingMetrics | undefined
   readonly tracer?: BackgroundTracer | undefined
 }
 
@@ -89,18 +92,19 @@ export function composeMatchmaking(
   )
   const rules = new RulesEngine(queues, log)
   const rows = new MatchRows({ store, listener, rules, runtime })
+  const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
   const gameServers = new GameServers({ ...deps, rows, tasks, regions })
-  const starter = new MatchStarter({ rows, gameServers, rules, tasks, metrics, runtime })
+  const starter = new MatchStarter({ rows, ticketRows, gameServers, rules, tasks, metrics, runtime })
   const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, regions })
-  const lobbies = new LobbyService({ queues, rows, starter, gameServers, rules, runtime })
+  const lobbies = new LobbyService({ queues, rows, ticketRows, starter, gameServers, rules, runtime })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const leases: TicketLeases = {
     checkCapacity: (userId) => followedTickets.checkCapacity(userId),
     renew: (state) => isEnabled && followedTickets.renew(state),
   }
-  const tickets = new TicketService({ ...deps, rows, gameServers, lobbies, rules, leases })
+  const tickets = new TicketService({ ...deps, rows, ticketRows, gameServers, lobbies, rules, leases })
   const followedTickets = new FollowedTickets({ tickets, offers, viewState: rules.view, runtime, log })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
@@ -144,7 +148,7 @@ function matchListener(
   monitor: QueueMonitor,
   sendResult: (match: Match) => void,
   notify: (userId: string, position: TicketPosition, match?: Match) => void,
-): MatchListener {
+): MatchListener & TicketListener {
   return {
     ticketChanged(ticket) {
       monitor.ticketChanged(ticket)

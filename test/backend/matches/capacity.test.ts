@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Allocation } from '../../../src/backend/matches/ports.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { ALLOCATOR, createCluster, host, READY } from './cluster.ts'
 
@@ -53,7 +53,7 @@ describe('a running match that finds no capacity', () => {
   it('[MATCH-90] keeps waiting although the allocator’s responses often cannot be recorded', async () => {
     const { match, faults, memory, advance } = await failingOver(FULL)
     faults.store.compareAndSet = (table, key, expected, row, deadline) =>
-      JSON.parse(row.data).hosting?.wait?.retryAfterMs === undefined
+      JSON.parse(row.data).wait?.retryAfterMs === undefined
         ? memory.compareAndSet(table, key, expected, row, deadline)
         : Promise.reject(new StoreUnavailableError('no quorum'))
     await advance(110_000)
@@ -146,6 +146,6 @@ describe('a new match', () => {
     await match.ready(host(allocation(1)), 'server')
     response.resolve({ kind: 'starting' })
     await advance(200_000)
-    expect(await match.get()).toMatchObject({ status: 'running', hosting: { serverJson: '"server"' } })
+    expect(await match.get()).toMatchObject({ status: 'running', serverJson: '"server"' })
   })
 })

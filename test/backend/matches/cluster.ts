@@ -5,11 +5,11 @@ import type {
   Allocation,
   AllocationRequest,
   Allocator,
-  MatchMetrics,
   MatchStore,
 } from '../../../src/backend/matches/ports.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
-import type { TicketRequest } from '../../../src/backend/matches/ticket.ts'
+import type { MatchmakingMetrics } from '../../../src/backend/matchmaking/ports.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
+import type { TicketRequest } from '../../../src/backend/matchmaking/ticket.ts'
 import type { MeshMember } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import type { RegionInstance } from '../../../src/backend/regions/region.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
@@ -44,7 +44,7 @@ const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
 /** A main server and a regional server that share a store, on virtual time. Requests go to the regional server. */
 export function createCluster(
   queue: Partial<Queue> | Partial<Queue>[] = {},
-  metrics: Record<string, MatchMetrics> = {},
+  metrics: Record<string, MatchmakingMetrics> = {},
 ) {
   const { runtime, advance, setClock } = manualRuntime()
   const queues = testQueues(...[queue].flat())
@@ -180,7 +180,7 @@ export function createCluster(
     /** The fields of each error in the log. */
     errors,
     matchOf,
-    history: (userId: string) => matches.listByPlayer(userId, context()),
+    history: (userId: string) => tickets.listMatches(userId, context()),
     runtime,
     advance,
     setClock,

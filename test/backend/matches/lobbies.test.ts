@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { createCode, parseCode } from '../../../src/backend/matches/lobbies/codes.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { currentMembers, findHost, MAX_MEMBERS } from '../../../src/backend/matches/roster.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { ALLOCATOR, createCluster, host as gameServer, READY } from './cluster.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../src/backend/index.ts'
 import type { Match } from '../../../src/backend/matches/match.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../src/backend/matches/roster.ts'
 import { RulesEngine } from '../../../src/backend/matches/rules/rules-engine.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'

@@ -87,5 +87,5 @@ it('[MATCH-9] a match accepts five updates per second, not counting retries', as
 it('[MATCH-12] the first result wins', async () => {
   const match = await createCluster().play('ann', 'bob')
   const ended = await Promise.all([match.end(ann, 'ann wins'), match.end(bob, 'bob wins')])
-  expect(ended.map(({ resultJson }) => resultJson)).toEqual(['"ann wins"', '"ann wins"'])
+  expect(ended).toMatchObject([{ resultJson: '"ann wins"' }, { resultJson: '"ann wins"' }])
 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { matchEndedEvent } from '../../../src/backend/schemas/match.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { within } from '../../../src/base/runtime-port.ts'
 import { createCluster, player } from './cluster.ts'

@@ -9,7 +9,7 @@ import type { ServerRegistry } from '../../../src/backend/regions/discovery/serv
 import { type ComposedServer, composeServer } from '../../../src/backend/wiring/compose-server.ts'
 import type { ComposeDeps } from '../../../src/backend/wiring/deps.ts'
 import type { Allocator, MatchStore, WebhookClient } from '../../../src/backend/matches/ports.ts'
-import type { Queues } from '../../../src/backend/matches/queue.ts'
+import type { Queues } from '../../../src/backend/matchmaking/queue.ts'
 import type { RegionalConfig, ServerConfig } from '../../../src/backend/config/server-config.ts'
 import { openMeshNode } from '../../../src/backend/startup/mesh-node.ts'
 import type { Metrics } from '../../../src/backend/telemetry/metrics.ts'

@@ -1,5 +1,5 @@
 import type { Match, Member } from '../../../src/backend/matches/match.ts'
-import type { QUEUE_MODES } from '../../../src/backend/matches/queue.ts'
+import type { QUEUE_MODES } from '../../../src/backend/matchmaking/queue.ts'
 import { addMember, findTeam } from '../../../src/backend/matches/roster.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
 import { failWrite, matchBug, MATCHES, onRequest, onWrite, RACES, withFields } from './match-bugs.ts'
@@ -34,7 +34,7 @@ function seatAfterConflict(canSeat: (current: Match, member: Member, attempted: 
             table,
             key,
             stored.version,
-            { version, data: JSON.stringify(data) },
+            { version: version + 1, data: JSON.stringify(data) },
             deadline,
           )
           return false
@@ -69,8 +69,7 @@ export const LOBBY_BUGS: readonly PlantedBug[] = [
   ),
   lobbyBug('a match forgets that it has rules when it ends', 'rules', () =>
     onWrite<Match>('matches', ({ value, send }) => {
-      const { rulesSecret: _, ...match } = value
-      return match.status === 'ended' ? send(match) : undefined
+      return value.status === 'ended' ? send({ ...value, hasRules: false }) : undefined
     }),
   ),
 ]

@@ -9,7 +9,7 @@ import type {
   VersionedRow,
 } from '../../../src/backend/matches/ports.ts'
 import { departedUserIds } from '../../../src/backend/matches/roster.ts'
-import type { Ticket } from '../../../src/backend/matches/ticket.ts'
+import type { Ticket } from '../../../src/backend/matchmaking/ticket.ts'
 import { parseReminder } from '../../../src/backend/matches/webhooks/reminders.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
@@ -289,13 +289,15 @@ const EPOCH_BUGS = [
     'a match that loses its game server requeues its tickets',
     () =>
       onWrite<Match>('matches', ({ value, send }) => {
+        if (value.status !== 'ended') return undefined
         const { startedAtMs: _startedAtMs, endReason, ...match } = value
-        return endReason === 'server_lost' ? send({ ...match, status: 'void' }) : undefined
+        return endReason === 'server_lost' ? send({ ...match, status: 'void', isRejected: false }) : undefined
       }),
     { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
   ),
   matchBug('an abandoned epoch is never replaced', () => {
     const failed = new Set<string>()
+    const steps = new Map<string, string>()
     return {
       allocator: (allocator) => ({
         allocate: (url, request, deadline) =>
@@ -304,14 +306,16 @@ const EPOCH_BUGS = [
             throw error
           }),
       }),
-      ...onWrite<Match>('matches', ({ value: { matchId, status, endReason, hosting } }) => {
-        const { epochs = [], wait } = hosting ?? {}
+      ...onWrite<Match>('matches', ({ value: match }) => {
+        const { matchId, hosting } = match
+        const epochs = hosting?.epochs ?? []
+        if (match.status === 'placing') steps.set(matchId, match.wait.step)
         // The time limit would otherwise end the abandoned epoch's match.
-        const ended =
-          status === 'placing' ? epochs.at(-2) : endReason === 'server_lost' ? epochs.at(-1) : undefined
+        const isLost = match.status === 'ended' && match.endReason === 'server_lost'
+        const ended = match.status === 'placing' ? epochs.at(-2) : isLost ? epochs.at(-1) : undefined
         const isAbandoned =
           ended?.isAllocated === false &&
-          wait?.step === 'calling' &&
+          steps.get(matchId) === 'calling' &&
           !failed.has(`${matchId} ${ended.number}`)
         return isAbandoned ? failWrite() : undefined
       }),

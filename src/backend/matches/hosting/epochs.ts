@@ -1,12 +1,23 @@
 import {
+  awaitFirstServer,
+  awaitReplacementServer,
   cancelStart,
   closeMatch,
+  runOnGameServer,
+} from '../life-cycle.ts'
+import type { MatchConfig } from '../match-config.ts'
+import {
   currentEpoch,
   currentRegion,
   hasStarted,
+  type HostedMatch,
   type Hosting,
   isEmpty,
+  type LobbyMatch,
   type Match,
+  type MatchDraft,
+  type MatchFields,
+  type PlacingMatch,
   type StartError,
   type Wait,
 } from '../match.ts'
@@ -38,20 +49,9 @@ export interface WaitContext {
   readonly nowMs: number
 }
 
-type PlacingMatch = Match & { readonly hosting: Hosting & { readonly wait: Wait } }
-
-export function isPlacing(match: Match | undefined): match is PlacingMatch {
-  return match?.status === 'placing'
-}
-
 /** Returns true if both versions of a match are waiting in the same step of the same epoch. */
-export function isSameStep(a: Match, b: Match): boolean {
-  return (
-    isPlacing(a) &&
-    isPlacing(b) &&
-    currentEpoch(a) === currentEpoch(b) &&
-    a.hosting.wait.step === b.hosting.wait.step
-  )
+export function isSameStep(a: PlacingMatch, b: PlacingMatch): boolean {
+  return currentEpoch(a) === currentEpoch(b) && a.wait.step === b.wait.step
 }
 
 export function isRunningEpoch(match: Match, epoch: number): boolean {
@@ -59,17 +59,25 @@ export function isRunningEpoch(match: Match, epoch: number): boolean {
 }
 
 /** Begins the wait for a match's first game server. A lobby that starts again continues with its next epoch. */
-export function beginHosting(match: Match, secret: string, nowMs: number): Match {
-  const hosting = match.hosting ?? { secret, epochs: [] }
-  return beginEpoch({ ...match, hosting }, NEW_WAIT, match.regions, nowMs)
+export function beginHosting(
+  match: MatchDraft | LobbyMatch,
+  config: MatchConfig,
+  secret: string,
+  nowMs: number,
+): PlacingMatch {
+  const earlier = match.hosting ?? { secret, epochs: [] }
+  const hosting = addEpoch(earlier, chooseRegion(match, match.regions), nowMs)
+  return awaitFirstServer(match, config, hosting, NEW_WAIT, nowMs)
 }
 
 /** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
-export function failOver(match: Match, available: readonly string[], nowMs: number): Match {
+export function failOver(match: HostedMatch, available: readonly string[], nowMs: number): Match {
   if (isEmpty(match)) return closeMatch(match, 'abandoned', nowMs)
-  const serversUsed = match.hosting?.epochs.filter(({ isAllocated }) => isAllocated).length ?? 0
+  const serversUsed = match.hosting.epochs.filter(({ isAllocated }) => isAllocated).length
   if (serversUsed > MAX_FAILOVERS) return closeMatch(match, 'server_lost', nowMs)
-  return beginEpoch(match, NEW_WAIT, available, nowMs)
+
+  const hosting = addEpoch(match.hosting, chooseRegion(match, available), nowMs)
+  return awaitReplacementServer(match, hosting, NEW_WAIT)
 }
 
 /**
@@ -78,13 +86,13 @@ export function failOver(match: Match, available: readonly string[], nowMs: numb
  */
 export function advanceWait(match: PlacingMatch, event: WaitEvent, context: WaitContext): Match {
   const { available, limitMs, elapsedMs, jitter, nowMs } = context
-  const { step, waitedMs, failures, rounds, tried, retryAfterMs } = match.hosting.wait
-  const current = { ...match.hosting.wait, waitedMs: waitedMs + Math.ceil(elapsedMs) }
+  const { step, waitedMs, failures, rounds, tried, retryAfterMs } = match.wait
+  const current = { ...match.wait, waitedMs: waitedMs + Math.ceil(elapsedMs) }
   const remainingMs = Math.max(0, limitMs - current.waitedMs)
   const giveUp = (reason: StartError = 'allocation_failed') =>
     hasStarted(match) ? closeMatch(match, 'server_lost', nowMs) : cancelStart(match, reason)
 
-  if (event.kind === 'ready') return markEpochRunning(match, JSON.stringify(event.server), nowMs)
+  if (event.kind === 'ready') return runOnGameServer(match, JSON.stringify(event.server), nowMs)
   if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
   if (event.kind === 'rejected' && !hasStarted(match)) return giveUp('rejected')
   if (step === 'starting') return giveUp()
@@ -109,38 +117,32 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
   return withWait(match, { ...wait, step: 'backing-off', stepMs, rounds: rounds + 1 })
 }
 
-/** Records the game server of the current epoch. */
-export function markEpochRunning(match: PlacingMatch, serverJson: string, nowMs: number): Match {
-  const { secret, epochs } = match.hosting
-  return {
-    ...match,
-    version: match.version + 1,
-    status: 'running',
-    startedAtMs: match.startedAtMs ?? nowMs,
-    hosting: {
-      secret,
-      epochs: epochs.map((epoch) => (epoch === epochs.at(-1) ? { ...epoch, isAllocated: true } : epoch)),
-      serverJson,
-    },
-  }
+function beginEpoch(
+  match: PlacingMatch,
+  wait: Wait,
+  available: readonly string[],
+  nowMs: number,
+): PlacingMatch {
+  const region = chooseRegion(match, available, wait.tried)
+  return { ...match, hosting: addEpoch(match.hosting, region, nowMs), wait }
 }
 
 /** Chooses the best available region that this round has not tried, or the best of all if it has tried every region. */
-function beginEpoch(match: Match, wait: Wait, available: readonly string[], nowMs: number): Match {
-  if (!match.hosting) return match
-  const { secret, epochs } = match.hosting
+function chooseRegion(
+  match: MatchFields,
+  available: readonly string[],
+  tried: readonly string[] = [],
+): string {
   const ranked = [...new Set([...match.regions, ...available])].filter((region) => available.includes(region))
-  const region = ranked.find((name) => !wait.tried.includes(name)) ?? ranked[0] ?? currentRegion(match)
-  const number = currentEpoch(match) + 1
-  const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
-  return {
-    ...match,
-    version: match.version + 1,
-    status: 'placing',
-    hosting: { secret, epochs: [...kept, { number, region, beganAtMs: nowMs, isAllocated: false }], wait },
-  }
+  return ranked.find((region) => !tried.includes(region)) ?? ranked[0] ?? currentRegion(match)
 }
 
-function withWait(match: PlacingMatch, wait: Wait): Match {
-  return { ...match, version: match.version + 1, hosting: { ...match.hosting, wait } }
+function addEpoch({ secret, epochs }: Hosting, region: string, nowMs: number): Hosting {
+  const number = (epochs.at(-1)?.number ?? 0) + 1
+  const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
+  return { secret, epochs: [...kept, { number, region, beganAtMs: nowMs, isAllocated: false }] }
+}
+
+function withWait(match: PlacingMatch, wait: Wait): PlacingMatch {
+  return { ...match, wait }
 }

@@ -4,13 +4,20 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { MatchRejectedError } from '../errors.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import type { MatchRows } from '../match-rows.ts'
-import { currentEpoch, currentRegion, hasStarted, type Match } from '../match.ts'
+import {
+  currentEpoch,
+  currentRegion,
+  hasStarted,
+  isRunningOnGameServer,
+  type Match,
+  type PlacingMatch,
+} from '../match.ts'
 import type { AllocationRequest, Allocator, AllocatorOutcome, MatchMetrics } from '../ports.ts'
-import type { Queues } from '../queue.ts'
 import { groupByTeam } from '../roster.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
-import { advanceWait, failOver, isPlacing, isRunningEpoch, isSameStep, type WaitEvent } from './epochs.ts'
+import { advanceWait, failOver, isSameStep, type WaitEvent } from './epochs.ts'
 import { FullPools } from './full-pools.ts'
 import { joinToken, serverToken } from './tokens.ts'
 
@@ -18,7 +25,7 @@ import { joinToken, serverToken } from './tokens.ts'
 const FAILOVER_RETRY_DELAY_MS = 1_000
 
 export interface GameServersDeps {
-  readonly queues: Queues
+  readonly queues: MatchConfigs
   readonly rows: MatchRows
   readonly allocator: Allocator
   readonly tokenKey: string
@@ -64,12 +71,12 @@ export class GameServers {
   /** Carries out the step that this server has just written, in the background. */
   allocate(match: Match): void {
     const { tasks, metrics, runtime } = this.#deps
-    if (!isPlacing(match) || tasks.stopped.aborted) return
-    const { step, stepMs = 0, rounds } = match.hosting.wait
+    if (match.status !== 'placing' || tasks.stopped.aborted) return
+    const { step, stepMs = 0, rounds } = match.wait
     const startedAtMs = runtime.monotonicNowMs()
     void tasks.run(async () => {
       let event: WaitEvent = { kind: 'timer' }
-      if (step === 'calling') event = await this.#callAllocator(match, match.hosting.secret)
+      if (step === 'calling') event = await this.#callAllocator(match)
       else if (step === 'starting') await runtime.sleep(stepMs, tasks.stopped)
       else {
         metrics?.waitingForCapacity(match.queue, 1)
@@ -88,15 +95,15 @@ export class GameServers {
   }
 
   /** Returns how long the current step of a match that is waiting for a game server may take. */
-  stepMs({ queue, hosting }: Match): number {
-    return hosting?.wait?.stepMs ?? this.#deps.queues.get(queue)?.allocatorTimeoutMs ?? 0
+  stepMs({ queue, wait }: PlacingMatch): number {
+    return wait.stepMs ?? this.#deps.queues.get(queue)?.allocatorTimeoutMs ?? 0
   }
 
   /** Ends the step that `seen` is in, unless the match has moved on in the meantime. */
-  async advance(seen: Match, event: WaitEvent, elapsedMs: number, deadline: Deadline): Promise<void> {
+  async advance(seen: PlacingMatch, event: WaitEvent, elapsedMs: number, deadline: Deadline): Promise<void> {
     const { queues, runtime } = this.#deps
     const next = await this.#change(seen.matchId, deadline, (match) => {
-      if (!isPlacing(match) || !isSameStep(match, seen)) return match
+      if (match.status !== 'placing' || !isSameStep(match, seen)) return match
       return advanceWait(match, event, {
         available: this.#availableRegions(match),
         limitMs: queues.get(match.queue)?.allocationWaitMs ?? 0,
@@ -105,8 +112,8 @@ export class GameServers {
         nowMs: runtime.wallNowMs(),
       })
     })
-    const isRoundOver = !isPlacing(next) || next.hosting.wait.step === 'backing-off'
-    const retryAfterMs = event.kind === 'no_capacity' ? event.retryAfterMs : seen.hosting?.wait?.retryAfterMs
+    const isRoundOver = next?.status !== 'placing' || next.wait.step === 'backing-off'
+    const retryAfterMs = event.kind === 'no_capacity' ? event.retryAfterMs : seen.wait.retryAfterMs
     if (event.kind === 'ready' || event.kind === 'starting') this.#fullPools.reset(seen)
     else if (isRoundOver && retryAfterMs !== undefined) this.#fullPools.add(seen, retryAfterMs)
   }
@@ -114,7 +121,7 @@ export class GameServers {
   /** Replaces the game server if the epoch is still running. Returns the current match. */
   failOver(matchId: string, epoch: number, deadline: Deadline): Promise<Match | undefined> {
     return this.#change(matchId, deadline, (match) =>
-      isRunningEpoch(match, epoch)
+      isRunningOnGameServer(match) && currentEpoch(match) === epoch
         ? failOver(match, this.#availableRegions(match), this.#deps.runtime.wallNowMs())
         : match,
     )
@@ -137,10 +144,10 @@ export class GameServers {
     return this.regionsFor(match.queue)
   }
 
-  async #callAllocator(match: Match, secret: string): Promise<WaitEvent> {
+  async #callAllocator(match: PlacingMatch): Promise<WaitEvent> {
     const { queues, allocator, tokenKey, tasks, metrics, runtime, log } = this.#deps
     const queue = queues.get(match.queue)
-    const request = allocationRequest(match, secret, tokenKey)
+    const request = allocationRequest(match, tokenKey)
     const { region, epoch } = request
     const fields = { match_id: match.matchId, epoch, queue: match.queue, region }
     const span = tasks.startSpan('call allocator', match)
@@ -177,7 +184,8 @@ function noAllocatorMessage({ queue }: Match): string {
   return `The queue "${queue}" has no allocator in this server's MATCH_QUEUES file.`
 }
 
-function allocationRequest(match: Match, secret: string, tokenKey: string): AllocationRequest {
+function allocationRequest(match: PlacingMatch, tokenKey: string): AllocationRequest {
+  const { secret } = match.hosting
   const epoch = currentEpoch(match)
   return {
     match_id: match.matchId,

@@ -1,31 +1,23 @@
-import { CooldownError, MatchRejectedError } from '../errors.ts'
-import { acceptsBackfill, draftMatch, type Match, type Member } from '../match.ts'
-import { burstWaitMs, countMatch } from '../player-history.ts'
-import type { Queue } from '../queue.ts'
-import { currentMembers, findMember, findTeam, MAX_MEMBERS, toMember, updateMember } from '../roster.ts'
-import type { Offer, Ticket } from '../ticket.ts'
+import { MatchRejectedError } from '../errors.ts'
+import { draftMatch, openLobby } from '../life-cycle.ts'
+import type { MatchConfig } from '../match-config.ts'
+import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
+import { currentMembers, findMember, findTeam, MAX_MEMBERS } from '../roster.ts'
 import { lobbyMatchId } from './codes.ts'
 
 const LOBBY_DURATION_MS = 30 * 60_000
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
 const MAX_JOINS_PER_PLAYER = 20
 
-/** Returns a new lobby whose host is the ticket's player. */
-export function openLobby(
+export function createLobby(
   code: string,
-  ticket: Offer,
-  queue: Queue,
+  config: MatchConfig,
+  pool: string,
   regions: readonly string[],
-  nowMs: number,
-): Match {
-  const host = toMember(ticket, ticket.version, ticket.request.team ?? 0, nowMs)
-  const expiresAtMs = nowMs + LOBBY_DURATION_MS
-  return {
-    ...draftMatch(lobbyMatchId(code), queue, ticket.request.pool, regions, [host]),
-    status: 'lobby',
-    expiresAtMs,
-    lobby: { code, expiresAtMs },
-  }
+  host: Member,
+): LobbyMatch {
+  const draft = draftMatch(lobbyMatchId(code), config, pool, regions, [host])
+  return openLobby(draft, { code, expiresAtMs: host.joinedAtMs + LOBBY_DURATION_MS })
 }
 
 export function checkLobby(match: Match | undefined): Match {
@@ -41,7 +33,7 @@ export function lobbyNotFound(): MatchRejectedError {
 }
 
 /** Returns the team that the player would join, or throws the reason why the player cannot join. */
-export function admit(match: Match, { userId, request }: Offer): number {
+export function admit(match: Match, userId: string, requestedTeam: number | undefined): number {
   if (match.status !== 'lobby' && !acceptsBackfill(match))
     throw new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
   if (findMember(match, userId)?.departure?.isRemoved)
@@ -54,15 +46,15 @@ export function admit(match: Match, { userId, request }: Offer): number {
       'lobby_closed',
       'This match has been joined too many times. Create a new lobby.',
     )
-  const team = findTeam(match, 1, request.team)
+  const team = findTeam(match, 1, requestedTeam)
   if (team !== undefined) return team
   throw new MatchRejectedError(
     'lobby_full',
-    request.team === undefined ? 'The lobby is full.' : 'The team is full.',
+    requestedTeam === undefined ? 'The lobby is full.' : 'The team is full.',
   )
 }
 
-export function checkPlayerCount(match: Match, { minPlayers }: Queue): void {
+export function checkPlayerCount(match: Match, { minPlayers }: MatchConfig): void {
   const members = currentMembers(match)
   if (members.length < minPlayers)
     throw new MatchRejectedError(
@@ -71,12 +63,4 @@ export function checkPlayerCount(match: Match, { minPlayers }: Queue): void {
     )
   if (match.teams > 1 && members.every(({ team }) => team === members[0]?.team))
     throw new MatchRejectedError('not_enough_players', 'The match needs players on at least two teams.')
-}
-
-/** Counts a start as a match against the host's limit. Otherwise, a host could have game servers allocated in a loop. */
-export function chargeHost(match: Match, host: Member, ticket: Ticket | undefined, nowMs: number): Match {
-  const refilledAtMs = host.refilledAtMs ?? ticket?.history?.refilledAtMs ?? 0
-  const waitSeconds = Math.ceil(burstWaitMs(refilledAtMs, nowMs) / 1_000)
-  if (waitSeconds > 0) throw new CooldownError(waitSeconds)
-  return updateMember(match, host, { refilledAtMs: countMatch(refilledAtMs, nowMs) })
 }

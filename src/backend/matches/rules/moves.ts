@@ -9,7 +9,7 @@ import {
   UPDATES_PER_SECOND,
   versionTooOld,
 } from '../match-state.ts'
-import { hasRules, isActive, type Match, type Member } from '../match.ts'
+import { hasRules, isRunningWithRules, type Match, type Member } from '../match.ts'
 import { currentMembers, findMember, updateMember } from '../roster.ts'
 import type { RulesEngine } from './rules-engine.ts'
 
@@ -39,7 +39,7 @@ export function applyMove(match: Match, move: Move, rules: Pick<RulesEngine, 'ap
   }
   checkNotLeft(match, { kind: 'player', userId })
   const member = findMember(match, userId)
-  if (!member || !isActive(match)) throw matchEnded()
+  if (!member || !isRunningWithRules(match)) throw matchEnded()
   checkRate(match, member, nowMs)
   const moveTimesMs = [...(member.moveTimesMs ?? []), nowMs].slice(-UPDATES_PER_SECOND)
   const event = { type: 'move', userId, move: parseWithEscapedKeys(moveJson) } as const

@@ -2,8 +2,9 @@ import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { MatchRejectedError } from '../errors.ts'
-import { closeMatch, type Match, withState } from '../match.ts'
-import { MAX_STATE_BYTES } from '../queue.ts'
+import { closeMatch } from '../life-cycle.ts'
+import { MAX_STATE_BYTES } from '../match-config.ts'
+import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, leaveMatch } from '../roster.ts'
 import type { MatchEvent, Rules, RulesContext } from './rules.ts'
 
@@ -21,8 +22,14 @@ const outcome = z.strictObject({
   backfill: z.boolean().optional(),
 })
 
-/** Calls the studio's `reduce`, and returns the next version of the match. Throws `illegal_move` if it returns an error. */
-export function reduce(rules: Rules, match: Match, event: MatchEvent, nowMs: number, updateId = ''): Match {
+/** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
+export function reduce(
+  rules: Rules,
+  match: RulesMatch,
+  event: MatchEvent,
+  nowMs: number,
+  updateId = '',
+): Match {
   const context: RulesContext = {
     players: currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
       userId,
@@ -33,18 +40,20 @@ export function reduce(rules: Rules, match: Match, event: MatchEvent, nowMs: num
     nowMs,
     random: createRandom(match),
   }
+
   const returned = checkSynchronous(rules.reduce(parseWithEscapedKeys(match.stateJson), event, context))
   const { error } = rejection.safeParse(returned).data ?? {}
   if (error !== undefined) throw new MatchRejectedError('illegal_move', error)
   const parsed = outcome.safeParse(returned)
   if (!parsed.success)
     throw new Error(`reduce must return {state} or {error}: ${z.prettifyError(parsed.error)}`)
+
   const { state, timerAtMs, result = null, remove = [], backfill = match.backfill } = parsed.data
-  let next: Match = { ...withState(match, toJson('state', state), updateId), backfill }
-  // Only a timer's own successor is delayed. Otherwise, frequent moves could postpone a fixed deadline forever.
-  const earliestMs = event.type === 'timer' ? nowMs + MIN_TIMER_DELAY_MS : -Infinity
-  if (timerAtMs !== undefined)
-    next = { ...next, timerAtMs: timerAtMs === null ? undefined : Math.max(timerAtMs, earliestMs) }
+  let next: Match = {
+    ...withState(match, toJson('state', state), updateId),
+    backfill,
+    timerAtMs: timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, nowMs),
+  }
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
   return result === null ? next : closeMatch(next, 'finished', nowMs, toJson('result', result))
 }
@@ -54,8 +63,14 @@ export function view(rules: Rules, { stateJson }: Match, userId: string): string
   return toJson('view', checkSynchronous(rules.view(parseWithEscapedKeys(stateJson), userId)) ?? null)
 }
 
+function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: number): number | undefined {
+  if (requestedAtMs === null) return undefined
+  // Only a timer's own successor is delayed. Otherwise, frequent moves could postpone a fixed deadline forever.
+  return event.type === 'timer' ? Math.max(requestedAtMs, nowMs + MIN_TIMER_DELAY_MS) : requestedAtMs
+}
+
 /** The numbers depend only on the match's secret and its state version, so every attempt at an event draws the same ones. */
-function createRandom({ rulesSecret = '', stateVersion }: Match): () => number {
+function createRandom({ rulesSecret, stateVersion }: RulesMatch): () => number {
   let count = 0
   return () =>
     createHmac('sha256', rulesSecret)

@@ -1,8 +1,15 @@
 import { errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { MatchRejectedError } from '../errors.ts'
-import { hasRules, isActive, type Match, type Member, setBackfill } from '../match.ts'
-import type { Queues } from '../queue.ts'
+import type { MatchConfigs } from '../match-config.ts'
+import {
+  hasRules,
+  isRunningWithRules,
+  type Match,
+  type Member,
+  type RulesMatch,
+  setBackfill,
+} from '../match.ts'
 import { addMember, closeIfEmpty, isCurrentMember, leaveMatch } from '../roster.ts'
 import { reduce, view } from './reduce.ts'
 import type { MatchEvent, Rules } from './rules.ts'
@@ -18,17 +25,17 @@ export type ViewState = (match: Match, userId: string | undefined) => string | u
  * also handle matches without rules.
  */
 export class RulesEngine {
-  readonly #queues: Queues
+  readonly #queues: MatchConfigs
   readonly #log: Logger
   readonly #loggedFailures = new Set<string>()
 
-  constructor(queues: Queues, log: Logger) {
+  constructor(queues: MatchConfigs, log: Logger) {
     this.#queues = queues
     this.#log = log
   }
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
-  apply(match: Match, event: MatchEvent, nowMs: number, updateId?: string): Match {
+  apply(match: RulesMatch, event: MatchEvent, nowMs: number, updateId?: string): Match {
     const next = this.#run(match, event.type, (rules) => reduce(rules, match, event, nowMs, updateId))
     return closeIfEmpty(next, nowMs)
   }
@@ -38,33 +45,32 @@ export class RulesEngine {
    * would propose the same seats in a loop.
    */
   join(match: Match, group: readonly Member[]): Match {
-    let next: Match | undefined = group.reduce(addMember, match)
-    for (const { userId, joinedAtMs } of hasRules(match) ? group : [])
-      if (next && isActive(next) && isCurrentMember(next, userId))
-        next = this.#tryApply(next, { type: 'join', userId }, joinedAtMs)
-    return next ?? setBackfill(match, false)
+    let next = group.reduce(addMember, match)
+    for (const { userId, joinedAtMs } of group) {
+      if (!isRunningWithRules(next) || !isCurrentMember(next, userId)) continue
+      const joined = this.#tryApply(next, { type: 'join', userId }, joinedAtMs)
+      if (!joined) return setBackfill(match, false)
+      next = joined
+    }
+    return next
   }
 
   /** A player can leave even if the rules fail. */
   leave(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
     const left = leaveMatch(match, userId, nowMs, isRemoved)
     if (left === match) return match
-    if (!hasRules(match) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
+    if (!isRunningWithRules(left) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
     return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
   }
 
   /** A timer that fails is postponed in the row, so that no server retries it in a busy loop. */
   fireTimer(match: Match, nowMs: number): Match {
-    const { status, queue, timerAtMs = Infinity, expiresAtMs } = match
-    if (status !== 'running' || timerAtMs > Math.min(nowMs, expiresAtMs) || !this.#queues.get(queue)?.rules)
-      return match
-    return (
-      this.#tryApply({ ...match, timerAtMs: undefined }, { type: 'timer' }, nowMs) ?? {
-        ...match,
-        version: match.version + 1,
-        timerAtMs: nowMs + TIMER_RETRY_MS,
-      }
-    )
+    if (!isRunningWithRules(match) || !this.#queues.get(match.queue)?.rules) return match
+    const { timerAtMs = Infinity, expiresAtMs } = match
+    if (timerAtMs > Math.min(nowMs, expiresAtMs)) return match
+
+    const fired = this.#tryApply({ ...match, timerAtMs: undefined }, { type: 'timer' }, nowMs)
+    return fired ?? { ...match, timerAtMs: nowMs + TIMER_RETRY_MS }
   }
 
   readonly view: ViewState = (match, userId) => {
@@ -75,7 +81,7 @@ export class RulesEngine {
       : ignoreRejection(() => this.#run(match, 'view', (rules) => view(rules, match, userId)))
   }
 
-  #tryApply(match: Match, event: MatchEvent, nowMs: number): Match | undefined {
+  #tryApply(match: RulesMatch, event: MatchEvent, nowMs: number): Match | undefined {
     return ignoreRejection(() => this.apply(match, event, nowMs))
   }
 

@@ -1,10 +1,10 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import type { MatchRows } from '../match-rows.ts'
 import { isActive } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
-import type { Queues } from '../queue.ts'
 import {
   addReminder,
   BUCKET_MS,
@@ -29,7 +29,7 @@ const FIRST_LOOKBACK_MS = 24 * 3_600_000
 const RESET_LOOKBACK_MS = 3_600_000
 
 export interface OutboxSweepDeps {
-  readonly queues: Queues
+  readonly queues: MatchConfigs
   readonly store: MatchStore
   readonly rows: MatchRows
   readonly sender: Pick<ResultSender, 'send'>
@@ -119,11 +119,16 @@ export class OutboxSweep {
     const match = await tasks.withTimeout('normal', (deadline) =>
       rows.read('serial', deadline, (attempt) => attempt.readMatch(matchId)),
     )
-    if (!match || !(isActive(match) || (isUndelivered(match) && (await sender.send(match))))) return
-    const dueAtMs = isActive(match)
-      ? Math.max(match.expiresAtMs, this.#nowMs())
-      : nextRetryMs(match, this.#nowMs())
-    await tasks.withTimeout('normal', (deadline) => addReminder(store, match, dueAtMs, deadline))
+    if (!match) return
+
+    const remindAt = (dueAtMs: number) =>
+      tasks.withTimeout('normal', (deadline) => addReminder(store, match, dueAtMs, deadline))
+    if (isActive(match)) {
+      await remindAt(Math.max(match.expiresAtMs, this.#nowMs()))
+    } else if (isUndelivered(match)) {
+      const needsRetry = await sender.send(match)
+      if (needsRetry) await remindAt(nextRetryMs(match, this.#nowMs()))
+    }
   }
 
   /** Resolves to false if the server is stopping. */

@@ -1,6 +1,6 @@
 import { fnv1a } from '../../../base/rng.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
-import { isActive, type Match } from '../match.ts'
+import { type EndedMatch, isActive, type Match } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
 
 /** Each queue has its own shards, so that one queue's slow receiver does not delay the others. Stored keys depend on both numbers. */
@@ -50,15 +50,15 @@ export function reminderBefore(previous: Match | undefined, next: Match): number
   if (next.webhook !== 'pending') return undefined
   const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs === next.expiresAtMs
   if (isActive(next)) return hasReminder ? undefined : next.expiresAtMs
-  const { endedAtMs = Infinity } = next
-  return endedAtMs < next.expiresAtMs ? endedAtMs + AFTER_END_MS : undefined
+  const hasEndedEarly = next.status === 'ended' && next.endedAtMs < next.expiresAtMs
+  return hasEndedEarly ? next.endedAtMs + AFTER_END_MS : undefined
 }
 
 /**
  * Returns the first time after `nowMs` on the match's retry schedule. The schedule is fixed, so that the retries that
  * start from a match's different reminders merge. Its jitter comes from the match ID.
  */
-export function nextRetryMs({ matchId, endedAtMs = 0 }: Match, nowMs: number): number {
+export function nextRetryMs({ matchId, endedAtMs }: EndedMatch, nowMs: number): number {
   let delayMs = FIRST_RETRY_MS * (1 + (fnv1a(matchId) % 1_000) / 1_000)
   while (endedAtMs + delayMs <= nowMs)
     delayMs += Math.min(MAX_RETRY_INTERVAL_MS, delayMs * (RETRY_FACTOR - 1))

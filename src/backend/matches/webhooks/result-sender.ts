@@ -3,10 +3,10 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import type { MatchRows } from '../match-rows.ts'
-import { currentRegion, type Match } from '../match.ts'
+import { currentRegion, type EndedMatch, type Match } from '../match.ts'
 import type { MatchMetrics, WebhookClient } from '../ports.ts'
-import type { Queues } from '../queue.ts'
 import { departedUserIds, groupByTeam, participants } from '../roster.ts'
 
 /** The timeout is short, because shutdown waits for the deliveries in flight. */
@@ -17,7 +17,7 @@ const OVERDUE_AFTER_MS = 300_000
 const GIVE_UP_AFTER_MS = 24 * 3_600_000
 
 export interface ResultSenderDeps {
-  readonly queues: Queues
+  readonly queues: MatchConfigs
   readonly rows: MatchRows
   readonly webhooks: WebhookClient
   readonly tasks: BackgroundTasks
@@ -45,7 +45,7 @@ export class ResultSender {
   }
 
   /** Makes one attempt. Resolves to true if the delivery must be retried. */
-  send(match: Match): Promise<boolean> {
+  send(match: EndedMatch): Promise<boolean> {
     const inFlight = this.#inFlight.get(match.queue)
     const attempt =
       inFlight?.get(match.matchId) ?? this.#send(match).finally(() => inFlight?.delete(match.matchId))
@@ -53,7 +53,7 @@ export class ResultSender {
     return attempt
   }
 
-  async #send(match: Match): Promise<boolean> {
+  async #send(match: EndedMatch): Promise<boolean> {
     const { queues, rows, webhooks, tasks, metrics, runtime } = this.#deps
     const { matchId, queue, startedAtMs } = match
     const url = queues.get(queue)?.webhook
@@ -70,7 +70,7 @@ export class ResultSender {
     return false
   }
 
-  #recordFailure({ matchId, queue, endedAtMs = 0 }: Match, error: unknown): boolean {
+  #recordFailure({ matchId, queue, endedAtMs }: EndedMatch, error: unknown): boolean {
     const { metrics, runtime, log } = this.#deps
     const ageMs = runtime.wallNowMs() - runtime.clockUncertaintyMs() - endedAtMs
     const fields = { match_id: matchId, queue, error: errorMessage(error) }
@@ -86,13 +86,13 @@ export class ResultSender {
   }
 }
 
-export function isUndelivered({ status, webhook }: Match): boolean {
-  return status === 'ended' && webhook === 'pending'
+export function isUndelivered(match: Match): match is EndedMatch & { readonly webhook: 'pending' } {
+  return match.status === 'ended' && match.webhook === 'pending'
 }
 
 /** An ended match never changes, so every delivery has the same body. */
-function matchEndedJson(match: Match): string {
-  const { startedAtMs = 0, endedAtMs = 0, resultJson = 'null' } = match
+function matchEndedJson(match: EndedMatch): string {
+  const { startedAtMs = 0, endedAtMs, resultJson } = match
   const endedAt = new Date(endedAtMs).toISOString()
   return stringifyJson({
     type: 'match.ended',

@@ -12,7 +12,7 @@ import {
   ROW_TTL_MS,
   type VersionedRow,
 } from '../../../../src/backend/matches/ports.ts'
-import type { Ticket } from '../../../../src/backend/matches/ticket.ts'
+import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import type { SimClock } from '../../world/sim-clock.ts'
 import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'

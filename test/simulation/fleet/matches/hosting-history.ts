@@ -1,4 +1,9 @@
-import { currentEpoch, hasStarted, type Match } from '../../../../src/backend/matches/match.ts'
+import {
+  currentEpoch,
+  hasStarted,
+  type Match,
+  type PlacingMatch,
+} from '../../../../src/backend/matches/match.ts'
 import type { MatchHistory } from './match-history.ts'
 
 export const ALLOCATOR_TIMEOUT_MS = 1_000
@@ -53,7 +58,7 @@ export class HostingHistory {
 
   matchCommitted(match: Match, previous: Match | undefined): void {
     const { nowMs } = this.#history
-    const { matchId, status, endReason } = match
+    const { matchId, status } = match
     const epoch = this.#epoch(matchId, currentEpoch(match))
     if (status === 'running') epoch.runningAtMs ??= nowMs
     if (!previous) return
@@ -62,11 +67,9 @@ export class HostingHistory {
     if (status === 'void' && epoch.hadNoCapacity) this.#history.count('new match without capacity')
     if (previous.status === 'placing') return this.#checkWait(match, previous)
     // A report also ends a match that has no failovers or no members left.
-    const isAbandonedEarly = endReason === 'abandoned' && match.endedAtMs !== match.expiresAtMs
-    if (
-      previous.status === 'running' &&
-      (status === 'placing' || endReason === 'server_lost' || isAbandonedEarly)
-    )
+    const isAbandonedEarly =
+      status === 'ended' && match.endReason === 'abandoned' && match.endedAtMs !== match.expiresAtMs
+    if (previous.status === 'running' && (status === 'placing' || hasLostServer(match) || isAbandonedEarly))
       this.#checkFailover(previous)
   }
 
@@ -85,18 +88,18 @@ export class HostingHistory {
       )
   }
 
-  #checkWait(match: Match, previous: Match): void {
+  #checkWait(match: Match, previous: PlacingMatch): void {
     const history = this.#history
-    const { matchId, status, endReason, hosting } = match
+    const { matchId, status } = match
     const { beganAtMs, hadNoCapacity } = this.#epoch(matchId, currentEpoch(previous))
-    const step = previous.hosting?.wait?.step
+    const { step } = previous.wait
     const isNextEpoch = currentEpoch(match) > currentEpoch(previous)
     if (isNextEpoch && !hadNoCapacity) history.count('next epoch after a failed allocation')
     const failover = this.#failovers.get(matchId)
     if (!failover || !hasStarted(previous)) return
-    if (hosting?.wait?.step === 'backing-off') failover.hasBackedOff = true
+    if (status === 'placing' && match.wait.step === 'backing-off') failover.hasBackedOff = true
     if (status === 'running' && failover.hasBackedOff) history.count('failover after a wait for capacity')
-    if (!isNextEpoch && endReason !== 'server_lost') return
+    if (!isNextEpoch && !hasLostServer(match)) return
     const isStored =
       step === 'backing-off' || (hadNoCapacity && history.nowMs - beganAtMs < ABANDONED_AFTER_MS)
     // A 429 that was never stored does not interrupt a series of failures, but it is no failure either.
@@ -126,4 +129,8 @@ function longestSilenceMs({ runningAtMs = Infinity, signsOfLife }: EpochRecord, 
     Math.min(nowMs, ...signs.filter(({ sentMs }) => sentMs > fromMs).map((sign) => sign.acknowledgedMs)) -
     fromMs
   return Math.max(silenceFrom(runningAtMs), ...signs.map(({ sentMs }) => silenceFrom(sentMs)))
+}
+
+function hasLostServer(match: Match): boolean {
+  return match.status === 'ended' && match.endReason === 'server_lost'
 }

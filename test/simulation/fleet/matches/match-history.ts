@@ -6,7 +6,7 @@ import {
   type Ticket,
   ticketState,
   type TicketStatus,
-} from '../../../../src/backend/matches/ticket.ts'
+} from '../../../../src/backend/matchmaking/ticket.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { HostingHistory } from './hosting-history.ts'
@@ -258,7 +258,8 @@ export class MatchHistory {
   /** Records whether a game server's `end` was acknowledged or superseded. No two game servers send the same result. */
   resultSent(matchId: string, result: string, isAcknowledged: boolean): void {
     const match = this.matches.get(matchId)
-    if ((match?.resultJson === JSON.stringify(result)) !== isAcknowledged)
+    const isStored = match?.status === 'ended' && match.resultJson === JSON.stringify(result)
+    if (isStored !== isAcknowledged)
       this.fail(
         isAcknowledged ? 'an acknowledged result was dropped' : 'a stored result was rejected',
         `${matchId}: ${result}`,
@@ -301,7 +302,7 @@ export class MatchHistory {
   }
 
   #matchCommitted(match: Match): void {
-    const { matchId, status, endReason } = match
+    const { matchId, status } = match
     const previous = this.matches.get(matchId)
     this.matches.set(matchId, match)
     if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
@@ -312,12 +313,12 @@ export class MatchHistory {
       this.count(
         match.hosting ? 'game-server match' : hasRules(match) ? 'match with rules' : 'shared-state match',
       )
-    if (endReason && !previous?.endReason) {
-      this.count(`match ${endReason}`)
+    if (status === 'ended' && previous?.status !== 'ended') {
+      this.count(`match ${match.endReason}`)
       this.endedAtMs.set(matchId, this.nowMs)
     }
-    if (endReason) {
-      this.checkConstant('a match has two results', matchId, JSON.parse(match.resultJson ?? 'null'))
+    if (status === 'ended') {
+      this.checkConstant('a match has two results', matchId, JSON.parse(match.resultJson))
     }
   }
 

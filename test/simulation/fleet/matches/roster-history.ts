@@ -2,12 +2,13 @@ import {
   hasRules,
   hasStarted,
   isActive,
+  isRejected,
   isVisible,
   type Match,
   type Member,
 } from '../../../../src/backend/matches/match.ts'
 import { currentMembers, findHost, isCurrentMember } from '../../../../src/backend/matches/roster.ts'
-import type { Ticket } from '../../../../src/backend/matches/ticket.ts'
+import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
 import type { MatchHistory } from './match-history.ts'
 import type { GameState } from './sim-rules.ts'
 
@@ -68,17 +69,16 @@ export class RosterHistory {
       const firstOrder = Math.min(...played.map(({ departure }) => departure?.order ?? Infinity))
       const claims = played.filter((member) => member.userId === userId)
       if (claims.some(({ departure }) => departure?.order === firstOrder)) return true
-      if (hasStarted(match) || match.isRejected) count += claims.length
+      if (hasStarted(match) || isRejected(match)) count += claims.length
     }
     return count >= MATCH_BURST
   }
 
   /** The matcher saw the version before the claim. A lobby ticket has its claim from its first version on. */
   #findTicket({ userId, ticketVersion }: Member): Ticket | undefined {
-    return (
-      this.#ticketVersions.get(`${userId} ${ticketVersion - 1}`) ??
-      this.#ticketVersions.get(`${userId} ${ticketVersion}`)
-    )
+    const claimed = this.#ticketVersions.get(`${userId} ${ticketVersion}`)
+    if (claimed?.request?.lobby !== undefined) return claimed
+    return this.#ticketVersions.get(`${userId} ${ticketVersion - 1}`) ?? claimed
   }
 
   /** `added` lists everyone who was seated by the same write. */

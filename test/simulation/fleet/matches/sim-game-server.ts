@@ -89,12 +89,13 @@ export class SimGameServer {
     const { history } = this.#run
     const { match_id: matchId } = this.#request
     if (!client.misbehaves(ACTION_PROBABILITIES.readyAtOnce)) await client.pause(200, LONGEST_START_MS)
-    const step = history.matches.get(matchId)?.hosting?.wait?.step
+    const stored = history.matches.get(matchId)
+    const isStarting = stored?.status === 'placing' && stored.wait.step === 'starting'
     const ready = () => this.#postUntilKnown('ready', { server: this.#name })
     const { code, match } = await ready()
     if (code === 'superseded') history.count('ready superseded')
     if (code !== 'ok') return false
-    history.count(step === 'starting' ? 'ready after the 202' : 'ready before the 202')
+    history.count(isStarting ? 'ready after the 202' : 'ready before the 202')
     if (match?.server !== this.#name)
       history.fail('an acknowledged ready was lost', `${matchId}: ${this.#name}`)
     if (client.misbehaves(ACTION_PROBABILITIES.readyTwice) && (await ready()).code === 'ok')

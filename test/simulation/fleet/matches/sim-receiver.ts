@@ -35,7 +35,9 @@ export class SimReceiver {
    * Returns true if the match's webhook must arrive soon after the faults end. It can take until the match's expiry if
    * a wrong clock or a delayed write ended the match. Retries are also rare once the match is an hour old.
    */
-  isDueSoon({ matchId, endedAtMs = Infinity }: Match): boolean {
+  isDueSoon(match: Match): boolean {
+    if (match.status !== 'ended') return false
+    const { matchId, endedAtMs } = match
     const { history } = this.#run
     const committedAtMs = history.endedAtMs.get(matchId) ?? -Infinity
     const isRecent = history.nowMs - committedAtMs < HOUR_MS
@@ -73,7 +75,7 @@ export class SimReceiver {
     world.trace.add('receiver', `${isAccepted ? 'accepts' : 'drops'} ${matchId}`)
     history.checkConstant('two webhooks of a match differ', matchId, [id, data])
     if (
-      !match?.endReason ||
+      match?.status !== 'ended' ||
       match.endReason !== data.end_reason ||
       match.resultJson !== JSON.stringify(data.result)
     )
@@ -82,7 +84,8 @@ export class SimReceiver {
     history.count(this.#accepted.has(matchId) ? 'webhook delivered again' : 'webhook delivered')
     this.#accepted.add(matchId)
     if (this.#failed.has(matchId)) history.count('webhook delivered after a failure')
-    if (match?.endReason === 'expired') history.count('webhook for an expired match')
+    if (match?.status === 'ended' && match.endReason === 'expired')
+      history.count('webhook for an expired match')
     if (history.nowMs - (history.endedAtMs.get(matchId) ?? Infinity) > world.scheduler.nowMs)
       history.count('webhook delivered after a shutdown')
   }

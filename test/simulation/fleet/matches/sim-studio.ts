@@ -6,7 +6,7 @@ import type {
   Allocator,
   WebhookClient,
 } from '../../../../src/backend/matches/ports.ts'
-import type { Queue, Queues } from '../../../../src/backend/matches/queue.ts'
+import type { Queue, Queues } from '../../../../src/backend/matchmaking/queue.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import type { Studio } from '../fleet-server.ts'

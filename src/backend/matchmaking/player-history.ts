@@ -1,5 +1,14 @@
-import { hasStarted, type Match, type Member } from './match.ts'
-import { claimedMember, type PlayerHistory, type TicketState } from './ticket.ts'
+import {
+  hasStarted,
+  isRejected,
+  type LobbyMatch,
+  type Match,
+  type Member,
+  startTimeMs,
+} from '../matches/match.ts'
+import { updateMember } from '../matches/roster.ts'
+import { CooldownError } from './errors.ts'
+import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
 const MATCH_BURST = 5
@@ -19,9 +28,9 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
   const isPlayed = hasPlayed(match, member)
-  const isCounted = isPlayed || match.isRejected || departure?.isEarly || ticket.code !== undefined
+  const isCounted = isPlayed || isRejected(match) || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
-  const matchedAtMs = Math.max(match.startedAtMs ?? 0, joinedAtMs)
+  const matchedAtMs = Math.max(startTimeMs(match) ?? 0, joinedAtMs)
   return {
     lastMatchId: isPlayed ? match.matchId : history?.lastMatchId,
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
@@ -44,7 +53,7 @@ export function hasPlayed(match: Match, member: Member | undefined): boolean {
 }
 
 /** Returns the value of `refilledAtMs` after one more match. */
-export function countMatch(refilledAtMs: number, matchedAtMs: number): number {
+function countMatch(refilledAtMs: number, matchedAtMs: number): number {
   const debtMs = Math.max(0, refilledAtMs - matchedAtMs) + MATCH_INTERVAL_MS
   return matchedAtMs + Math.min(debtMs, MATCH_BURST * MATCH_INTERVAL_MS)
 }
@@ -57,7 +66,7 @@ export function cooldownMs(history: PlayerHistory | undefined, nowMs: number): n
 }
 
 /** Returns how long the player must wait because of too many matches. */
-export function burstWaitMs(refilledAtMs: number, nowMs: number): number {
+function burstWaitMs(refilledAtMs: number, nowMs: number): number {
   return waitMs(refilledAtMs - (MATCH_BURST - 1) * MATCH_INTERVAL_MS, nowMs)
 }
 
@@ -70,4 +79,17 @@ function nextPenalty(history: PlayerHistory | undefined, atMs: number): PlayerHi
   const previous = history?.penalty
   const previousMs = previous && atMs - previous.atMs < PENALTY_MEMORY_MS ? previous.ms : 0
   return { atMs, ms: Math.min(MAX_PENALTY_MS, Math.max(FIRST_PENALTY_MS, 2 * previousMs)) }
+}
+
+/** Counts a start as a match against the host's limit. Otherwise, a host could have game servers allocated in a loop. */
+export function chargeHost(
+  match: LobbyMatch,
+  host: Member,
+  ticket: Ticket | undefined,
+  nowMs: number,
+): LobbyMatch {
+  const refilledAtMs = host.refilledAtMs ?? ticket?.history?.refilledAtMs ?? 0
+  const waitSeconds = Math.ceil(burstWaitMs(refilledAtMs, nowMs) / 1_000)
+  if (waitSeconds > 0) throw new CooldownError(waitSeconds)
+  return updateMember(match, host, { refilledAtMs: countMatch(refilledAtMs, nowMs) })
 }

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { MAX_MEASURED_REGIONS } from '../../../src/backend/schemas/session.ts'
-import { OfferSender, parseOffers } from '../../../src/backend/matches/offers.ts'
+import { OfferSender, parseOffers } from '../../../src/backend/matchmaking/offers.ts'
 import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 

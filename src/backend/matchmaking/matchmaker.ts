@@ -1,11 +1,11 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
-import type { GameServers } from './hosting/game-servers.ts'
+import type { GameServers } from '../matches/hosting/game-servers.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { backfillRound } from './matcher/backfill.ts'
 import type { Pausable } from './matcher/pausable.ts'
 import { matchRound } from './matcher/round.ts'
 import { isVacancy, type OfferChange, offerKey, queueOf } from './offers.ts'
-import type { MatchMetrics } from './ports.ts'
+import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
 import type { Vacancy } from './vacancy.ts'
@@ -33,7 +33,7 @@ export interface MatchmakerDeps {
   readonly regions: () => readonly string[]
   /** The number of calls that the store can handle at once. */
   readonly storeLimit: { readonly current: number }
-  readonly metrics?: MatchMetrics | undefined
+  readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
 }
 

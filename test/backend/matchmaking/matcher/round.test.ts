@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { matchRound } from '../../../../src/backend/matches/matcher/round.ts'
-import type { Offer } from '../../../../src/backend/matches/ticket.ts'
+import { matchRound } from '../../../../src/backend/matchmaking/matcher/round.ts'
+import type { Offer } from '../../../../src/backend/matchmaking/ticket.ts'
 import { NOW_MS, offer, party, queueWith, runRound } from './support.ts'
 
 const DUEL = queueWith()

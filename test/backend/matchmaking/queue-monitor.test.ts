@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import { queueList, queueListView } from '../../../src/backend/schemas/queue.ts'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
-import { toParty } from '../../../src/backend/matches/ticket.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
+import { toParty } from '../../../src/backend/matchmaking/ticket.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { within } from '../../../src/base/runtime-port.ts'
 import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../support/memory-matches.ts'
 import { requestContext } from '../../support/request-context.ts'
-import { ALLOCATOR, createCluster, host, player, READY } from './cluster.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from '../matches/cluster.ts'
 
 function createMonitoredCluster(queue: Partial<Queue> = {}) {
   const [main, regional] = [createMetrics('main'), createMetrics('eu')]

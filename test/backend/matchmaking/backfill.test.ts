@@ -1,9 +1,9 @@
 import { expect, it, jest } from '@jest/globals'
-import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../src/backend/matches/roster.ts'
-import { toParty } from '../../../src/backend/matches/ticket.ts'
+import { toParty } from '../../../src/backend/matchmaking/ticket.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { ALLOCATOR, createCluster, host, player } from './cluster.ts'
+import { ALLOCATOR, createCluster, host, player } from '../matches/cluster.ts'
 
 /** Returns a running match that ann is connected to. Bob has left it, too late for a penalty. */
 async function matchWithFreeSeat(queue: Partial<Queue> = { backfill: true }) {

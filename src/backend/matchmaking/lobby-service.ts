@@ -1,23 +1,26 @@
-import type { RequestContext } from '../../../base/request-context.ts'
-import type { Runtime } from '../../../base/runtime-port.ts'
-import { MatchRejectedError } from '../errors.ts'
-import type { GameServers } from '../hosting/game-servers.ts'
-import { type Actor, checkHost, checkReader } from '../match-access.ts'
-import type { Attempt, MatchRows } from '../match-rows.ts'
-import type { MatchStarter } from '../match-starter.ts'
-import { hasStarted, isActive, type Match } from '../match.ts'
-import { rankRegions, toGroup } from '../matcher/groups.ts'
-import type { Queue, Queues } from '../queue.ts'
-import { currentMembers, findHost, toMember } from '../roster.ts'
-import type { RulesEngine } from '../rules/rules-engine.ts'
-import { claimTicket } from '../ticket-commands.ts'
-import { claimStatus, type Offer, type Ticket, ticketState, type TicketState } from '../ticket.ts'
-import { createCode, lobbyMatchId } from './codes.ts'
-import { admit, chargeHost, checkLobby, checkPlayerCount, openLobby } from './lobby.ts'
+import type { RequestContext } from '../../base/request-context.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
+import type { GameServers } from '../matches/hosting/game-servers.ts'
+import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
+import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
+import { type Actor, checkHost, checkReader } from '../matches/match-access.ts'
+import type { Attempt, MatchRows } from '../matches/match-rows.ts'
+import { hasStarted, isActive, type Match } from '../matches/match.ts'
+import { currentMembers, findHost } from '../matches/roster.ts'
+import type { RulesEngine } from '../matches/rules/rules-engine.ts'
+import type { MatchStarter } from './match-starter.ts'
+import { rankRegions, toGroup } from './matcher/groups.ts'
+import { chargeHost } from './player-history.ts'
+import type { Queue, Queues } from './queue.ts'
+import { claimTicket } from './ticket-commands.ts'
+import type { TicketRows } from './ticket-rows.ts'
+import { claimStatus, type Offer, type Ticket, ticketState, type TicketState, toMember } from './ticket.ts'
 
 export interface LobbyServiceDeps {
   readonly queues: Queues
   readonly rows: MatchRows
+  readonly ticketRows: TicketRows
   readonly starter: Pick<MatchStarter, 'activate'>
   readonly gameServers: Pick<GameServers, 'allocate' | 'regionsFor'>
   readonly rules: Pick<RulesEngine, 'join'>
@@ -47,28 +50,31 @@ export class LobbyService {
       return { ...claimTicket(ticket, lobbyMatchId(code), 0), code }
     }
     const match = checkLobby(await attempt.readMatch(lobbyMatchId(lobby)))
-    admit(match, ticket)
+    admit(match, ticket.userId, ticket.request.team)
     return claimTicket(ticket, match.matchId, match.rosterVersion)
   }
 
   /** Seats a waiting lobby ticket, and first claims it again if its claim is void. Throws if there is no seat. */
   async seat(attempt: Attempt, state: TicketState, queue: Queue): Promise<TicketState> {
-    const { gameServers, rules, runtime } = this.#deps
+    const { ticketRows, gameServers, rules, runtime } = this.#deps
     const { ticket, match } = state
     if (state.status !== 'waiting' || !ticket.request) return state
     const offer = { ...ticket, request: ticket.request }
     if (claimStatus(state) === 'void') {
-      await attempt.writeClaim(ticket, await this.claim(attempt, offer))
+      await ticketRows.writeClaim(attempt, ticket, await this.claim(attempt, offer))
       return attempt.restart()
     }
     const nowMs = runtime.wallNowMs()
     if (ticket.code !== undefined) {
-      const lobby = openLobby(ticket.code, offer, queue, gameServers.regionsFor(queue.name), nowMs)
+      const { pool, team = 0 } = offer.request
+      const host = toMember(offer, ticket.version, team, nowMs)
+      const lobby = createLobby(ticket.code, queue, pool, gameServers.regionsFor(queue.name), host)
       return ticketState(ticket, await attempt.writeMatch(undefined, lobby))
     }
     // A stale read can return an older roster than the claim expects.
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
-    const member = toMember(offer, ticket.version, admit(match, offer), nowMs)
+    const team = admit(match, ticket.userId, offer.request.team)
+    const member = toMember(offer, ticket.version, team, nowMs)
     const seated = ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
     // If the rules did not accept the player, the next attempt finds the match closed.
     return seated.status === 'matched' ? seated : attempt.restart()
@@ -76,7 +82,7 @@ export class LobbyService {
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
   start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
-    const { queues, rows, starter, gameServers, runtime } = this.#deps
+    const { queues, rows, ticketRows, starter, gameServers, runtime } = this.#deps
     return rows.read('serial', deadline, async (attempt) => {
       const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
       checkHost(match, actor)
@@ -92,7 +98,7 @@ export class LobbyService {
       checkPlayerCount(match, queue)
       const host = actor.kind === 'player' ? findHost(match) : undefined
       const charged = host
-        ? chargeHost(match, host, await attempt.readTicketRow(host.userId), runtime.wallNowMs())
+        ? chargeHost(match, host, await ticketRows.readRow(attempt, host.userId), runtime.wallNowMs())
         : match
       const regions = await this.#rankRegions(attempt, match, queue)
       const started = await attempt.writeMatch(match, starter.activate({ ...charged, regions }, queue))
@@ -105,7 +111,7 @@ export class LobbyService {
   async #rankRegions(attempt: Attempt, match: Match, queue: Queue): Promise<string[]> {
     const regions = this.#deps.gameServers.regionsFor(queue.name)
     const tickets = await Promise.all(
-      currentMembers(match).map(({ userId }) => attempt.readTicketRow(userId)),
+      currentMembers(match).map(({ userId }) => this.#deps.ticketRows.readRow(attempt, userId)),
     )
     const groups = tickets.flatMap((ticket) =>
       ticket?.request ? toGroup(0, [{ ...ticket, request: ticket.request }], 0, queue, regions, 0) : [],

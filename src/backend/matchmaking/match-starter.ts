@@ -1,24 +1,33 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
-import type { BackgroundTasks } from './background-tasks.ts'
-import { beginHosting } from './hosting/epochs.ts'
-import type { GameServers } from './hosting/game-servers.ts'
-import type { MatchRows } from './match-rows.ts'
-import { acceptsBackfill, draftMatch, isActive, type Match } from './match.ts'
+import type { BackgroundTasks } from '../matches/background-tasks.ts'
+import { beginHosting } from '../matches/hosting/epochs.ts'
+import type { GameServers } from '../matches/hosting/game-servers.ts'
+import {
+  draftMatch,
+  rejectMatch,
+  startWithRules,
+  startWithSharedState,
+  voidMatch,
+} from '../matches/life-cycle.ts'
+import type { MatchRows } from '../matches/match-rows.ts'
+import { acceptsBackfill, isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
+import { findMember, findTeam, voidPendingClaims } from '../matches/roster.ts'
+import { ignoreRejection, type RulesEngine } from '../matches/rules/rules-engine.ts'
+import { nextVersion } from '../matches/versioned-rows.ts'
 import type { Fill, Proposal } from './matcher/proposal.ts'
-import type { MatchMetrics } from './ports.ts'
+import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue } from './queue.ts'
-import { findMember, findTeam, toMember, voidPendingClaims } from './roster.ts'
-import { ignoreRejection, type RulesEngine } from './rules/rules-engine.ts'
-import { claimTicket } from './ticket-commands.ts'
-import type { Offer } from './ticket.ts'
+import type { TicketRows } from './ticket-rows.ts'
+import { type Offer, toMember } from './ticket.ts'
 
 export interface MatchStarterDeps {
   readonly rows: MatchRows
+  readonly ticketRows: Pick<TicketRows, 'claimOffer'>
   readonly gameServers: Pick<GameServers, 'allocate'>
   readonly rules: Pick<RulesEngine, 'apply' | 'join'>
   readonly tasks: BackgroundTasks
-  readonly metrics?: MatchMetrics | undefined
+  readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
 }
 
@@ -40,9 +49,9 @@ export class MatchStarter {
     return tasks.run(async () => {
       const offers = teams.flat()
       const members = teams.flatMap((group, team) =>
-        group.map((offer) => toMember(offer, offer.version + 1, team, runtime.wallNowMs())),
+        group.map((offer) => toMember(offer, nextVersion(offer), team, runtime.wallNowMs())),
       )
-      const draft: Match = {
+      const draft: MatchDraft = {
         ...draftMatch(runtime.newId(), queue, offers[0]?.request.pool ?? '', regions, members),
         backfill: queue.backfill,
         trace: offers.find(({ trace }) => trace)?.trace,
@@ -52,17 +61,17 @@ export class MatchStarter {
       try {
         // If the rules fail, the tickets are rejected. In the queue, they would be matched and fail again in a loop.
         const match = (await this.#claim(offers, draft.matchId, 0, span))
-          ? (ignoreRejection(() => this.activate(draft, queue)) ?? { ...draft, isRejected: true })
-          : draft
+          ? (ignoreRejection(() => this.activate(draft, queue)) ?? rejectMatch(draft))
+          : voidMatch(draft)
         // The insert has priority, because a ticket poll voids a match that is written too late.
-        const isInserted = await tasks.withTimeout(
+        const inserted = await tasks.withTimeout(
           'high',
           (deadline) => rows.insertMatch(match, deadline),
           span,
         )
         // If the row already exists, another server has voided the match.
-        outcome = isInserted ? match.status : 'void'
-        if (isInserted) gameServers.allocate(match)
+        outcome = inserted?.status ?? 'void'
+        if (inserted) gameServers.allocate(inserted)
       } finally {
         span?.end({ 'gamemesh.outcome': outcome }, outcome === 'error')
       }
@@ -91,23 +100,16 @@ export class MatchStarter {
   }
 
   /** Starts a draft or a lobby, or begins its allocation. Throws if the rules reject the start. */
-  activate(draft: Match, queue: Queue): Match {
+  activate(match: MatchDraft | LobbyMatch, queue: Queue): Match {
     const { rules, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
     const createSecret = () => runtime.newId() + runtime.newId()
-    const match: Match = {
-      ...draft,
-      version: draft.version + 1,
-      expiresAtMs: nowMs + queue.maxDurationMs,
-      ...(queue.webhook !== undefined && { webhook: 'pending' }),
-      ...(draft.lobby && { lobby: { ...draft.lobby, startError: undefined } }),
-    }
-    if (queue.allocator !== undefined) return beginHosting(match, createSecret(), nowMs)
-    // A lobby can have the epochs of failed starts from when its queue had an allocator.
-    const { hosting: _, ...running } = { ...match, status: 'running', startedAtMs: nowMs } as const
-    return queue.rules
-      ? rules.apply({ ...running, rulesSecret: createSecret() }, { type: 'start' }, nowMs)
-      : running
+
+    if (queue.allocator !== undefined) return beginHosting(match, queue, createSecret(), nowMs)
+    if (!queue.rules) return startWithSharedState(match, queue, nowMs)
+
+    const started = startWithRules(match, queue, createSecret(), nowMs)
+    return rules.apply(started, { type: 'start' }, nowMs)
   }
 
   /** Resolves to true only if the store acknowledged every claim. */
@@ -117,16 +119,16 @@ export class MatchStarter {
     rosterVersion: number,
     span?: Span,
   ): Promise<boolean> {
-    const { rows, tasks } = this.#deps
+    const { ticketRows, tasks } = this.#deps
     const claims = await tasks.withTimeout(
       'normal',
       (deadline) =>
         Promise.allSettled(
-          offers.map((offer) => rows.claim(claimTicket(offer, matchId, rosterVersion), deadline)),
+          offers.map((offer) => ticketRows.claimOffer(offer, matchId, rosterVersion, deadline)),
         ),
       span,
     )
-    return claims.every((claim) => claim.status === 'fulfilled' && claim.value)
+    return claims.every((claim) => claim.status === 'fulfilled' && claim.value !== undefined)
   }
 
   /** Seats all of the group or none of it. The vacancy may be stale, so the match is checked again. */
@@ -134,7 +136,7 @@ export class MatchStarter {
     const { rules, runtime } = this.#deps
     const team = findTeam(match, group.length)
     if (team === undefined || group.some(({ userId }) => findMember(match, userId))) return match
-    const members = group.map((offer) => toMember(offer, offer.version + 1, team, runtime.wallNowMs()))
+    const members = group.map((offer) => toMember(offer, nextVersion(offer), team, runtime.wallNowMs()))
     return acceptsBackfill(match) ? rules.join(match, members) : match
   }
 }

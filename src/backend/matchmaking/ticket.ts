@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import { isActive, isVisible, type Match, type Member } from './match.ts'
+import { isActive, isVisible, type Match, type Member } from '../matches/match.ts'
 
 /** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
@@ -117,4 +117,18 @@ export function isPlaying(state: TicketState): state is TicketState & { readonly
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'
   return match !== undefined && isActive(match) && !claimedMember(ticket, match)?.departure
+}
+
+export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {
+  const { userId, request, createdAtMs, history } = offer
+  return {
+    userId,
+    team,
+    skill: request.skill,
+    dataJson: request.dataJson,
+    ticketVersion,
+    queuedAtMs: createdAtMs,
+    joinedAtMs: nowMs,
+    previousMatchId: history?.lastMatchId,
+  }
 }

@@ -1,24 +1,32 @@
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { currentEpoch, currentRegion, hasStarted, type Match, type Member } from './match.ts'
-import type { MatchListener, MatchMetrics, QueueSize } from './ports.ts'
 import {
+  currentEpoch,
+  currentRegion,
+  hasStarted,
+  type Match,
+  type Member,
+  startTimeMs,
+} from '../matches/match.ts'
+import type { MatchListener } from '../matches/ports.ts'
+import { participants } from '../matches/roster.ts'
+import type { MatchmakingMetrics, QueueSize, TicketListener } from './ports.ts'
+import {
+  newestMatches,
   NO_TOTALS,
   type QueueReport,
   type QueueTotals,
-  newestMatches,
   type RecentMatch,
   sumTotals,
   WINDOW_MINUTES,
 } from './queue-report.ts'
 import { queueMode, type Queues } from './queue.ts'
-import { participants } from './roster.ts'
 import type { Offer, Ticket } from './ticket.ts'
 
 export interface QueueMonitorDeps {
   readonly queues: Queues
   readonly waiting: (queue: string) => readonly Offer[]
-  readonly metrics?: MatchMetrics | undefined
+  readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -27,7 +35,7 @@ export interface QueueMonitorDeps {
  * Derives metrics, log lines and a report from this server's writes. Each write is counted by only one server, so the
  * counts can be summed across servers.
  */
-export class QueueMonitor implements MatchListener {
+export class QueueMonitor implements MatchListener, TicketListener {
   readonly #deps: QueueMonitorDeps
   /** The totals for each queue, grouped by minute. Only the minutes in the reporting window are kept. */
   readonly #minutes = new Map<number, Map<string, QueueTotals>>()
@@ -46,7 +54,8 @@ export class QueueMonitor implements MatchListener {
 
   matchChanged(match: Match, previous: Match | undefined): void {
     const { metrics, log } = this.#deps
-    const { matchId, version, status, queue, startedAtMs, endReason } = match
+    const { matchId, version, status, queue } = match
+    const startedAtMs = startTimeMs(match)
     if (previous && hasStarted(previous))
       this.#countWaits(match, match.members.slice(previous.members.length))
     if (status === previous?.status) return
@@ -59,14 +68,14 @@ export class QueueMonitor implements MatchListener {
     const members = participants(match)
     const region = currentRegion(match)
     const fields = { match_id: matchId, queue, of_region: region, epoch: currentEpoch(match) || undefined }
-    if (previous?.startedAtMs === undefined) {
+    if (!previous || !hasStarted(previous)) {
       log.info('match started', { ...fields, players: members.length })
       metrics?.matchChanged(queue, 'started')
       if (!match.lobby) this.#countWaits(match, members)
     }
-    if (endReason) {
-      log.info('match ended', { ...fields, end_reason: endReason })
-      metrics?.matchEnded(queue, endReason)
+    if (match.status === 'ended') {
+      log.info('match ended', { ...fields, end_reason: match.endReason })
+      metrics?.matchEnded(queue, match.endReason)
     } else if (status === 'placing') {
       log.info('match is failing over', fields)
       metrics?.failoverStarted(queue)
@@ -86,7 +95,9 @@ export class QueueMonitor implements MatchListener {
     return { queues, matches: [...this.#recentMatches] }
   }
 
-  #countWaits({ queue, startedAtMs = 0 }: Match, members: readonly Member[]): void {
+  #countWaits(match: Match, members: readonly Member[]): void {
+    const { queue } = match
+    const startedAtMs = startTimeMs(match) ?? 0
     for (const { queuedAtMs, joinedAtMs } of members) {
       // The timestamps can come from different servers, so clock skew could make the wait negative.
       const waitMs = Math.max(0, Math.max(startedAtMs, joinedAtMs) - queuedAtMs)

@@ -1,11 +1,5 @@
 import type { Rules } from './rules/rules.ts'
 
-/** A limit that grows linearly from `from` to `to` while a ticket waits. */
-export type WideningLimit = readonly [from: number, to: number]
-
-export const MAX_MATCH_PLAYERS = 100
-export const MAX_SKILL = 1_000_000
-export const MAX_TICKET_DATA_BYTES = 256
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
 export const MAX_STATE_BYTES = 16 * 1024
 /** A move is small, because even an illegal move is parsed three times. */
@@ -13,22 +7,13 @@ export const MAX_MOVE_BYTES = 2 * 1024
 /** The maximum size of the JSON that describes a game server. */
 export const MAX_SERVER_BYTES = 2 * 1024
 
-/** One entry of the MATCH_QUEUES file, with defaults applied. */
-export interface Queue {
+/** The part of a queue's configuration that applies to its matches. */
+export interface MatchConfig {
   readonly name: string
   readonly teams: number
   readonly teamSize: number
-  /** The minimum number of players in a match after a ticket has waited for `widenMs`. */
+  /** The minimum number of players with which a match can start. */
   readonly minPlayers: number
-  /** The largest allowed skill difference within a match. */
-  readonly skill: WideningLimit
-  readonly latencyMs: WideningLimit
-  readonly widenMs: number
-  readonly timeoutMs: number
-  readonly ticketsBy: 'player' | 'operator'
-  readonly allowsLobbies: boolean
-  /** True if the queue's public matches start with backfill on. */
-  readonly backfill: boolean
   /** `digest` is a hash of the module's file. A queue with neither rules nor an allocator uses shared-state mode. */
   readonly rules: (Rules & { readonly digest: string }) | undefined
   /** The allocator's URL, which can contain `{region}`. */
@@ -43,11 +28,5 @@ export interface Queue {
   readonly maxDurationMs: number
 }
 
-export type Queues = ReadonlyMap<string, Queue>
-
-export const QUEUE_MODES = ['shared_state', 'rules', 'game_server'] as const
-
-export function queueMode({ allocator, rules }: Queue): (typeof QUEUE_MODES)[number] {
-  if (allocator !== undefined) return 'game_server'
-  return rules ? 'rules' : 'shared_state'
-}
+/** The keys are the names of the queues. */
+export type MatchConfigs = ReadonlyMap<string, MatchConfig>

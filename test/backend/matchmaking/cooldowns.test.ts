@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { CooldownError } from '../../../src/backend/matches/errors.ts'
+import { CooldownError } from '../../../src/backend/matchmaking/errors.ts'
 import { DeadlineExceededError } from '../../../src/base/errors.ts'
 import { isCurrentMember } from '../../../src/backend/matches/roster.ts'
-import { ALLOCATOR, createCluster, player } from './cluster.ts'
+import { ALLOCATOR, createCluster, player } from '../matches/cluster.ts'
 
 type Cluster = ReturnType<typeof createCluster>
 

@@ -1,6 +1,6 @@
 import { fnv1a } from '../../../base/rng.ts'
+import { chooseTeam } from '../../matches/roster.ts'
 import type { Queue } from '../queue.ts'
-import { chooseTeam } from '../roster.ts'
 import type { Offer } from '../ticket.ts'
 import type { Vacancy } from '../vacancy.ts'
 import { acceptableLatencyMs, currentLimit, type Group, toGroups } from './groups.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Allocation, MatchStore } from '../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
-import { ALLOCATOR, createCluster, player, READY } from './cluster.ts'
+import { ALLOCATOR, createCluster, player, READY } from '../matches/cluster.ts'
 
 /** Fails the next insert of a match, as if the matcher had crashed after its claims. */
 function crashBeforeDeciding({ faults, memory }: ReturnType<typeof createCluster>): void {
@@ -20,7 +20,7 @@ describe('ticket numbers', () => {
     await expect(put('ann', 1, { skill: 5 })).rejects.toMatchObject({ code: 'ticket_number_used' })
     await expect(put('ann', 2)).rejects.toMatchObject({
       code: 'ticket_open',
-      current: { ticket: { status: 'waiting' } },
+      ticket: { status: 'waiting' },
     })
     await expect(put('ann', 3)).rejects.toMatchObject({ code: 'invalid_request' })
   })

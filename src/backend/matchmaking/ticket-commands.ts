@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto'
-import { CooldownError, MatchRejectedError } from './errors.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
+import { CooldownError, TicketRejectedError } from './errors.ts'
 import { addMatch, cooldownMs } from './player-history.ts'
 import type { Queue } from './queue.ts'
 import {
+  claimedMember,
   type ClosedStatus,
+  isClaimable,
   isOpen,
   type Offer,
   type Ticket,
@@ -69,12 +72,10 @@ export function cancelTicket(
     return { ...nextTicket(current, command, nowMs), closed: 'canceled' }
   if (!current) throw ticketNotFound(command.userId)
   if (current.status === 'matched')
-    throw new MatchRejectedError(
+    throw new TicketRejectedError(
       'already_matched',
       'The player is already in a match or a lobby. Leave it instead.',
-      {
-        ticket: current,
-      },
+      current,
     )
   return closeTicket(current, 'canceled')
 }
@@ -83,12 +84,23 @@ export function targetsCurrentTicket(current: TicketState | undefined, { number 
   return number === undefined || number === current?.ticket.number
 }
 
+/** A ticket must be closed if its match's row says so, or if it is unclaimed and has timed out. */
+export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus | undefined {
+  const { ticket, match } = state
+  if (match?.status === 'void') {
+    if (match.isRejected) return 'rejected'
+    // A cancellation that stopped after voiding the match must not escape its cooldown.
+    if (claimedMember(ticket, match)?.departure) return 'canceled'
+  }
+  return isClaimable(state) && nowMs >= ticket.expiresAtMs ? 'timed_out' : undefined
+}
+
 export function closeTicket(state: TicketState, closed: ClosedStatus): Ticket {
-  return { ...state.ticket, version: state.ticket.version + 1, closed, history: addMatch(state) }
+  return { ...state.ticket, closed, history: addMatch(state) }
 }
 
 export function claimTicket(offer: Offer, matchId: string, rosterVersion: number): Offer {
-  return { ...offer, version: offer.version + 1, matchId, rosterVersion }
+  return { ...offer, matchId, rosterVersion }
 }
 
 export function ticketNotFound(userId: string): MatchRejectedError {
@@ -98,28 +110,27 @@ export function ticketNotFound(userId: string): MatchRejectedError {
 function nextTicket(current: TicketState | undefined, command: TicketCommand, nowMs: number): Ticket {
   const expected = (current?.ticket.number ?? 0) + 1
   const { userId, number = expected } = command
-  const details = current && { ticket: current }
   if (number > expected)
-    throw new MatchRejectedError(
+    throw new TicketRejectedError(
       'invalid_request',
       `The next ticket number is ${expected}, not ${number}.`,
-      details,
+      current,
     )
   if (number < expected)
-    throw new MatchRejectedError(
+    throw new TicketRejectedError(
       'ticket_number_used',
       `Ticket number ${number} has already been used. The next number is ${expected}.`,
-      details,
+      current,
     )
   if (current && isOpen(current))
-    throw new MatchRejectedError(
+    throw new TicketRejectedError(
       'ticket_open',
       'The player already has an open ticket. Cancel the ticket or leave its match first.',
-      details,
+      current,
     )
-  // A new row's first version is the current time in microseconds. This keeps the new row from reusing the version
+  // A new row's versions count from the current time in microseconds. This keeps the new row from reusing the version
   // numbers of an erased or expired row.
-  const version = current ? current.ticket.version + 1 : Math.floor(nowMs) * 1_000
+  const version = current?.ticket.version ?? Math.floor(nowMs) * 1_000
   return {
     userId,
     version,

@@ -1,14 +1,17 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
-import { MatchRejectedError } from './errors.ts'
-import type { GameServers } from './hosting/game-servers.ts'
-import type { LobbyService } from './lobbies/lobby-service.ts'
-import type { Attempt, MatchRows } from './match-rows.ts'
-import { type Match, voidMatch } from './match.ts'
-import type { MatchReadLevel } from './ports.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
+import type { GameServers } from '../matches/hosting/game-servers.ts'
+import { voidMissingMatch } from '../matches/life-cycle.ts'
+import type { Attempt, MatchRows } from '../matches/match-rows.ts'
+import { isActive, type Match } from '../matches/match.ts'
+import type { MatchReadLevel } from '../matches/ports.ts'
+import { leaveMatch, voidPendingClaims } from '../matches/roster.ts'
+import type { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { TicketRejectedError } from './errors.ts'
+import type { LobbyService } from './lobby-service.ts'
+import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
-import { leaveMatch, voidPendingClaims } from './roster.ts'
-import type { RulesEngine } from './rules/rules-engine.ts'
 import {
   cancelTicket,
   closeTicket,
@@ -19,12 +22,14 @@ import {
   type TicketCommand,
   ticketNotFound,
 } from './ticket-commands.ts'
-import { claimStatus, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
+import type { TicketRows } from './ticket-rows.ts'
+import { claimedMember, claimStatus, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
 
 /**
  * If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed.
  */
 const ABANDONED_AFTER_MS = 2_000
+export const MAX_HISTORY_LENGTH = 20
 
 /** Keeps a ticket in the queue while its player has no WebSocket connection. */
 export interface TicketLeases {
@@ -43,6 +48,7 @@ export type TicketGuard = (
 export interface TicketServiceDeps {
   readonly queues: Queues
   readonly rows: MatchRows
+  readonly ticketRows: TicketRows
   readonly gameServers: Pick<GameServers, 'stepMs' | 'advance'>
   readonly lobbies: Pick<LobbyService, 'claim' | 'seat'>
   readonly rules: Pick<RulesEngine, 'leave'>
@@ -61,7 +67,7 @@ export class TicketService {
   }
 
   async create(command: CreateTicket, context: RequestContext): Promise<TicketState> {
-    const { queues, rows, guardTicket, findRegion, lobbies, leases, runtime } = this.#deps
+    const { queues, rows, ticketRows, guardTicket, findRegion, lobbies, leases, runtime } = this.#deps
     const { deadline } = context
     const queue = queues.get(command.request.queue)
     if (!queue)
@@ -72,18 +78,18 @@ export class TicketService {
       request = { ...request, sessionRegion: await findRegion(command.userId, context) }
     try {
       let state = await rows.change(deadline, async (attempt) => {
-        const current = await attempt.readTicket(command.userId)
+        const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
         const created = createTicket(current, command, request, queue, runtime.wallNowMs())
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created)
-        return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace })
+        return ticketRows.write(attempt, current?.ticket, { ...ticket, trace: deadline.span?.trace })
       })
       if (request.lobby !== undefined && state.status === 'waiting')
         state = await this.#enterLobby(state.ticket, queue, deadline)
       leases.renew(state)
       return state
     } catch (error) {
-      if (error instanceof MatchRejectedError && error.current.ticket) leases.renew(error.current.ticket)
+      if (error instanceof TicketRejectedError && error.ticket) leases.renew(error.ticket)
       throw error
     }
   }
@@ -96,14 +102,15 @@ export class TicketService {
   }
 
   cancel(command: TicketCommand, { deadline }: Pick<RequestContext, 'deadline'>): Promise<TicketState> {
-    return this.#deps.rows.change(deadline, async (attempt) => {
-      let current = await attempt.readTicket(command.userId)
+    const { rows, ticketRows } = this.#deps
+    return rows.change(deadline, async (attempt) => {
+      let current = await ticketRows.read(attempt, command.userId)
       const nowMs = this.#deps.runtime.wallNowMs()
       if (current && targetsCurrentTicket(current, command)) {
         if (current.ticket.closed) return current
         current = await releaseClaim(attempt, current, nowMs)
       }
-      return attempt.writeTicket(current?.ticket, cancelTicket(current, command, nowMs))
+      return ticketRows.write(attempt, current?.ticket, cancelTicket(current, command, nowMs))
     })
   }
 
@@ -112,20 +119,47 @@ export class TicketService {
    * the ticket's match ID.
    */
   erase(userId: string, { deadline }: RequestContext): Promise<void> {
-    return this.#deps.rows.read('serial', deadline, async (attempt) => {
-      const current = await attempt.readTicket(userId)
+    const { rows, ticketRows } = this.#deps
+    return rows.read('serial', deadline, async (attempt) => {
+      const current = await ticketRows.read(attempt, userId)
       if (!current) return
       const { ticket, match, status } = current
       const nowMs = this.#deps.runtime.wallNowMs()
       if (match && status === 'matched')
         await attempt.writeMatch(match, this.#deps.rules.leave(match, userId, nowMs))
       else await releaseClaim(attempt, current, nowMs)
-      await attempt.deleteTicket(ticket)
+      await attempt.deleteTicket(userId, ticket.version)
     })
   }
 
+  /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
+  async listMatches(userId: string, { deadline }: RequestContext): Promise<Match[]> {
+    const state = await this.read(userId, 'serial', deadline)
+    if (!state) return []
+
+    const { ticket, match: current } = state
+    const matches = new Map<string, Match>()
+    if (current && hasPlayed(current, claimedMember(ticket, current))) matches.set(current.matchId, current)
+
+    let link: HistoryLink | undefined = {
+      previousMatchId: ticket.history?.lastMatchId,
+      ticketVersion: ticket.version,
+    }
+    for (let count = matches.size; count < MAX_HISTORY_LENGTH; count++) {
+      if (link?.previousMatchId === undefined) break
+      let match = await this.readMatch(link.previousMatchId, 'local', deadline)
+      if (!match || isActive(match)) match = await this.readMatch(link.previousMatchId, 'serial', deadline)
+      if (!match) break
+
+      matches.set(match.matchId, match)
+      link = olderLink(match, userId, link)
+    }
+    return [...matches.values()]
+  }
+
   read(userId: string, level: MatchReadLevel, deadline: Deadline): Promise<TicketState | undefined> {
-    return this.#deps.rows.read(level, deadline, (attempt) => attempt.readTicket(userId))
+    const { rows, ticketRows } = this.#deps
+    return rows.read(level, deadline, (attempt) => ticketRows.read(attempt, userId))
   }
 
   readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
@@ -138,7 +172,7 @@ export class TicketService {
    * does not affect the decision.
    */
   async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
-    const { rows, gameServers } = this.#deps
+    const { rows, ticketRows, gameServers } = this.#deps
     const { ticket, match } = state
     const claim = claimStatus(state)
     if (claim === 'succeeded' && match?.status === 'placing') {
@@ -150,20 +184,20 @@ export class TicketService {
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
       return false
     await rows.change(deadline, async (attempt) => {
-      const current = await attempt.readTicket(ticket.userId)
+      const current = await ticketRows.read(attempt, ticket.userId)
       if (current?.ticket.version !== ticket.version || claimStatus(current) === 'succeeded') return
       const released = await releaseClaim(attempt, current, this.#deps.runtime.wallNowMs())
-      if (isLobbyTicket) await attempt.writeTicket(current.ticket, closeTicket(released, 'canceled'))
+      if (isLobbyTicket) await ticketRows.write(attempt, current.ticket, closeTicket(released, 'canceled'))
     })
     return true
   }
 
   /** Seats a lobby ticket. If the lobby has no seat for it, cancels the ticket and throws the reason. */
   async #enterLobby({ userId, number }: Ticket, queue: Queue, deadline: Deadline): Promise<TicketState> {
-    const { rows, lobbies } = this.#deps
+    const { rows, ticketRows, lobbies } = this.#deps
     try {
       return await rows.change(deadline, async (attempt) => {
-        const current = await attempt.readTicket(userId)
+        const current = await ticketRows.read(attempt, userId)
         if (current?.ticket.number !== number) throw ticketNotFound(userId)
         return lobbies.seat(attempt, current, queue)
       })
@@ -184,7 +218,7 @@ async function releaseClaim(attempt: Attempt, state: TicketState, nowMs: number)
   const { ticket, match, status } = state
   const claim = claimStatus(state)
   if (status !== 'waiting' || ticket.matchId === undefined || claim === 'void') return state
-  let voided = voidMatch(ticket.matchId)
+  let voided: Match = voidMissingMatch(ticket.matchId)
   if (match) voided = claim === 'pending' ? voidPendingClaims(match) : leaveMatch(match, ticket.userId, nowMs)
   return { ...state, match: await attempt.writeMatch(match, voided) }
 }

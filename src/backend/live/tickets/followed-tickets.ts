@@ -1,0 +1,127 @@
+import { OverloadedError } from '../../../base/errors.ts'
+import { every } from '../../../base/runtime-port.ts'
+import { isReadOnly } from '../../../platform/http/callers.ts'
+import type { Match } from '../../matches/match.ts'
+import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
+import type { TicketState } from '../../matchmaking/ticket.ts'
+import type { Feed } from '../feed.ts'
+import { SECOND_POLL_MS } from '../followed-sessions.ts'
+import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
+import { TicketPoller, type TicketPollerDeps } from './ticket-poller.ts'
+import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
+
+const TICK_MS = 500
+/**
+ * If a player has no WebSocket on this server, each HTTP request for the ticket keeps it in the queue for this long.
+ */
+const REQUEST_LEASE_MS = 10_000
+/** How many tickets a server follows in addition to those of its live feeds, which have their own limit. */
+const MAX_WITHOUT_FEED = 20_000
+
+export type FollowedTicketsDeps = FollowedPlayerDeps & TicketPollerDeps
+
+/** Decides whose tickets this server follows: those of players who have a feed here or recently sent a request. */
+export class FollowedTickets implements TicketLeases {
+  readonly #deps: FollowedTicketsDeps
+  readonly #byUser = new Map<string, FollowedPlayer>()
+  readonly #byFeed = new Map<Feed, FollowedPlayer>()
+  readonly #stop = new AbortController()
+  readonly #poller: TicketPoller
+
+  constructor(deps: FollowedTicketsDeps) {
+    this.#deps = deps
+    this.#poller = new TicketPoller(deps, this.#byUser, this.#stop.signal)
+  }
+
+  get size(): number {
+    return this.#byUser.size
+  }
+
+  start(): void {
+    void every(
+      this.#deps.runtime,
+      this.#stop.signal,
+      async () => this.#tick(),
+      () => TICK_MS,
+    )
+  }
+
+  stop(): void {
+    this.#stop.abort()
+  }
+
+  add(feed: Feed, userId: string): void {
+    // A read-only operator's feed must not receive join tokens or keep the ticket alive.
+    if (!feed.isOpen || isReadOnly(feed.caller)) return
+
+    const player = this.#follow(userId)
+    this.#byFeed.set(feed, player)
+    player.feeds.add(feed)
+
+    if (player.state) player.feeds.push(player.state)
+    else this.#poller.request(userId)
+  }
+
+  remove(feed: Feed): void {
+    const player = this.#byFeed.get(feed)
+    if (!player) return
+
+    this.#byFeed.delete(feed)
+    player.feeds.remove(feed)
+    if (player.feeds.size === 0) this.#unfollow(player)
+  }
+
+  checkCapacity(userId: string): void {
+    if (!this.#hasRoomFor(userId))
+      throw new OverloadedError(`this server already follows ${this.size} tickets`)
+  }
+
+  renew(state: TicketState): void {
+    const { userId } = state.ticket
+    if (!this.#hasRoomFor(userId)) return
+
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    const player = this.#follow(userId)
+    player.schedule.recordSerialRead(nowMs)
+    player.leaseEndsAtMs = nowMs + REQUEST_LEASE_MS
+    if (!isBefore(positionOf(state), player.position)) player.update(state)
+  }
+
+  /** Handles a change event from any server. If this server changed a match, `match` is the row that it wrote. */
+  changed(userId: string, position: TicketPosition, match?: Match): void {
+    const player = this.#byUser.get(userId)
+    if (!player) return
+
+    if (match) player.updateMatch(match)
+    if (!isBefore(player.position, position)) return
+
+    if (!player.notified || isBefore(player.notified, position)) player.notified = position
+    this.#poller.request(userId)
+  }
+
+  #hasRoomFor(userId: string): boolean {
+    return this.#byUser.size < this.#byFeed.size + MAX_WITHOUT_FEED || this.#byUser.has(userId)
+  }
+
+  #follow(userId: string): FollowedPlayer {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (this.#byUser.size === 0) this.#poller.notifiedFromMs = nowMs + SECOND_POLL_MS
+
+    const player = this.#byUser.get(userId) ?? new FollowedPlayer(userId, this.#deps)
+    this.#byUser.set(userId, player)
+    return player
+  }
+
+  #unfollow({ userId, offer }: FollowedPlayer): void {
+    this.#byUser.delete(userId)
+    offer.withdrawTicket()
+  }
+
+  #tick(): void {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    for (const player of this.#byUser.values()) {
+      if (player.feeds.size === 0 && player.leaseEndsAtMs <= nowMs) this.#unfollow(player)
+      else if (player.schedule.isDue(nowMs)) this.#poller.request(player.userId)
+    }
+  }
+}

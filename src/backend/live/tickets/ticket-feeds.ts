@@ -1,0 +1,45 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { stringifyJson } from '../../../base/serialized-json.ts'
+import { guardSocket } from '../../../platform/http/sockets.ts'
+import type { ViewState } from '../../matches/rules/rules-engine.ts'
+import type { TicketState } from '../../matchmaking/ticket.ts'
+import { ticketView } from '../../schemas/match-views.ts'
+import type { Feed } from '../feed.ts'
+
+/** Pushes a player's ticket and match to the player's feeds on this server. */
+export class TicketFeeds {
+  readonly #viewState: ViewState
+  readonly #runtime: Runtime
+  /** Maps each feed to the position that it last received. */
+  readonly #sent = new Map<Feed, string | undefined>()
+
+  constructor(viewState: ViewState, runtime: Runtime) {
+    this.#viewState = viewState
+    this.#runtime = runtime
+  }
+
+  get size(): number {
+    return this.#sent.size
+  }
+
+  add(feed: Feed): void {
+    this.#sent.set(feed, undefined)
+  }
+
+  remove(feed: Feed): void {
+    this.#sent.delete(feed)
+  }
+
+  /** Builds a message only if something has changed, because building it runs the rules' `view`. */
+  push(state: TicketState): void {
+    const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`
+    const outdated = [...this.#sent.keys()].filter((feed) => this.#sent.get(feed) !== position)
+    if (outdated.length === 0) return
+
+    const message = stringifyJson({ type: 'ticket', ...ticketView(state, this.#viewState) })
+    for (const feed of outdated) {
+      this.#sent.set(feed, position)
+      guardSocket(this.#runtime, feed, () => feed.send('ticket', message))
+    }
+  }
+}

@@ -1,0 +1,222 @@
+import type { MatchConfig } from './match-config.ts'
+import {
+  currentEpoch,
+  type EndedMatch,
+  type EndReason,
+  hasRules,
+  hasStarted,
+  type HostedMatch,
+  type Hosting,
+  isActive,
+  isEmpty,
+  isVisible,
+  type Lobby,
+  type LobbyMatch,
+  type Match,
+  type MatchDraft,
+  type MatchFields,
+  type Member,
+  type PlacingMatch,
+  type RulesMatch,
+  type SharedStateMatch,
+  type StartError,
+  startTimeMs,
+  type VoidMatch,
+  type Wait,
+} from './match.ts'
+
+// Every change of a match's status is in this file, and each function's type says which statuses it connects.
+// docs/architecture.md has the diagram.
+
+export function draftMatch(
+  matchId: string,
+  { name, teams, teamSize }: Pick<MatchConfig, 'name' | 'teams' | 'teamSize'>,
+  pool: string,
+  regions: readonly string[],
+  members: readonly Member[],
+): MatchDraft {
+  return {
+    status: 'draft',
+    matchId,
+    version: 0,
+    queue: name,
+    pool,
+    regions,
+    teams,
+    teamSize,
+    members,
+    rosterVersion: 1,
+    backfill: false,
+    expiresAtMs: 0,
+    stateJson: 'null',
+    stateVersion: 0,
+    updateIds: [],
+    updateTimesMs: [],
+    lobby: undefined,
+    hosting: undefined,
+    webhook: undefined,
+    trace: undefined,
+  }
+}
+
+export function openLobby(match: MatchDraft | PlacingMatch, lobby: Lobby): LobbyMatch {
+  return {
+    ...keptFields(match),
+    status: 'lobby',
+    lobby,
+    expiresAtMs: lobby.expiresAtMs,
+    webhook: undefined,
+  }
+}
+
+export function startWithSharedState(
+  match: MatchDraft | LobbyMatch,
+  config: MatchConfig,
+  nowMs: number,
+): SharedStateMatch {
+  return {
+    ...startFields(match, config, nowMs),
+    status: 'running',
+    mode: 'shared_state',
+    startedAtMs: nowMs,
+    // A lobby can have the epochs of failed starts from when its queue had an allocator.
+    hosting: undefined,
+  }
+}
+
+/** The caller sends the `start` event to the rules. */
+export function startWithRules(
+  match: MatchDraft | LobbyMatch,
+  config: MatchConfig,
+  rulesSecret: string,
+  nowMs: number,
+): RulesMatch {
+  return {
+    ...startWithSharedState(match, config, nowMs),
+    mode: 'rules',
+    rulesSecret,
+    timerAtMs: undefined,
+  }
+}
+
+export function awaitFirstServer(
+  match: MatchDraft | LobbyMatch,
+  config: MatchConfig,
+  hosting: Hosting,
+  wait: Wait,
+  nowMs: number,
+): PlacingMatch {
+  return {
+    ...startFields(match, config, nowMs),
+    status: 'placing',
+    startedAtMs: undefined,
+    hosting,
+    wait,
+  }
+}
+
+export function awaitReplacementServer(match: HostedMatch, hosting: Hosting, wait: Wait): PlacingMatch {
+  return {
+    ...keptFields(match),
+    status: 'placing',
+    startedAtMs: match.startedAtMs,
+    hosting,
+    wait,
+  }
+}
+
+/** Starts or resumes the match on the game server of its current epoch. */
+export function runOnGameServer(match: PlacingMatch, serverJson: string, nowMs: number): HostedMatch {
+  const epochs = match.hosting.epochs.map((epoch) =>
+    epoch.number === currentEpoch(match) ? { ...epoch, isAllocated: true } : epoch,
+  )
+
+  return {
+    ...keptFields(match),
+    status: 'running',
+    mode: 'game_server',
+    startedAtMs: match.startedAtMs ?? nowMs,
+    hosting: { ...match.hosting, epochs },
+    serverJson,
+  }
+}
+
+/** Gives up on a match that is waiting for its first game server. A private match becomes a lobby again. */
+export function cancelStart(match: PlacingMatch, startError: StartError): LobbyMatch | VoidMatch {
+  if (match.lobby) return openLobby(match, { ...match.lobby, startError })
+  return startError === 'rejected' ? rejectMatch(match) : voidMatch(match)
+}
+
+export function voidMatch(match: MatchDraft | PlacingMatch): VoidMatch {
+  return { ...keptFields(match), status: 'void', isRejected: false }
+}
+
+export function rejectMatch(match: MatchDraft | PlacingMatch): VoidMatch {
+  return { ...voidMatch(match), isRejected: true }
+}
+
+/** Returns a row that cancels a claim. After this row is stored, the matcher cannot insert the real match. */
+export function voidMissingMatch(matchId: string): VoidMatch {
+  return voidMatch(draftMatch(matchId, { name: '', teams: 0, teamSize: 0 }, '', [], []))
+}
+
+/** Ends an active match. A public match that never started becomes `void` instead. */
+export function closeMatch(
+  match: Match,
+  endReason: EndReason,
+  nowMs: number,
+  resultJson = 'null',
+): EndedMatch | VoidMatch {
+  if (!isActive(match)) return match
+  if (match.status === 'placing' && !isVisible(match)) return voidMatch(match)
+
+  return {
+    ...keptFields(match),
+    status: 'ended',
+    startedAtMs: startTimeMs(match),
+    endedAtMs: nowMs,
+    endReason,
+    resultJson,
+    hasRules: hasRules(match),
+    webhook: hasStarted(match) ? match.webhook : undefined,
+  }
+}
+
+export function expireMatch(match: Match, nowMs: number): Match {
+  if (nowMs < match.expiresAtMs) return match
+  return closeMatch(match, isEmpty(match) ? 'abandoned' : 'expired', match.expiresAtMs)
+}
+
+function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs: number): MatchFields {
+  return {
+    ...keptFields(match),
+    expiresAtMs: nowMs + config.maxDurationMs,
+    webhook: config.webhook === undefined ? undefined : 'pending',
+    lobby: match.lobby && { ...match.lobby, startError: undefined },
+  }
+}
+
+/** Spreading the match itself would also store the fields of its previous status. */
+function keptFields(match: MatchFields): MatchFields {
+  return {
+    matchId: match.matchId,
+    version: match.version,
+    queue: match.queue,
+    pool: match.pool,
+    regions: match.regions,
+    teams: match.teams,
+    teamSize: match.teamSize,
+    members: match.members,
+    rosterVersion: match.rosterVersion,
+    backfill: match.backfill,
+    expiresAtMs: match.expiresAtMs,
+    stateJson: match.stateJson,
+    stateVersion: match.stateVersion,
+    updateIds: match.updateIds,
+    updateTimesMs: match.updateTimesMs,
+    lobby: match.lobby,
+    hosting: match.hosting,
+    webhook: match.webhook,
+    trace: match.trace,
+  }
+}

@@ -1,0 +1,35 @@
+import type { Deadline } from '../../base/runtime-port.ts'
+import type { MatchStore, MatchTable, VersionedRow } from './ports.ts'
+
+/** A match or a ticket. It keeps the version at which it was read, however often it changes before the write. */
+export interface Versioned {
+  readonly version: number
+}
+
+export interface RowWrite<T extends Versioned> {
+  readonly table: MatchTable
+  readonly key: string
+  /** The row that the store must still have, or undefined if the row must not exist. */
+  readonly previous: Versioned | undefined
+  readonly next: T
+}
+
+/** Returns the version that the row's next write stores. */
+export function nextVersion({ version }: Versioned): number {
+  return version + 1
+}
+
+/** Every write of a match or a ticket goes through here. Returns the row with its new version, or undefined after a conflict. */
+export async function tryWriteRow<T extends Versioned>(
+  store: MatchStore,
+  { table, key, previous, next }: RowWrite<T>,
+  deadline: Deadline,
+): Promise<T | undefined> {
+  const written = { ...next, version: nextVersion(previous ?? next) }
+  const isApplied = await store.compareAndSet(table, key, previous?.version, toRow(written), deadline)
+  return isApplied ? written : undefined
+}
+
+function toRow({ version, ...data }: Versioned): VersionedRow {
+  return { version, data: JSON.stringify(data) }
+}

@@ -1,0 +1,21 @@
+import { type MatchErrorCode, MatchRejectedError } from '../matches/errors.ts'
+import type { TicketState } from './ticket.ts'
+
+/** Includes the player's current ticket, so that the caller can recover without another request. */
+export class TicketRejectedError extends MatchRejectedError {
+  readonly ticket: TicketState | undefined
+
+  constructor(code: MatchErrorCode, message: string, ticket: TicketState | undefined) {
+    super(code, message)
+    this.ticket = ticket
+  }
+}
+
+export class CooldownError extends MatchRejectedError {
+  override readonly retryAfterSeconds: number
+
+  constructor(seconds: number) {
+    super('cooldown', `The player left a match early or was matched too often. Try again in ${seconds} s.`)
+    this.retryAfterSeconds = seconds
+  }
+}

@@ -1,0 +1,26 @@
+import type { EndReason } from '../matches/match.ts'
+import type { MatchMetrics } from '../matches/ports.ts'
+import type { ClosedStatus, Ticket } from './ticket.ts'
+
+/** Is notified of this server's writes after the store has acknowledged them. */
+export interface TicketListener {
+  /** Called when a ticket is created or closed. It is not called when a ticket is claimed. */
+  ticketChanged(ticket: Ticket): void
+}
+
+export interface QueueSize {
+  readonly waiting: number
+  readonly oldestWaitMs: number
+}
+
+export interface MatchmakingMetrics extends MatchMetrics {
+  ticketChanged(queue: string, outcome: 'created' | ClosedStatus): void
+  ticketMatched(queue: string, waitSeconds: number): void
+  matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void
+  matchEnded(queue: string, reason: EndReason): void
+  failoverStarted(queue: string): void
+  offersTransferred(queue: string, direction: 'sent' | 'received'): void
+  roundCompleted(queue: string): void
+  /** Registers the queue names and the gauges. The gauges are read on each scrape. Call this method only once. */
+  observe(queues: readonly string[], size: (queue: string) => QueueSize): void
+}
