@@ -58,8 +58,8 @@ export class Overload {
     return this.#rejections
   }
 
-  reject(detail: string, nowMs: number): void {
-    this.#rejections++
+  reject(detail: string, nowMs: number, count = 1): void {
+    this.#rejections += count
     const begins = this.#lastMs === undefined
     this.#lastMs = nowMs
     if (begins) this.#outbox.event({ kind: 'overload', what: this.#what, begins, detail })

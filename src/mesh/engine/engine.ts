@@ -182,6 +182,8 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
       case 'set':
       case 'delete':
         return this.#writes.write(input, nowMs)
+      case 'writes-rejected':
+        return this.#writes.recordRejected(input.count, nowMs)
       case 'broadcast': {
         const { id, name, bytes, ttl } = input
         if (ttl === undefined) return this.#writes.broadcast(id, name, bytes, nowMs)

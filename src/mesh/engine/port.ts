@@ -34,6 +34,8 @@ export type Command =
   | { readonly kind: 'stop-joining'; readonly addresses: readonly string[] }
   | { readonly kind: 'set'; readonly key: string; readonly type: number; readonly bytes: Uint8Array }
   | { readonly kind: 'delete'; readonly key: string }
+  /** Reports writes that the caller rejected because the write queue was full. They count as an overload. */
+  | { readonly kind: 'writes-rejected'; readonly count: number }
   /**
    * Broadcasts an event. Without `ttl`, all live nodes receive the event reliably. With `ttl`, delivery is best effort,
    * and the event travels at most `ttl` hops.

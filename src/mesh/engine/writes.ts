@@ -35,8 +35,15 @@ export class Writes {
 
   write(write: QueuedWrite, nowMs: number): void {
     if (this.#waiting.size === 0 && this.#rate.take(nowMs)) return this.#apply(write, nowMs)
-    if (this.#waiting.add(write)) return
-    this.#overload.reject(`the write queue is full (${this.#deps.config.maxWaitingWrites} keys)`, nowMs)
+    if (!this.#waiting.add(write)) this.recordRejected(1, nowMs)
+  }
+
+  recordRejected(count: number, nowMs: number): void {
+    this.#overload.reject(
+      `the write queue is full (${this.#deps.config.maxWaitingWrites} keys)`,
+      nowMs,
+      count,
+    )
   }
 
   broadcast(id: string, name: string, bytes: Uint8Array, nowMs: number): void {

@@ -62,6 +62,7 @@ export class SharedKeys {
   readonly #departedAtMs = new Map<string, number>()
   #disarm: (() => void) | undefined
   #isMaintenanceDue = false
+  #unreportedRejections = 0
 
   constructor(options: SharedKeysOptions) {
     const { self, types, clock = new HybridClock(), maxUnwritten = DEFAULT_MAX_UNWRITTEN } = options
@@ -241,8 +242,18 @@ export class SharedKeys {
   }
 
   #checkCapacity(): void {
-    if (this.#unwritten.size >= this.#maxUnwritten)
-      throw new OverloadedError(`the write queue is full (${this.#maxUnwritten} keys); reduce the write rate`)
+    if (this.#unwritten.size < this.#maxUnwritten) return
+
+    // Report a burst as one command, so that rejected writes cannot fill the engine's input queue.
+    if (this.#unreportedRejections === 0) this.#options.arm(0, () => this.#reportRejections())
+    this.#unreportedRejections++
+    throw new OverloadedError(`the write queue is full (${this.#maxUnwritten} keys); reduce the write rate`)
+  }
+
+  #reportRejections(): void {
+    const count = this.#unreportedRejections
+    this.#unreportedRejections = 0
+    this.#options.command({ kind: 'writes-rejected', count })
   }
 
   #wallNanos(): bigint {
