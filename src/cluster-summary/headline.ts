@@ -22,10 +22,17 @@ export function overviewHeadline(
   if (audit.lost.length > 0) return messages.sessionsLost(audit.lost.length)
   if (demo && hasStalledPlayers(demo)) return messages.playersStalled
   if (demo && demo.players.length > 0) return demoHeadline(regions, demo.players, messages)
-  const sessions = totalSessions(regions)
-  if (demo && !sessions) return messages.noPlayers(countAliveServers(cluster))
+  if (demo && !totalSessions(regions)) return messages.noPlayers(countAliveServers(cluster))
   if (regions.length === 0) return messages.noRegions
-  return messages.allRegionsAvailable(sessions, regions.length)
+  return healthyHeadline(cluster, messages)
+}
+
+/**
+ * Returns the regions that the console counts. A main server is listed only while it has sessions or is unavailable,
+ * so including it would change the total.
+ */
+export function countedRegions({ regions }: Cluster): ConsoleRegion[] {
+  return regions.filter(({ isMain }) => !isMain)
 }
 
 export function unavailableRegions({ regions }: Cluster): ConsoleRegion[] {
@@ -56,6 +63,16 @@ export function sessionsByRegion(
     for (const { region, sessions = 0 } of regions)
       counts.set(region, Math.max(sessions, counts.get(region) ?? 0))
   return counts
+}
+
+function healthyHeadline(cluster: Cluster, messages: SummaryMessages): string {
+  const regions = countedRegions(cluster)
+  const sessionsOnMain = totalSessions(cluster.regions.filter(({ isMain }) => isMain))
+
+  const sentences: string[] = []
+  if (regions.length > 0) sentences.push(messages.allRegionsAvailable(totalSessions(regions), regions.length))
+  if (sessionsOnMain) sentences.push(messages.sessionsOnMain(sessionsOnMain))
+  return sentences.join(' ')
 }
 
 function outageHeadline(

@@ -17,6 +17,7 @@ export interface SummaryMessages {
   readonly sessionsLost: (sessions: number) => string
   /** `sessions` is undefined until a server has reported a count. */
   readonly allRegionsAvailable: (sessions: number | undefined, regions: number) => string
+  readonly sessionsOnMain: (sessions: number) => string
   readonly noRegions: string
   readonly connectedTo: (server: string) => string
   readonly servers: string
@@ -49,6 +50,7 @@ export const SUMMARY_EN: SummaryMessages = {
     `${pluralize(sessions, 'acknowledged session')} ${sessions === 1 ? 'is' : 'are'} missing from the store.`,
   allRegionsAvailable: (sessions, regions) =>
     `${sessions === undefined ? '' : `${pluralize(sessions, 'session')} in `}${pluralize(regions, 'region')}.`,
+  sessionsOnMain: (sessions) => `${pluralize(sessions, 'session')} on the main server.`,
   noRegions: 'No regional servers have joined yet.',
   connectedTo: (server) => `connected to ${server}`,
   servers: 'Servers in the mesh',
@@ -85,6 +87,7 @@ export const SUMMARY_RU: SummaryMessages = {
     count === undefined
       ? `${pluralizeRu(regions, 'регион', 'региона', 'регионов')}.`
       : `${sessionsRu(count)} в ${pluralizeRu(regions, 'регионе', 'регионах', 'регионах')}.`,
+  sessionsOnMain: (count) => `${sessionsRu(count)} на главном сервере.`,
   noRegions: 'Региональных серверов пока нет.',
   connectedTo: (server) => `подключено к ${server}`,
   servers: 'Доступные серверы',

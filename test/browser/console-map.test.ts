@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { InProcessCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
@@ -18,17 +19,18 @@ let browser: Browser
 let url: string
 
 /** Starts a main server with its own store, and returns its URL. */
-async function startCluster(): Promise<string> {
+async function startCluster(env: Record<string, string> = {}): Promise<string> {
   const servers = new InProcessCluster()
   clusters.push(servers)
-  return (await servers.addServer()).url
+  return (await servers.addServer(env)).url
 }
 
+/** By default, the region has the main server's own URL, so that it responds to the console's probes. */
 async function register(region: string, fields: object, serverUrl = url): Promise<void> {
   const response = await fetch(`${serverUrl}/api/regions/register`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ region, base_url: 'http://127.0.0.1:1', interval_seconds: 300, ...fields }),
+    body: JSON.stringify({ region, base_url: serverUrl, interval_seconds: 300, ...fields }),
   })
   expect(response.status).toBe(200)
 }
@@ -145,6 +147,31 @@ describe("the overview's tiles", () => {
     await page.close()
   })
 
+  it('[CON-56, CON-57] count neither the main server nor a region without a listener as available', async () => {
+    const ownUrl = await startCluster()
+    const page = await browser.newPage({ locale: 'en-US' })
+    // A main server takes up to ten seconds to count a real session.
+    const main = { region: 'main', isMain: true, status: 'available', instances: 1, sessions: 1 }
+    await page.routeWebSocket(/api\/console$/, (socket) =>
+      socket.connectToServer().onMessage((text) => {
+        const message = JSON.parse(String(text))
+        if (message.type === 'cluster') message.cluster.regions.push(main)
+        socket.send(JSON.stringify(message))
+      }),
+    )
+    await page.goto(ownUrl)
+    await page.getByRole('heading', { name: '1 session on the main server.' }).waitFor()
+
+    await register('eu', {}, ownUrl)
+    await register('asia', { base_url: 'http://127.0.0.1:1' }, ownUrl)
+    await page.getByRole('heading', { name: 'asia is unavailable.' }).waitFor()
+
+    const tiles = await page.locator('.stats').textContent()
+    expect(tiles).toContain('Available regions1 of 2')
+    expect(tiles).toContain('Servers in the mesh1 of 1')
+    await page.close()
+  })
+
   it('[CON-52] are not green until the store has been checked', async () => {
     const page = await browser.newPage({ locale: 'en-US' })
     await page.routeWebSocket(/api\/console$/, (socket) =>
@@ -155,6 +182,24 @@ describe("the overview's tiles", () => {
     await page.goto(url)
     await page.getByText('Available regions').waitFor()
     expect(await page.locator('.stats .good').count()).toBe(0)
+    await page.close()
+  })
+})
+
+describe('the footer', () => {
+  it('[CON-58] links to the example games only if their queues exist', async () => {
+    const page = await browser.newPage({ locale: 'en-US' })
+    const gameLinks = async (serverUrl: string) => {
+      await page.goto(serverUrl)
+      await page.locator('.stats').waitFor()
+      return page.locator('footer a', { hasText: 'Play' }).allTextContents()
+    }
+    const urlWithQueues = await startCluster({
+      MATCH_QUEUES: join(import.meta.dirname, '../../examples/queues.json'),
+    })
+
+    expect(await gameLinks(url)).toEqual([])
+    expect(await gameLinks(urlWithQueues)).toEqual(['Play tic-tac-toe', 'Play cards'])
     await page.close()
   })
 })

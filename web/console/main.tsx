@@ -74,8 +74,8 @@ function App() {
         </main>
       )}
       <footer>
-        <a href="tic-tac-toe">{strings.gameLink}</a>
-        <a href="cards">{strings.cardsLink}</a>
+        {server?.queues.includes('duel') && <a href="tic-tac-toe">{strings.gameLink}</a>}
+        {server?.queues.includes('cards') && <a href="cards">{strings.cardsLink}</a>}
         <a href="docs">{strings.apiLink}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>

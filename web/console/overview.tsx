@@ -21,6 +21,7 @@ import { RemoveButton } from './regions.tsx'
 import { StoreHealth } from './store-health.tsx'
 import {
   countAliveServers,
+  countedRegions,
   hasStalledPlayers,
   overviewHeadline,
   sessionsByRegion,
@@ -152,7 +153,7 @@ const formatCount = (count: number) => count.toLocaleString(strings.locale)
 function countServers(clusterState: Cluster): number {
   const members = clusterState.servers.filter(({ status }) => status !== 'left')
   const forgotten = unavailableRegions(clusterState).filter(
-    ({ region }) => !members.some((member) => member.region === region),
+    ({ region, isThirdParty }) => !isThirdParty && !members.some((member) => member.region === region),
   )
   return members.length + forgotten.length
 }
@@ -160,15 +161,17 @@ function countServers(clusterState: Cluster): number {
 /** A tile is green only while the whole cluster is healthy. */
 function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] {
   const { stats } = labels
-  const { regions, audit } = clusterState
-  const unavailable = unavailableRegions(clusterState).length
+  const { audit } = clusterState
+  const regions = countedRegions(clusterState)
+  const hasOutage = unavailableRegions(clusterState).length > 0
+  const unavailable = regions.filter(({ status }) => status === 'unavailable').length
   const isStalled = demoState !== undefined && hasStalledPlayers(demoState)
   const available = regions.filter(({ status }) => status === 'available').length
   // The list is empty until the first check finishes, which takes seconds if the store is frozen.
   const isStoreHealthy =
     storeHealth.value.length > 0 &&
     storeHealth.value.every(({ latencyMs, isOverloaded }) => latencyMs !== null && !isOverloaded)
-  const isHealthy = isStoreHealthy && unavailable === 0 && audit.lost.length === 0 && !isStalled
+  const isHealthy = isStoreHealthy && !hasOutage && audit.lost.length === 0 && !isStalled
   const stateOf = (failures: number, total: number) =>
     failures > 0 ? 'bad' : isHealthy && total > 0 ? 'good' : undefined
   const common: Stat[] = [
@@ -202,7 +205,7 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
         state: isStalled ? 'bad' : undefined,
       },
     ]
-  const sessions = totalSessions(regions)
+  const sessions = totalSessions(clusterState.regions)
   const aliveServers = countAliveServers(clusterState)
   return [
     ...common,

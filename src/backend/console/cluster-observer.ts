@@ -8,6 +8,9 @@ import type { SessionStore } from '../sessions/ports.ts'
 import type { ConsoleRegion, ConsoleServer } from './state.ts'
 
 const PING_INTERVAL_MS = 500
+const PROBE_INTERVAL_MS = 2_000
+/** Anyone can register a server in an open cluster, so the number of probes needs a limit. */
+const MAX_PROBED_SERVERS = 32
 const COUNT_INTERVAL_MS = 1_000
 /** After counting sessions, wait at least this many times as long as the count took. This protects a slow store. */
 const COUNT_BACKOFF_FACTOR = 4
@@ -18,6 +21,8 @@ const DESCRIPTOR_TIMEOUT_MS = 10_000
 export interface ClusterObserverDeps {
   readonly servers: { list(): readonly RegionInstance[] }
   readonly mesh: Pick<Mesh, 'members' | 'ping'>
+  /** Resolves with whether an HTTP server responds at the URL. */
+  readonly probe: (baseUrl: string) => Promise<boolean>
   readonly regionHealth: Pick<RegionHealth, 'expected' | 'removed'>
   readonly store: Pick<SessionStore, 'countActive'>
   readonly runtime: Runtime
@@ -25,7 +30,8 @@ export interface ClusterObserverDeps {
 
 /**
  * Determines the state of each region for the console. The mesh can take many seconds to suspect a frozen server,
- * so the observer pings every member while a console is open. The results do not affect placement or failover.
+ * so the observer pings every member while a console is open. It probes servers outside the mesh over HTTP.
+ * The results do not affect placement or failover.
  */
 export class ClusterObserver {
   readonly #deps: ClusterObserverDeps
@@ -34,6 +40,12 @@ export class ClusterObserver {
   readonly #silent = new Set<string>()
   /** When each member's next ping is due. The value is infinite while a ping is in flight. */
   readonly #nextPingAtMs = new Map<string, number>()
+  /**
+   * The URLs that did not respond to their last two probes. `reset` keeps them, because closing a console would
+   * otherwise log a recovery.
+   */
+  #unreachableUrls = new Set<string>()
+  #nextProbeAtMs = 0
   /** The number of active sessions in each unavailable region, according to the store. */
   #strandedSessions = new Map<string, number>()
   #nextCountAtMs = 0
@@ -59,7 +71,7 @@ export class ClusterObserver {
   }
 
   /**
-   * Sends the pings and count queries that are due. Call this method several times a second while a console is open.
+   * Sends the pings, probes and count queries that are due. Call this method several times a second while a console is open.
    */
   poll(): void {
     const { mesh, runtime } = this.#deps
@@ -74,6 +86,7 @@ export class ClusterObserver {
       }
     for (const name of peers)
       if (nowMs >= (this.#nextPingAtMs.get(name) ?? 0)) runGuarded(runtime, () => this.#ping(name))
+    if (nowMs >= this.#nextProbeAtMs) runGuarded(runtime, () => this.#probeServersOutsideMesh())
     if (nowMs >= Math.max(this.#nextCountAtMs, this.#countsExpireAtMs) && this.#unavailableSinceMs.size > 0)
       runGuarded(runtime, () => this.#countStrandedSessions())
   }
@@ -149,8 +162,10 @@ export class ClusterObserver {
     const counts = [...sessionsByServer(instances).values()].filter((count) => count !== undefined)
     const capacity = available.length > 0 ? totalCapacity(available) : undefined
     const isDraining = available.every(({ draining }) => draining)
+    const isThirdParty = members.length === 0 && !this.#deps.regionHealth.expected.includes(region)
     return {
       region,
+      ...(isThirdParty && { isThirdParty }),
       status: available.length === 0 ? 'unavailable' : isDraining ? 'draining' : 'available',
       instances: available.length,
       ...(counts.length > 0 && { sessions: counts.reduce((sum, count) => sum + count) }),
@@ -182,22 +197,12 @@ export class ClusterObserver {
     return { ...rest, unavailableSinceMs, ...(sessions !== undefined && { sessions }) }
   }
 
-  /** A server outside the mesh cannot be pinged, so its availability depends only on its heartbeats. */
-  #isAvailable(
-    { liveness, instance, baseUrl, draining }: RegionInstance,
-    members: readonly MeshMember[],
-  ): boolean {
-    const namesakes = members.filter(
-      ({ status, descriptor }) =>
-        descriptor?.instance === instance && (status === 'left' ? draining : status !== 'dead'),
-    )
-    // Several servers can share an instance name, so match by URL. The match can fail if a loopback URL was rewritten.
-    const exact = namesakes.filter(({ descriptor }) => descriptor?.baseUrl === baseUrl)
-    const candidates = exact.length > 0 ? exact : namesakes
-    return (
-      liveness === 'available' &&
-      (candidates.length === 0 || candidates.some((member) => this.#isResponsive(member)))
-    )
+  #isAvailable(server: RegionInstance, members: readonly MeshMember[]): boolean {
+    if (server.liveness !== 'available') return false
+
+    const candidates = findMembers(server, members)
+    if (candidates.length === 0) return !this.#unreachableUrls.has(server.baseUrl)
+    return candidates.some((member) => this.#isResponsive(member))
   }
 
   #isResponsive({ name, status }: MeshMember): boolean {
@@ -213,6 +218,25 @@ export class ClusterObserver {
       else this.#silent.add(name)
     } finally {
       this.#nextPingAtMs.set(name, runtime.monotonicNowMs() + PING_INTERVAL_MS)
+    }
+  }
+
+  async #probeServersOutsideMesh(): Promise<void> {
+    const { servers, mesh, probe, runtime } = this.#deps
+    const members = mesh.members()
+    const urls = servers
+      .list()
+      .filter((server) => server.liveness === 'available' && findMembers(server, members).length === 0)
+      .sort((a, b) => Number(b.isAuthenticated) - Number(a.isAuthenticated))
+      .slice(0, MAX_PROBED_SERVERS)
+      .map(({ baseUrl }) => baseUrl)
+
+    this.#nextProbeAtMs = Infinity
+    try {
+      const responded = await Promise.all(urls.map(async (url) => (await probe(url)) || probe(url)))
+      this.#unreachableUrls = new Set(urls.filter((_, index) => !responded[index]))
+    } finally {
+      this.#nextProbeAtMs = runtime.monotonicNowMs() + PROBE_INTERVAL_MS
     }
   }
 
@@ -236,6 +260,22 @@ export class ClusterObserver {
       this.#nextCountAtMs = nowMs + COUNT_BACKOFF_FACTOR * (nowMs - startedAtMs)
     }
   }
+}
+
+/** Returns the mesh members that may be this server. The list is empty for a server outside the mesh. */
+function findMembers(
+  { region, instance, baseUrl, draining }: RegionInstance,
+  members: readonly MeshMember[],
+): MeshMember[] {
+  const namesakes = members.filter(
+    ({ status, descriptor }) =>
+      descriptor?.region === region &&
+      descriptor.instance === instance &&
+      (status === 'left' ? draining : status !== 'dead'),
+  )
+  // Several servers can share an instance name, so match by URL. The match can fail if a loopback URL was rewritten.
+  const exact = namesakes.filter(({ descriptor }) => descriptor?.baseUrl === baseUrl)
+  return exact.length > 0 ? exact : namesakes
 }
 
 function isLive({ status }: MeshMember): boolean {

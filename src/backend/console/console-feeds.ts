@@ -39,7 +39,7 @@ export interface Demo {
 }
 
 export interface ConsoleDeps {
-  readonly identity: { readonly role: 'main' | 'regional'; readonly region: string; readonly version: string }
+  readonly identity: Cluster['server']
   readonly observer: ClusterObserver
   /** Returns true during initial server discovery, when healthy regions could still appear unavailable. */
   readonly isDiscovering: () => boolean

@@ -18,6 +18,8 @@ export interface Cluster {
     readonly region: string
     readonly role: 'main' | 'regional'
     readonly version: string
+    /** The names of this server's matchmaking queues. */
+    readonly queues: readonly string[]
   }
   readonly regions: readonly ConsoleRegion[]
   readonly servers: readonly ConsoleServer[]
@@ -41,6 +43,8 @@ export interface ConsoleRegion {
   readonly status: 'available' | 'draining' | 'unavailable'
   /** Set for a main server's region. That region is listed only while it is unavailable or has sessions. */
   readonly isMain?: true
+  /** Set if the region is known only from registrations, and has never had a server in the mesh. */
+  readonly isThirdParty?: true
   /** When this server detected that the region is unavailable. Omitted unless the region is unavailable. */
   readonly unavailableSinceMs?: number
   /** The number of servers that are responding. */

@@ -1,6 +1,7 @@
 import { ClusterObserver } from '../console/cluster-observer.ts'
 import { ClusterStats } from '../console/cluster-stats.ts'
 import { ConsoleFeeds } from '../console/console-feeds.ts'
+import { probeHttp } from '../console/http-probe.ts'
 import { SessionAudit } from '../console/session-audit.ts'
 import { SessionSample } from '../console/session-sample.ts'
 import { StoreMonitor } from '../console/store-monitor.ts'
@@ -15,7 +16,19 @@ export type ConsoleFeature = ReturnType<typeof composeConsole>
 
 /** Builds the console's WebSockets, and the statistics and events that they stream. */
 export function composeConsole(
-  { config, version, store, storeInfo, storeLimit, auditStore, demo, runtime, log }: LimitedDeps,
+  {
+    config,
+    version,
+    store,
+    storeInfo,
+    storeLimit,
+    auditStore,
+    client,
+    matchmaking,
+    demo,
+    runtime,
+    log,
+  }: LimitedDeps,
   events: ServerEvents,
   { identify }: AuthFeature,
   { servers, discovery, regionHealth }: ClusterFeature,
@@ -36,10 +49,18 @@ export function composeConsole(
       activeSessions: () => activeCount.current.activeSessions,
       runtime,
     })
-  const observer = new ClusterObserver({ servers, mesh: discovery, regionHealth, store, runtime })
+  const observer = new ClusterObserver({
+    servers,
+    mesh: discovery,
+    probe: (baseUrl) => probeHttp(client, runtime, baseUrl),
+    regionHealth,
+    store,
+    runtime,
+  })
+  const queues = [...matchmaking.queues.keys()]
   const feeds = new ConsoleFeeds({
     stats,
-    identity: { role: config.role, region: config.region, version },
+    identity: { role: config.role, region: config.region, version, queues },
     observer,
     isDiscovering: () => discovery.isDiscovering,
     queryViews: () => discovery.queryViews(),

@@ -13,11 +13,14 @@ import { Client } from '../live/feeds-fixture.ts'
 type Server = ReturnType<Servers['start']>
 
 /** Opens a console page on the server. The store has 105 sessions in every region. */
-function openConsole({ servers, discovery, regionHealth, runtime }: Server) {
+function openConsole(
+  { servers, discovery, regionHealth, runtime }: Server,
+  probe = async (_url: string) => true,
+) {
   const store = { countActive: async () => 105 }
   const feeds = new ConsoleFeeds({
-    identity: { role: 'main', region: 'main', version: '1' },
-    observer: new ClusterObserver({ servers, mesh: discovery, regionHealth, store, runtime }),
+    identity: { role: 'main', region: 'main', version: '1', queues: [] },
+    observer: new ClusterObserver({ servers, mesh: discovery, probe, regionHealth, store, runtime }),
     isDiscovering: () => discovery.isDiscovering,
     queryViews: async () => [],
     runtime,
@@ -152,6 +155,43 @@ describe('the headline', () => {
     await world.play(30_000)
     expect(page.headlines()).toContain('2 regions.')
     expect(page.headline()).toBe('1 region.')
+  })
+})
+
+describe('a server outside the mesh', () => {
+  it('[CON-57] is unavailable until it responds at its URL', async () => {
+    const { world, main, eu } = await mainAndEu()
+    let isListening = false
+    const page = openConsole(main, async () => isListening)
+
+    main.servers.register({ ...eu.registration('http://asia'), region: 'asia', intervalMs: 30_000 })
+    await world.play(3_000)
+    expect(page.regions()).toMatchObject([
+      { region: 'asia', status: 'unavailable', isThirdParty: true },
+      { region: 'eu', status: 'available' },
+    ])
+
+    isListening = true
+    await world.play(3_000)
+    expect(page.headline()).toBe('2 regions.')
+  })
+
+  it('[CON-57] is probed first if it is authenticated, and a flood of registrations causes few probes', async () => {
+    const { world, main, eu } = await mainAndEu()
+    const register = (region: string, isAuthenticated: boolean) =>
+      main.servers.register({ ...eu.registration(`http://${region}`), region, isAuthenticated })
+    for (let index = 0; index < 100; index++) register(`fake-${index}`, false)
+    register('real', true)
+
+    const probed: string[] = []
+    openConsole(main, async (url) => {
+      probed.push(url)
+      return true
+    })
+    await world.play(1_500)
+
+    expect(probed).toHaveLength(32)
+    expect(probed[0]).toBe('http://real')
   })
 })
 

@@ -12,7 +12,8 @@ function createObserver(servers: readonly RegionInstance[], runtime: Runtime) {
   return new ClusterObserver({
     servers: { list: () => servers },
     mesh: { members: () => [], ping: async () => true },
-    regionHealth: { expected: [], removed: [] },
+    probe: async () => true,
+    regionHealth: { expected: ['eu', 'us'], removed: [] },
     store: { countActive: async () => 3 },
     runtime,
   })
@@ -23,7 +24,7 @@ function createConsole(deps: Partial<ConsoleDeps> = {}) {
   const servers: RegionInstance[] = [regionServer('eu', { activeSessions: 3 }), regionServer('us')]
   let viewQueries = 0
   const feeds = new ConsoleFeeds({
-    identity: { role: 'main', region: 'main', version: '1' },
+    identity: { role: 'main', region: 'main', version: '1', queues: [] },
     observer: createObserver(servers, runtime),
     isDiscovering: () => false,
     queryViews: async () => [{ name: `view ${++viewQueries}`, members: {} }],

@@ -11,7 +11,7 @@ const server = (name: string) => ({ name, status: 'alive', isSelf: false }) as c
 const region = (name: string, overrides: Partial<Cluster['regions'][number]> = {}) =>
   ({ region: name, status: 'available', instances: 1, sessions: 0, ...overrides }) as const
 const CLUSTER: Cluster = {
-  server: { region: 'main', role: 'main', version: '1' },
+  server: { region: 'main', role: 'main', version: '1', queues: [] },
   regions: [region('eu'), region('us')],
   servers: [server('main'), server('eu'), server('us')],
   audit: { checked: 0, lost: [], servers: 3 },
@@ -103,6 +103,17 @@ describe("the overview's headline", () => {
     expect(headline(undefined, outage(1, 'a', 'b', 'c', 'd', 'e', 'f', 'g'))).toBe(
       'a, b, c, d, e, and 2 more are unavailable. 7 sessions remain in those regions.',
     )
+  })
+
+  it('[CON-56] does not count a main server that has sessions as a region', () => {
+    const main = region('main', { isMain: true, sessions: 1 })
+    const cluster = { ...CLUSTER, regions: [region('eu', { sessions: 5 }), main, region('us')] }
+
+    expect(headline(undefined, cluster)).toBe('5 sessions in 2 regions. 1 session on the main server.')
+    expect(overviewHeadline(cluster, undefined, RUSSIAN.summary)).toBe(
+      '5 сессий в 2 регионах. 1 сессия на главном сервере.',
+    )
+    expect(headline(undefined, { ...CLUSTER, regions: [main] })).toBe('1 session on the main server.')
   })
 
   it('[CON-1] omits the number of sessions until a server has counted them', () => {
@@ -199,6 +210,11 @@ describe('the failover guide', () => {
     expect(failoverGuideRegion(CLUSTER)).toBe('eu')
     const atEu: Cluster = { ...CLUSTER, server: { ...CLUSTER.server, region: 'eu', role: 'regional' } }
     expect(failoverGuideRegion(atEu)).toBe('us')
+  })
+
+  it('[CON-6] skips third-party regions', () => {
+    const asia = region('asia', { status: 'unavailable', isThirdParty: true })
+    expect(failoverGuideRegion({ ...CLUSTER, regions: [asia, region('eu')] })).toBe('eu')
   })
 
   it('[CON-6] prefers an unavailable region', () => {
