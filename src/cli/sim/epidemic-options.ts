@@ -13,6 +13,7 @@ import {
   TOPOLOGIES,
 } from '../../lab/simulator/epidemic/options.ts'
 import { BLOCKCHAIN_FANOUT } from '../../lab/simulator/compare/options.ts'
+import { textbookPush } from '../../lab/simulator/compare/scaling.ts'
 import { checkEpidemicOptions, MAX_NODES, OptionError } from '../../lab/simulator/epidemic/settings.ts'
 import { MERGES, type Merge, type Write } from '../../lab/simulator/epidemic/written-values.ts'
 import { iterateNodes, readNodes, readPartitions, readStops } from '../../lab/simulator/world/schedule.ts'
@@ -70,7 +71,11 @@ export const EPIDEMIC = {
     ...SEED_FLAGS,
     ...JOB_FLAGS,
     ...EPIDEMIC_BASICS,
-    preset: choice('fanout preset (3 or 8 peers)', ['classic', 'blockchain']),
+    preset: choice('fanout 3, fanout 8, or synchronous push rounds without loss', [
+      'classic',
+      'blockchain',
+      'textbook',
+    ]),
     degree: count('number of links per node in the topology', 2, MAX_NODES),
     rewire: share('fraction of small-world links that are rewired to a random node'),
     bridges: count('number of links between the regions of the two-regions topology', 0, MAX_NODES),
@@ -135,10 +140,9 @@ export function readEpidemic(flags: EpidemicFlags) {
   const nodes = flags.nodes ?? DEFAULT_OPTIONS.nodes
   const writes = readWrites(flags, nodes)
   if (writes && range.seeds > 1) throw new UsageError('--write cannot be combined with --seeds')
-  const { preset, partition, kill, origin } = flags
-  const options = epidemicOptions({
+  const { partition, kill, origin } = flags
+  const overrides = {
     ...basicOptions(flags),
-    fanout: flags.fanout ?? (preset === 'blockchain' ? Math.min(BLOCKCHAIN_FANOUT, nodes) : undefined),
     degree: flags.degree,
     rewire: flags.rewire,
     bridges: flags.bridges,
@@ -163,15 +167,21 @@ export function readEpidemic(flags: EpidemicFlags) {
     churn: flags.churn,
     partitions: partition.length > 0 ? readEpidemicPartitions(partition, nodes) : undefined,
     kills: kill.length > 0 ? readKills(kill, nodes) : undefined,
-  })
+  }
   return {
     what: 'epidemic' as const,
     ...range,
     jobs: flags.jobs,
-    options,
+    options: epidemicOptions(overrides, presetOptions(flags, nodes)),
     writes,
     output: simOutput(flags, range),
   }
+}
+
+function presetOptions({ preset, fanout }: EpidemicFlags, nodes: number): EpidemicOptions {
+  if (preset === 'blockchain') return { fanout: Math.min(BLOCKCHAIN_FANOUT, nodes) }
+  if (preset === 'textbook') return textbookPush(nodes, fanout ?? Math.min(DEFAULT_OPTIONS.fanout, nodes))
+  return {}
 }
 
 type BasicFlags = CommandLine<typeof EPIDEMIC_BASICS>['flags']
@@ -206,9 +216,12 @@ const FLAG_BY_OPTION: Readonly<Record<string, string>> = {
 /**
  * Drops undefined options and validates the rest. Error messages refer to the flag instead of the internal option name.
  */
-export function epidemicOptions(fields: OptionalFields<EpidemicOptions>): EpidemicOptions {
+export function epidemicOptions(
+  fields: OptionalFields<EpidemicOptions>,
+  defaults: EpidemicOptions = {},
+): EpidemicOptions {
   const input = Object.entries(fields).filter(([, value]) => value !== undefined)
-  const options: EpidemicOptions = Object.fromEntries(input)
+  const options: EpidemicOptions = { ...defaults, ...Object.fromEntries(input) }
   try {
     checkEpidemicOptions(options)
   } catch (error) {

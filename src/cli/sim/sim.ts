@@ -271,6 +271,7 @@ the start of the run. In "sim cluster", they are relative to the moment when the
 ${EXIT_STATUS_HELP}
 
 Examples:
+  ${SHELL_COMMAND} sim --nodes 1000 --preset textbook
   ${SHELL_COMMAND} sim --nodes 1000000 --latency 1ms..100ms
   ${SHELL_COMMAND} sim --nodes 30 --strategy push-pull --html run.html
   ${SHELL_COMMAND} sim --nodes 100 --seeds 1000

@@ -1,6 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import type { CheckOptions } from '../../../src/cli/sim/check-options.ts'
 import { readSimCommand, SIM_LEVELS, simHelp } from '../../../src/cli/sim/sim.ts'
+import { manyRuns } from '../../../src/lab/simulator/compare/many-runs.ts'
+import { readProjectFile } from '../../tidy/project-files.ts'
 
 const MESH_DEFAULTS: CheckOptions = { from: 1, seeds: 100, jobs: 1, json: false, once: false }
 
@@ -129,6 +131,21 @@ describe('gamemesh sim', () => {
       },
     })
     expect(read('cluster')).toMatchObject({ options: { timing: {} } })
+  })
+
+  it("reaches 99% of 1,000 nodes in 7 rounds with the README's command", () => {
+    const [, line = ''] = /gamemesh\.js sim ([^`]+)`/.exec(readProjectFile('README.md')) ?? []
+    const command = read(line)
+    if (command.what !== 'epidemic') throw new Error(`"${line}" is not an epidemic run`)
+
+    expect(command.options.nodes).toBe(1_000)
+    expect(manyRuns(command.options, command).roundsTo99).toBe(7)
+  })
+
+  it('lets flags override the textbook preset', () => {
+    expect(read('--preset textbook --fanout 5 --drop 0.1')).toMatchObject({
+      options: { aligned: true, fanout: 5, repeatFanout: 5, drop: 0.1 },
+    })
   })
 
   it('uses fanout 8 for the blockchain preset, capped at the number of nodes', () => {
