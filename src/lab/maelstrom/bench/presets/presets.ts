@@ -32,6 +32,8 @@ const LARGE_BROADCAST: Partial<RunOptions> = {
   rate: 100,
   latency: { meanMs: 100, kind: 'constant' },
 }
+/** The best published message count for batching, within the challenge's latency limits. */
+const BATCHING_TARGET: Bounds = { 'msgs-per-op': 1.92, 'median-latency': 400, 'max-latency': 600 }
 const THREE_PARTITIONED = { ...FOR_20_S, ...nodes(3), rate: 100, partitions: true }
 const KAFKA = { ...FOR_20_S, rate: 1000 }
 const TXN = { ...FOR_20_S, rate: 1000, availability: 'total' } as const
@@ -53,8 +55,8 @@ export const PRESETS: readonly Preset[] = [
     '3d',
     'broadcast',
     [
-      solution('batched', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }),
-      { ...solution('wide', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }), held: true },
+      solution('batched', BATCHING_TARGET),
+      { ...solution('wide', BATCHING_TARGET), held: true },
       solution('auto'),
       solution('all-to-all', { 'msgs-per-op': 12, 'median-latency': 90, 'max-latency': 115 }),
       solution('tree', { 'msgs-per-op': 23 }),
