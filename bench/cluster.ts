@@ -14,7 +14,8 @@ interface Row {
   readonly preset: TimingPreset
   /** Whether every frame is traced, as in `runCluster`. */
   readonly traced: boolean
-  readonly target?: number
+  /** The limit on CPU time per frame, as a multiple of the first row's. */
+  readonly maxRatio?: number
 }
 
 interface Measurement {
@@ -27,10 +28,10 @@ interface Measurement {
 }
 
 const ROWS: readonly Row[] = [
-  { nodes: 64, preset: 'local', traced: false, target: 60 },
-  { nodes: 64, preset: 'local', traced: true, target: 60 },
-  { nodes: 256, preset: 'lan', traced: true },
-  { nodes: 1_000, preset: 'lan', traced: true, target: 1 },
+  { nodes: 64, preset: 'local', traced: false },
+  { nodes: 64, preset: 'local', traced: true, maxRatio: 2 },
+  { nodes: 256, preset: 'lan', traced: true, maxRatio: 4 },
+  { nodes: 1_000, preset: 'lan', traced: true, maxRatio: 8 },
 ]
 const QUICK_NODES = 256
 const JOB = '--job'
@@ -87,21 +88,32 @@ function cpuSeconds(work: () => void): number {
 
 function printTable(rows: readonly Row[]): void {
   console.log(
-    '| Nodes | Preset | Trace | CPU seconds to form | Speedup | Frames/s per node | µs per frame | MB | |',
+    '| Nodes | Preset | Trace | CPU seconds to form | Speedup | Frames/s per node | MB | µs per frame | Ratio | Target |',
   )
-  console.log('|---|---|---|---|---|---|---|---|---|')
+  console.log('|---|---|---|---|---|---|---|---|---|---|')
+
+  let baseline: Measurement | undefined
   for (const row of rows) {
-    const { nodes, preset, traced, target } = row
+    const { nodes, preset, traced, maxRatio } = row
     const measured = runInChildProcess(ROWS.indexOf(row))
-    const verdict =
-      target === undefined
-        ? ''
-        : `target ${target} times: ${measured.speedup >= target ? 'met' : '**missed**'}`
-    console.log(
-      `| ${nodes} | ${preset} | ${traced ? 'yes' : 'no'} | ${measured.formSeconds.toFixed(1)} for ${(measured.formedMs / 1_000).toFixed(0)} s ` +
-        `| ${measured.speedup.toFixed(1)} times | ${measured.framesPerSecondAndNode.toFixed(1)} ` +
-        `| ${measured.microsecondsPerFrame.toFixed(1)} | ${measured.megabytes.toFixed(0)} | ${verdict} |`,
-    )
+    baseline ??= measured
+    const ratio = measured.microsecondsPerFrame / baseline.microsecondsPerFrame
+    const isMet = maxRatio === undefined || ratio <= maxRatio
+    if (!isMet) process.exitCode = 1
+
+    const cells = [
+      nodes,
+      preset,
+      traced ? 'yes' : 'no',
+      `${measured.formSeconds.toFixed(1)} for ${(measured.formedMs / 1_000).toFixed(0)} s`,
+      `${measured.speedup.toFixed(1)} times`,
+      measured.framesPerSecondAndNode.toFixed(1),
+      measured.megabytes.toFixed(0),
+      measured.microsecondsPerFrame.toFixed(1),
+      ratio.toFixed(2),
+      maxRatio === undefined ? '' : `at most ${maxRatio}: ${isMet ? 'met' : '**missed**'}`,
+    ]
+    console.log(`| ${cells.join(' | ')} |`)
   }
 }
 

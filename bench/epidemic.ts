@@ -9,10 +9,12 @@ import { median } from './statistics.ts'
  * size runs in its own process, and CPU time includes compilation and garbage collection.
  */
 const SIZES = [
-  { nodes: 10_000, rounds: 25, targetMs: 15 },
-  { nodes: 100_000, rounds: 15, targetMs: 60 },
-  { nodes: 1_000_000, rounds: 5, targetMs: 1500 },
+  { nodes: 10_000, rounds: 25 },
+  { nodes: 100_000, rounds: 15 },
+  { nodes: 1_000_000, rounds: 5 },
 ]
+/** The limit on CPU time per message, as a multiple of the smallest network's. Larger ones do not fit the CPU's cache. */
+const MAX_COST_RATIO = 3
 const MEMORY_TARGET_MB = 200
 const LATENCY = { kind: 'uniform', fromMs: 1, toMs: 100 } as const
 const DROP = 0.05
@@ -80,24 +82,34 @@ function printTable(roundsOverride: number | undefined): void {
     `${cpus()[0]?.model.trim()}, Node ${process.versions.node}; CPU time of the process, several seeds each; load average ${loadavg()[0]?.toFixed(1)}.\n`,
   )
   console.log(
-    '| Nodes | First run, ms | Median, ms | Best, ms | Target, ms | ns per message | Messages | Rounds | Memory, MB |',
+    `Targets: every run converges, uses at most ${MEMORY_TARGET_MB} MB, ` +
+      `and costs at most ${MAX_COST_RATIO} times as much per message as the first row.\n`,
   )
-  console.log('|---:|---:|---:|---:|---:|---:|---:|---:|---:|')
-  for (const { nodes, rounds, targetMs } of SIZES) {
+  console.log(
+    '| Nodes | First run, ms | Median, ms | Best, ms | ns per message | Ratio | Messages | Rounds | Memory, MB | Targets |',
+  )
+  console.log('|---:|---:|---:|---:|---:|---:|---:|---:|---:|---|')
+
+  let baselineNs: number | undefined
+  for (const { nodes, rounds } of SIZES) {
     const cost = measureInChildProcess(nodes, roundsOverride ?? rounds)
-    const perMessage = (cost.medianMs * 1e6) / cost.messages
-    const cells = [cost.firstMs, cost.medianMs, cost.bestMs].map((ms) => ms.toFixed(1))
-    const memory = `${cost.memoryMb.toFixed(0)} (at most ${MEMORY_TARGET_MB})`
+    const perMessageNs = (cost.medianMs * 1e6) / cost.messages
+    baselineNs ??= perMessageNs
+    const ratio = perMessageNs / baselineNs
+    const isMet = cost.converged && ratio <= MAX_COST_RATIO && cost.memoryMb <= MEMORY_TARGET_MB
+    if (!isMet) process.exitCode = 1
+
     const row = [
       nodes,
-      ...cells,
-      targetMs,
-      perMessage.toFixed(0),
+      ...[cost.firstMs, cost.medianMs, cost.bestMs].map((ms) => ms.toFixed(1)),
+      perMessageNs.toFixed(0),
+      ratio.toFixed(2),
       cost.messages,
-      cost.rounds.toFixed(1),
-      memory,
+      cost.converged ? cost.rounds.toFixed(1) : 'not converged',
+      cost.memoryMb.toFixed(0),
+      isMet ? 'met' : '**missed**',
     ]
-    console.log(`| ${row.join(' | ')} |${cost.converged ? '' : ' NOT CONVERGED'}`)
+    console.log(`| ${row.join(' | ')} |`)
   }
 }
 

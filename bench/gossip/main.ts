@@ -34,7 +34,7 @@ function runInChildProcess(name: string): Promise<ResultRow> {
 }
 
 /** These jobs measure real time or CPU time, so they run one at a time. */
-const EXCLUSIVE_JOBS = /^(?:tcp|idle-speed|keys)/
+const EXCLUSIVE_JOBS = /^(?:tcp|keys)/
 
 async function runAll(names: readonly string[]): Promise<ResultRow[]> {
   const rows = new Map<string, ResultRow>()
@@ -64,6 +64,7 @@ function print(rows: readonly ResultRow[]): void {
   }
   const missed = rows.filter(({ met }) => met === false).length
   console.log(`\n${rows.length - missed} met, ${missed} missed`)
+  if (missed > 0) process.exitCode = 1
 }
 
 const job = args[args.indexOf(JOB) + 1]

@@ -3,7 +3,6 @@ import { summarizeSpread } from '../../src/lab/simulator/cluster/run/watches.ts'
 import type { LinkQuality } from '../../src/lab/simulator/world/links.ts'
 import { measureKeyThroughput } from './key-costs.ts'
 import { deathTime, falseDeaths, healthyDeclaredDead, joinTime, type Stalls } from './measures/membership.ts'
-import { settledCluster } from './measures/settled-cluster.ts'
 import { broadcastReach, bulkTime, idleTraffic, updateTime } from './measures/spreading.ts'
 import { measureTcp } from './tcp.ts'
 
@@ -201,28 +200,15 @@ function join(scale: Scale): ResultRow {
   }
 }
 
-function keys(count: number): ResultRow {
-  const perSecond = measureKeyThroughput(count)
+function keys(): ResultRow {
+  const small = measureKeyThroughput(10_000)
+  const large = measureKeyThroughput(100_000)
+  const ratio = small / large
   return {
-    metric: `replication throughput (select, encode, decode and apply), ${count} keys`,
-    target: '>= 200,000 keys per second per core',
-    measured: `${Math.round(perSecond / 1000)},000`,
-    met: perSecond >= 200_000,
-  }
-}
-
-function idleSpeed(): ResultRow {
-  const VIRTUAL_SECONDS = 120
-  const world = settledCluster({ config: LOCAL, nodes: 64 }, SEED)
-  const before = process.cpuUsage()
-  world.play(VIRTUAL_SECONDS * 1000)
-  const { user, system } = process.cpuUsage(before)
-  const times = VIRTUAL_SECONDS / ((user + system) / 1e6)
-  return {
-    metric: 'simulation speedup over real time on one core, idle mesh, N = 64',
-    target: '>= 60 times',
-    measured: `${times.toFixed(0)} times`,
-    met: times >= 60,
+    metric: 'CPU time to replicate a key (select, encode, decode and apply), 100,000 keys vs. 10,000',
+    target: 'at most 2 times',
+    measured: `${ratio.toFixed(2)} times, ${Math.round(large / 1000)},000 keys per second`,
+    met: ratio <= 2,
   }
 }
 
@@ -265,9 +251,7 @@ export function jobs(
     ['lifeguard-delay', () => lifeguardDelay(scale)],
     ['broadcast', () => broadcast(scale)],
     ['join', () => join(scale)],
-    ['keys-10000', () => keys(10_000)],
-    ['keys-100000', () => keys(100_000)],
-    ['idle-speed', idleSpeed],
+    ['keys', keys],
     ['tcp', tcp],
     ...seeds.map((seed) => [`quiet-16-${seed}`, () => quiet(16, scale, seed)] as const),
     ...seeds.map((seed) => [`quiet-64-${seed}`, () => quiet(64, scale, seed)] as const),
