@@ -149,7 +149,11 @@ export class SharedKeys {
   maintain(): boolean {
     for (const name of this.#late) if (!this.#live.has(name)) this.#orphan(name)
     this.#late.clear()
-    for (const write of this.#unwritten.values()) this.#write(write)
+    for (const write of this.#unwritten.values()) {
+      // Repeating a write that the engine has since applied would use up its rate limit and its queue.
+      if (this.#isWritten(write)) this.#unwritten.delete(write.key)
+      else this.#write(write)
+    }
     this.#expireDeparted()
     const adopted = new Map<string, boolean>()
     const isAdoptedHere = (departed: string): boolean => {

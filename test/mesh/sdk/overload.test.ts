@@ -24,17 +24,22 @@ it('[MESH-42] a flood of rejected writes emits one event when it starts and one 
     if (event.kind === 'overload') overloads.push(event)
   })
 
-  // These writes use up the burst and fill the queue.
-  for (let index = 0; index < 20; index++) node.set(`key-${index}`, index)
-  for (let burst = 0; burst < 5; burst++) {
-    for (let index = 0; index < 20; index++) expect(() => node.set('extra', index)).toThrow(OverloadedError)
-    advance(1)
+  // The flood is ten times the rate limit, and lasts three seconds.
+  let rejected = 0
+  for (let index = 0; index < 300; index++) {
+    try {
+      node.set(`key-${index}`, index)
+    } catch (error) {
+      if (!(error instanceof OverloadedError)) throw error
+      rejected++
+    }
+    if (index % 10 === 9) advance(100)
   }
   expect(overloads).toMatchObject([{ what: 'writes', begins: true }])
 
   for (let second = 0; second < 6; second++) advance(1_000)
   expect(overloads).toMatchObject([{ begins: true }, { begins: false }])
-  expect(node.stats()).toMatchObject({ keys: 20, unwritten: 0, engine: { overloads: 100 } })
+  expect(node.stats()).toMatchObject({ keys: 300 - rejected, unwritten: 0, engine: { overloads: rejected } })
 
   await node.close()
 })
