@@ -4,13 +4,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 3 * * *'
 
 permissions:
   contents: read
 
 # A new commit cancels the previous run of its pull request. Every commit on main is tested.
 concurrency:
-  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.sha }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 
 defaults:
@@ -38,6 +40,74 @@ jobs:
       # fail instead of being skipped. Root also lets .ci/provide-tools install what the runner lacks.
       # sudo resets PATH, which would hide the .NET SDK.
       - run: sudo env "PATH=$PATH" .ci/run
+
+  # Adds the long campaigns. The test job explains the steps.
+  nightly:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 8.0.x
+      - name: Stop Docker
+        run: sudo systemctl stop docker.socket docker.service
+      - run: sudo env "PATH=$PATH" .ci/provide-tools
+      - run: sudo env "PATH=$PATH" npm run setup
+      - run: sudo env "PATH=$PATH" CI=true npm run test:full
+        timeout-minutes: 45
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The runner has Maven and Chrome but no Docker, so Cassandra runs on Java.
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+      - run: npm test
+
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Cassandra does not run on Windows, and the runner cannot run Linux containers. Without CI, the Cassandra tests
+      # are skipped instead of failing.
+      - run: |
+          Remove-Item Env:CI
+          npm test
+        shell: pwsh
+
+  start:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The runner stops the servers when the job ends.
+      - name: Run npm start in a fresh clone, open the console and start a session
+        run: |
+          NODE_ENV=production npm start &
+          for port in 8080 8081 8082; do
+            curl --silent --fail --retry 120 --retry-delay 5 --retry-all-errors "http://127.0.0.1:$port/ready"
+          done
+          curl --fail --location --header 'Accept: text/html' http://127.0.0.1:8080 | grep '<script'
+          curl --fail-with-body --retry 5 --json '{"user_id":"alice"}' http://127.0.0.1:8080/game/start
 
   compose:
     runs-on: ubuntu-24.04

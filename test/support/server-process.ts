@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { requestStop } from '../../src/cli/up/child-process.ts'
 import { eventually } from './eventually.ts'
 
 /** The built CLI, which starts with a third of the CPU time that the sources need. */
@@ -71,7 +72,8 @@ export class BackgroundProcess {
 
   /** Requests a graceful shutdown, and returns the exit status. */
   stop(): Promise<number | null> {
-    this.child.kill('SIGTERM')
+    if (process.platform === 'win32') requestStop(this.child)
+    else this.child.kill('SIGTERM')
     return this.exited
   }
 
