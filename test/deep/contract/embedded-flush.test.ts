@@ -1,9 +1,28 @@
 import { describe, expect } from '@jest/globals'
-import { prematureResponses } from '../../contract/support/flush-order.ts'
-import { UNSAFE_FLUSH_MS, visibilityDelayMs, watchFlushes } from '../../contract/support/watched-flushes.ts'
+import { exchanges, prematureResponses } from '../../contract/support/flush-order.ts'
+import {
+  SEQUENTIAL_STARTS,
+  CONCURRENT_STARTS,
+  UNSAFE_FLUSH_MS,
+  VERY_SLOW_FLUSH_MS,
+  visibilityDelayMs,
+  watchFlushes,
+} from '../../contract/support/watched-flushes.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const it = itNeeding('strace')
+
+describe('a server on the embedded store', () => {
+  it('[DSK-1] responds to a start or exit request only after the commit has been flushed', async () => {
+    const calls = await watchFlushes()
+    expect(exchanges(calls)).toHaveLength(2 * (SEQUENTIAL_STARTS + CONCURRENT_STARTS))
+    expect(prematureResponses(calls)).toEqual([])
+  })
+
+  it('[DSK-1] does not return a session that another server has not flushed yet', async () => {
+    expect(await visibilityDelayMs()).toBeGreaterThanOrEqual(VERY_SLOW_FLUSH_MS)
+  })
+})
 
 describe('the flush check detects a server that does not wait for its disk', () => {
   for (const unsafe of ['never-flushes', 'does-not-wait']) {

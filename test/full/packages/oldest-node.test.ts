@@ -14,7 +14,7 @@ const CAMPAIGNS = [
   'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies|theory)\\.',
 ].map((pattern) => `test/lab/simulator/${pattern}`)
 
-/** `packages.deep.test.ts` covers the versions between this one and the pinned one. */
+/** `test/deep/packages` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
   const selection = ['--config', 'test/support/jest/unit.config.js', `^(?!.*(${CAMPAIGNS.join('|')}))`]
   const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
