@@ -9,15 +9,22 @@ using Gamemesh.Internal;
 namespace Gamemesh
 {
     /// <summary>
-    /// A match that the player is a member of. A new handler of any event first receives the event's current value. Writes
-    /// are sent in call order. A write that you cancel, or that fails with <c>outcome_unknown</c>, may have been applied.
+    /// A match that the player is a member of. A new handler of any event first receives the
+    /// event's current value. Writes are sent in call order. A write that you cancel, or that fails
+    /// with <c>outcome_unknown</c>, may have been applied.
     /// </summary>
     public sealed class GameMatch
     {
-        private const int MaxStateLength = 16 * 1024, MaxMoveLength = 2 * 1024, MaxQueuedWrites = 100;
+        private const int MaxStateLength = 16 * 1024;
+        private const int MaxMoveLength = 2 * 1024;
         private const int RejoinDelayMs = 2_000;
-        /// <summary>The first reports cover the default server timeout twice. Later reports back off.</summary>
-        private const int FrequentReports = 15, ReportIntervalMs = 2_000, MaxReportIntervalMs = 30_000;
+
+        /// <summary>
+        /// The first reports cover the default server timeout twice. Later reports back off.
+        /// </summary>
+        private const int FrequentReports = 15;
+        private const int ReportIntervalMs = 2_000;
+        private const int MaxReportIntervalMs = 30_000;
 
         private readonly Api _api;
         private readonly Platform _platform;
@@ -27,278 +34,522 @@ namespace Gamemesh
         private readonly Event<GameMatch> _sessionMatch;
         private readonly Event<MatchChange> _changed;
         private readonly Event<Roster> _rosterChanged;
-        private readonly Event<string> _started, _placing;
+        private readonly Event<string> _started;
+        private readonly Event<string> _placing;
         private readonly Event<GameServer> _serverAssigned;
         private readonly Event<MatchEnd> _ended;
         private readonly Alarm _rejoin = new();
-        /// <summary>
-        /// The state is tracked separately, because the response to a version conflict contains only the state.
-        /// </summary>
-        private Json _snapshot, _state = Json.Null;
+        private readonly WriteQueue _writes;
+        private MatchSnapshot _snapshot;
         private string _rosterKey = "";
-        private Task _lastWrite = Task.CompletedTask;
-        private int _queuedWrites;
-        /// <summary>Identifies the loop that repeats the report. Clearing it ends the loop.</summary>
+
+        /// <summary>
+        /// The state is tracked separately, because the response to a version conflict contains
+        /// only the state.
+        /// </summary>
+        private MatchState _state = MatchState.None;
+
+        /// <summary>
+        /// Identifies the loop that repeats the report. Clearing it ends the loop.
+        /// </summary>
         private object? _reporting;
 
-        internal GameMatch(Json ticket, Api api, string userId, Event<GameMatch> sessionMatch, CancellationToken stopped)
+        internal GameMatch(
+            MatchSnapshot snapshot,
+            long ticketVersion,
+            Api api,
+            string userId,
+            Event<GameMatch> sessionMatch,
+            CancellationToken stopped)
         {
+            _snapshot = snapshot;
+            _ticketVersion = ticketVersion;
+            _api = api;
+            _platform = api.Servers.Platform;
+            _userId = userId;
+            _sessionMatch = sessionMatch;
+            _stopped = stopped;
+            _writes = new WriteQueue(_platform.ClientContext);
+
             var events = sessionMatch.Dispatcher;
-            (_api, _platform, _userId, _sessionMatch, _stopped) = (api, api.Servers.Platform, userId, sessionMatch, stopped);
-            (_changed, _rosterChanged, _started) = (new(events), new(events), new(events));
-            (_placing, _serverAssigned, _ended) = (new(events), new(events), new(events));
-            (_snapshot, _ticketVersion) = (ticket["match"], ticket["version"].Long);
-            Apply(_snapshot);
+            _changed = new Event<MatchChange>(events);
+            _rosterChanged = new Event<Roster>(events);
+            _started = new Event<string>(events);
+            _placing = new Event<string>(events);
+            _serverAssigned = new Event<GameServer>(events);
+            _ended = new Event<MatchEnd>(events);
+
+            Apply(snapshot);
         }
 
-        /// <summary>The state changed, or a member left. A handler that falls behind receives only the latest state.</summary>
-        public event Action<MatchChange> Changed { add => _changed.Add(value); remove => _changed.Remove(value); }
-        /// <summary>A player joined or left, or the lobby's start failed.</summary>
-        public event Action<Roster> RosterChanged { add => _rosterChanged.Add(value); remove => _rosterChanged.Remove(value); }
-        /// <summary>The match started in this region. A lobby raises the event after <see cref="StartAsync"/>.</summary>
-        public event Action<string> Started { add => _started.Add(value); remove => _started.Remove(value); }
         /// <summary>
-        /// The match is waiting for a game server. The value is <c>server</c>, or <c>capacity</c> if none is free yet.
+        /// The state changed, or a member left. A handler that falls behind receives only the
+        /// latest state.
         /// </summary>
-        public event Action<string> Placing { add => _placing.Add(value); remove => _placing.Remove(value); }
-        /// <summary>The game should connect to this game server. The event is raised again after a failover.</summary>
+        public event Action<MatchChange> Changed
+        {
+            add => _changed.Add(value);
+            remove => _changed.Remove(value);
+        }
+
+        /// <summary>A player joined or left, or the lobby's start failed.</summary>
+        public event Action<Roster> RosterChanged
+        {
+            add => _rosterChanged.Add(value);
+            remove => _rosterChanged.Remove(value);
+        }
+
+        /// <summary>
+        /// The match started in this region. A lobby raises the event after
+        /// <see cref="StartAsync"/>.
+        /// </summary>
+        public event Action<string> Started
+        {
+            add => _started.Add(value);
+            remove => _started.Remove(value);
+        }
+
+        /// <summary>
+        /// The match is waiting for a game server. The value is <c>server</c>, or <c>capacity</c>
+        /// if none is free yet.
+        /// </summary>
+        public event Action<string> Placing
+        {
+            add => _placing.Add(value);
+            remove => _placing.Remove(value);
+        }
+
+        /// <summary>
+        /// The game should connect to this game server. The event is raised again after a failover.
+        /// </summary>
         public event Action<GameServer> ServerAssigned
         {
             add => _serverAssigned.Add(value);
             remove => _serverAssigned.Remove(value);
         }
+
         /// <summary>The match is over for this player.</summary>
-        public event Action<MatchEnd> Ended { add => _ended.Add(value); remove => _ended.Remove(value); }
+        public event Action<MatchEnd> Ended
+        {
+            add => _ended.Add(value);
+            remove => _ended.Remove(value);
+        }
 
         /// <summary>The match's ID.</summary>
-        public string Id => _snapshot["match_id"].String ?? "";
+        public string Id => _snapshot.Id;
+
         /// <summary>The name of the match's queue.</summary>
-        public string Queue => _snapshot["queue"].String ?? "";
+        public string Queue => _snapshot.Queue;
+
         /// <summary>The region that hosts the match.</summary>
-        public string Region => _snapshot["region"].String ?? "";
-        /// <summary>The code with which friends join a private match, such as <c>K7Q2-9XMA</c>.</summary>
-        public string? Code => _snapshot["code"].String;
-        /// <summary>The user ID of the longest-standing member of a private match.</summary>
-        public string? Host => _snapshot["host"].String;
-        /// <summary>The user IDs on each team, including those who left after the start.</summary>
-        public IReadOnlyList<IReadOnlyList<string>> Teams => _snapshot["teams"].Items.Select(team => team.Strings).ToArray();
-        /// <summary>The user IDs of the members who left after the start.</summary>
-        public IReadOnlyList<string> Left => _snapshot["left"].Strings;
+        public string Region => _snapshot.Region;
+
         /// <summary>
-        /// The shared state, or this player's view of the rules' state. It is null at first, and with game servers.
+        /// The code with which friends join a private match, such as <c>K7Q2-9XMA</c>.
         /// </summary>
-        public string? StateJson => _state["state"].Text;
+        public string? Code => _snapshot.Code;
+
+        /// <summary>The user ID of the longest-standing member of a private match.</summary>
+        public string? Host => _snapshot.Host;
+
+        /// <summary>The user IDs on each team, including those who left after the start.</summary>
+        public IReadOnlyList<IReadOnlyList<string>> Teams => _snapshot.Teams;
+
+        /// <summary>The user IDs of the members who left after the start.</summary>
+        public IReadOnlyList<string> Left => _snapshot.Left;
+
+        /// <summary>
+        /// The shared state, or this player's view of the rules' state. It is null at first, and
+        /// with game servers.
+        /// </summary>
+        public string? StateJson => _state.Text;
+
         /// <summary>The match's phase.</summary>
-        public MatchStatus Status => _snapshot["status"].String switch
-        {
-            "lobby" => MatchStatus.Lobby,
-            "placing" => MatchStatus.Placing,
-            "ended" => MatchStatus.Ended,
-            _ => MatchStatus.Running,
-        };
+        public MatchStatus Status => _snapshot.Status;
 
         internal bool IsPlaying => !_ended.HasValue;
 
         /// <summary>
-        /// Replaces the shared state with the JSON that <paramref name="updater"/> returns, or skips the write if it returns
-        /// null. If another member writes first, the updater runs again with the newer state, so it must have no side
-        /// effects. It runs where the events run. An update is applied at most once.
+        /// Replaces the shared state with the JSON that <paramref name="updater"/> returns, or
+        /// skips the write if it returns null. If another member writes first, the updater runs
+        /// again with the newer state, so it must have no side effects. It runs where the events
+        /// run. An update is applied at most once.
         /// </summary>
-        public Task UpdateAsync(Func<string?, string?> updater, CancellationToken cancellationToken = default) => updater == null
-            ? throw new ArgumentNullException(nameof(updater))
-            : Enqueue(() => RunUpdaterAsync(updater, cancellationToken), cancellationToken);
+        public Task UpdateAsync(
+            Func<string?, string?> updater,
+            CancellationToken cancellationToken = default)
+        {
+            Check.NotNull(updater, nameof(updater));
+            return _writes.RunAsync(
+                () => RunUpdaterAsync(updater, cancellationToken),
+                cancellationToken);
+        }
 
         /// <summary>
-        /// Sends a move to the queue's rules, and completes once the state includes it. It is applied at most once.
+        /// Sends a move to the queue's rules, and completes once the state includes it. It is
+        /// applied at most once.
         /// </summary>
-        /// <exception cref="GamemeshException">The code is <c>illegal_move</c> if the rules rejected the move.</exception>
+        /// <exception cref="GamemeshException">
+        /// The code is <c>illegal_move</c> if the rules rejected the move.
+        /// </exception>
         public Task MoveAsync(string moveJson, CancellationToken cancellationToken = default)
         {
             var move = Check.Json(moveJson, nameof(moveJson), MaxMoveLength);
-            Task<GamemeshException?> Send() =>
-                WriteOnceAsync("POST", "moves", _state, cancellationToken, ("move", move), ("user_id", _userId));
-            return Enqueue(async () =>
-            {
-                // A conflict means only that this client's state was very old. The response has updated it.
-                if (await Send() != null && await Send() is { } conflict) throw conflict;
-            }, cancellationToken);
+            return _writes.RunAsync(() => RunMoveAsync(move, cancellationToken), cancellationToken);
         }
 
         /// <summary>Starts a lobby's match. Only the host can call this method.</summary>
         public Task StartAsync(CancellationToken cancellationToken = default) =>
-            WriteAsync("POST", "start", cancellationToken, ("user_id", _userId));
+            WriteAsync("POST", "start", new StartMatchRequest(_userId), cancellationToken);
 
-        /// <summary>Removes a member from the lobby, permanently. Only the host can call this method, before the start.</summary>
+        /// <summary>
+        /// Removes a member from the lobby, permanently. Only the host can call this method, before
+        /// the start.
+        /// </summary>
         public Task RemoveAsync(string userId, CancellationToken cancellationToken = default)
         {
             Check.UserId(userId, nameof(userId));
-            return WriteAsync("POST", "leave", cancellationToken, ("user_id", userId), ("removed_by", _userId));
-        }
-
-        /// <summary>Lets new players take the free seats of a running shared-state match, or stops them from doing so.</summary>
-        public Task SetBackfillAsync(bool isOpen, CancellationToken cancellationToken = default) =>
-            WriteAsync("PUT", "backfill", cancellationToken, ("open", isOpen));
-
-        /// <summary>Leaves the match or the lobby. The match ends when its last member leaves.</summary>
-        public Task LeaveAsync(CancellationToken cancellationToken = default) =>
-            WriteAsync("POST", "leave", cancellationToken, ("user_id", _userId), ("ticket_version", _ticketVersion));
-
-        /// <summary>Ends the match for all members. The first call sets the result, and every call returns that result.</summary>
-        public Task<string?> EndAsync(string? resultJson = null, CancellationToken cancellationToken = default)
-        {
-            var result = Check.Json(resultJson ?? "null", nameof(resultJson), MaxStateLength);
-            return ResultAfter(WriteAsync("POST", "end", cancellationToken, ("result", result)));
-
-            async Task<string?> ResultAfter(Task write)
-            {
-                await write.ConfigureAwait(false);
-                return _snapshot["result"].Text;
-            }
+            var body = new RemoveRequest(userId, RemovedBy: _userId);
+            return WriteAsync("POST", "leave", body, cancellationToken);
         }
 
         /// <summary>
-        /// Reports that the connection to the game server of this epoch failed or was lost. The client repeats the report
-        /// until the match fails over or you call <see cref="ReportConnected"/>. If no failover happens within 2 seconds,
+        /// Lets new players take the free seats of a running shared-state match, or stops them from
+        /// doing so.
+        /// </summary>
+        public Task SetBackfillAsync(bool isOpen, CancellationToken cancellationToken = default) =>
+            WriteAsync("PUT", "backfill", new BackfillRequest(isOpen), cancellationToken);
+
+        /// <summary>
+        /// Leaves the match or the lobby. The match ends when its last member leaves.
+        /// </summary>
+        public Task LeaveAsync(CancellationToken cancellationToken = default)
+        {
+            var body = new LeaveRequest(_userId, _ticketVersion);
+            return WriteAsync("POST", "leave", body, cancellationToken);
+        }
+
+        /// <summary>
+        /// Ends the match for all members. The first call sets the result, and every call returns
+        /// that result.
+        /// </summary>
+        public Task<string?> EndAsync(
+            string? resultJson = null,
+            CancellationToken cancellationToken = default)
+        {
+            var result = Check.Json(resultJson ?? "null", nameof(resultJson), MaxStateLength);
+            return SendEndAsync(new EndMatchRequest(result), cancellationToken);
+        }
+
+        /// <summary>
+        /// Reports that the connection to the game server of this epoch failed or was lost. The
+        /// client repeats the report until the match fails over or you call
+        /// <see cref="ReportConnected"/>. If no failover happens within 2 seconds,
         /// <see cref="ServerAssigned"/> is raised once more, so the game needs no retry loop.
         /// </summary>
-        public void ReportUnreachable(long epoch) => _platform.ClientContext.Post(() =>
+        public void ReportUnreachable(long epoch) =>
+            _platform.ClientContext.Post(() => HandleUnreachable(epoch));
+
+        /// <summary>
+        /// Stops the reports. Call this method when the game has connected to its game server.
+        /// </summary>
+        public void ReportConnected() => _platform.ClientContext.Post(StopReporting);
+
+        internal Task RefreshAsync() => SendAsync(new Call("GET", $"/game/matches/{Id}"), _stopped);
+
+        /// <summary>
+        /// Responses and feed messages can arrive in any order, so older data is ignored.
+        /// </summary>
+        internal void Apply(MatchSnapshot snapshot) => Apply(snapshot, snapshot.State);
+
+        private void Apply(MatchSnapshot snapshot, MatchState state)
         {
-            if (_serverAssigned.Value is not { } server || server.Epoch != epoch) return;
-            if (_reporting == null) RepeatReport(epoch);
-            if (_rejoin.IsSet) return;
-            _rejoin.Set(RejoinDelayMs, () => { if (!_stopped.IsCancellationRequested) _serverAssigned.Raise(server); });
-        });
+            var isNewState = state.IsNewerThan(_state);
+            if (isNewState)
+            {
+                _state = state;
+            }
 
-        /// <summary>Stops the reports. Call this method when the game has connected to its game server.</summary>
-        public void ReportConnected() => _platform.ClientContext.Post(() => _reporting = null);
+            if (snapshot.Version >= _snapshot.Version)
+            {
+                _snapshot = snapshot;
+            }
 
-        internal async Task RefreshAsync() => Apply(await _api.SendAsync(new("GET", $"/game/matches/{Id}"), _stopped));
-
-        /// <summary>Responses and feed messages can arrive in any order, so older data is ignored.</summary>
-        internal void Apply(Json next, Json? state = null)
-        {
-            static long VersionOf(Json json) => json["state_version"].Exists ? json["state_version"].Long : -1;
-            var isNewState = VersionOf(state ??= next) > VersionOf(_state);
-            if (isNewState) _state = state;
-            if (next["version"].Long >= _snapshot["version"].Long) _snapshot = next;
-            if (_ended.HasValue) return;
-            ApplyRoster();
-            if (_snapshot["started_at"].Exists && !_started.HasValue) _started.Set(Region);
-            if (isNewState || _changed.Value?.Left.SequenceEqual(Left) != true) _changed.SetLatest(new(StateJson, Left));
-            var (reason, epoch, waitingFor) = (EndReason(), _snapshot["epoch"].Long, _snapshot["waiting_for"].String);
-            if (reason != null || Status != MatchStatus.Running || epoch != _serverAssigned.Value?.Epoch) ForgetServer();
-            if (reason != null || waitingFor != _placing.Value) _placing.Clear();
-            if (reason != null && _sessionMatch.Value == this) _sessionMatch.Clear();
-            if (reason != null) _ended.Set(new(reason.Value, _snapshot["result"].Text));
-            else if (waitingFor != null && !_placing.HasValue) _placing.Set(waitingFor);
-            else if (_snapshot["join_token"].String is { } joinToken && !_serverAssigned.HasValue)
-                _serverAssigned.Set(new(_snapshot["server"].Text, joinToken, epoch));
+            if (IsPlaying)
+            {
+                RaiseEvents(isNewState);
+            }
         }
 
-        private void ApplyRoster()
+        private void RaiseEvents(bool isNewState)
         {
-            var (teams, startError) = (Teams.Select(team => team.Except(Left).ToArray()).ToArray(), _snapshot["start_error"].String);
-            // The epoch distinguishes two starts that failed for the same reason.
-            var key = string.Join("\n", teams.Select(team => string.Join("\t", team))
-                .Concat(new[] { Host, startError, startError == null ? null : _snapshot["epoch"].Text }));
-            if (key != _rosterKey) _rosterChanged.Set(new(teams, Host, startError));
-            _rosterKey = key;
+            UpdateRoster();
+            if (_snapshot.HasStarted && !_started.HasValue)
+            {
+                _started.Set(Region);
+            }
+
+            var lastChange = _changed.Value;
+            if (isNewState || lastChange == null || !lastChange.Left.SequenceEqual(Left))
+            {
+                _changed.SetLatest(new MatchChange(StateJson, Left));
+            }
+
+            var reason = EndReason();
+            if (reason == null)
+            {
+                UpdateServer();
+            }
+            else
+            {
+                Finish(reason.Value);
+            }
         }
 
-        private MatchEndReason? EndReason() => _snapshot["end_reason"].String switch
+        private void UpdateRoster()
         {
-            _ when _snapshot["removed"].IsTrue => MatchEndReason.Removed,
+            var teams = Teams.Select(team => team.Except(Left).ToArray()).ToArray();
+            var members = string.Join("\n", teams.Select(team => string.Join("\t", team)));
+            var key = $"{members}\n{Host}\n";
+            if (_snapshot.StartError != null)
+            {
+                // The epoch distinguishes two starts that failed for the same reason.
+                key += $"{_snapshot.StartError}\t{_snapshot.Epoch}";
+            }
+
+            if (key != _rosterKey)
+            {
+                _rosterKey = key;
+                _rosterChanged.Set(new Roster(teams, Host, _snapshot.StartError));
+            }
+        }
+
+        private void UpdateServer()
+        {
+            var epoch = _snapshot.Epoch;
+            if (Status != MatchStatus.Running || epoch != _serverAssigned.Value?.Epoch)
+            {
+                ForgetServer();
+            }
+
+            if (_snapshot.WaitingFor != _placing.Value)
+            {
+                _placing.Clear();
+            }
+
+            if (_snapshot.WaitingFor != null && !_placing.HasValue)
+            {
+                _placing.Set(_snapshot.WaitingFor);
+            }
+            else if (_snapshot.JoinToken != null && !_serverAssigned.HasValue)
+            {
+                var server = new GameServer(_snapshot.ServerJson, _snapshot.JoinToken, epoch);
+                _serverAssigned.Set(server);
+            }
+        }
+
+        private MatchEndReason? EndReason()
+        {
+            if (_snapshot.IsPlayerRemoved)
+            {
+                return MatchEndReason.Removed;
+            }
+
             // A player who left a lobby is in neither list.
-            _ when Left.Contains(_userId) || !Teams.Any(team => team.Contains(_userId)) => MatchEndReason.Left,
-            null => null,
-            "expired" => MatchEndReason.Expired,
-            "server_lost" => MatchEndReason.ServerLost,
-            _ => MatchEndReason.Finished,
-        };
+            var hasLeft = Left.Contains(_userId) || !Teams.Any(team => team.Contains(_userId));
+            return hasLeft ? MatchEndReason.Left : _snapshot.EndReason;
+        }
+
+        private void Finish(MatchEndReason reason)
+        {
+            ForgetServer();
+            _placing.Clear();
+            if (_sessionMatch.Value == this)
+            {
+                _sessionMatch.Clear();
+            }
+
+            _ended.Set(new MatchEnd(reason, _snapshot.ResultJson));
+        }
 
         private void ForgetServer()
         {
             _serverAssigned.Clear();
             _rejoin.Clear();
-            _reporting = null;
+            StopReporting();
+        }
+
+        private void HandleUnreachable(long epoch)
+        {
+            var server = _serverAssigned.Value;
+            if (server == null || server.Epoch != epoch)
+            {
+                return;
+            }
+
+            if (_reporting == null)
+            {
+                RepeatReport(epoch);
+            }
+
+            if (!_rejoin.IsSet)
+            {
+                _rejoin.Set(RejoinDelayMs, () => Rejoin(server));
+            }
+        }
+
+        private void Rejoin(GameServer server)
+        {
+            if (!_stopped.IsCancellationRequested)
+            {
+                _serverAssigned.Raise(server);
+            }
         }
 
         private async void RepeatReport(long epoch)
         {
-            var loop = _reporting = new object();
+            var loop = new object();
+            _reporting = loop;
+
             for (var count = 0; _reporting == loop && !_stopped.IsCancellationRequested; count++)
             {
                 using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopped);
                 deadline.CancelAfter(Platform.AttemptTimeoutMs);
-                var report = CallTo("POST", "unreachable", ("epoch", epoch), ("user_id", _userId));
+                var report = CallTo("POST", "unreachable", new UnreachableRequest(epoch, _userId));
                 await Time.SettleAsync(SendAsync(report, deadline.Token));
-                var delayMs = Time.BackoffMs(Math.Max(0, count - FrequentReports), ReportIntervalMs, MaxReportIntervalMs);
+
+                var lateReports = Math.Max(0, count - FrequentReports);
+                var delayMs = Time.BackoffMs(lateReports, ReportIntervalMs, MaxReportIntervalMs);
                 await Time.SleepAsync(delayMs, _stopped);
             }
         }
 
-        /// <summary>Runs this client's writes one at a time, so that they do not conflict with each other.</summary>
-        private Task Enqueue(Func<Task> write, CancellationToken cancellation) => _platform.ClientContext.RunAsync(() =>
-        {
-            if (_queuedWrites >= MaxQueuedWrites)
-                throw new GamemeshException("rate_limited", $"{MaxQueuedWrites} writes are already pending. Wait for them to finish.");
-            _queuedWrites++;
-            var result = RunAfterAsync(_lastWrite);
-            _lastWrite = result;
-            return result.OrCanceled(cancellation);
+        private void StopReporting() => _reporting = null;
 
-            async Task<bool> RunAfterAsync(Task previous)
-            {
-                await Task.WhenAny(previous);
-                try { await write(); }
-                finally { _queuedWrites--; }
-                return true;
-            }
-        });
+        private async Task<string?> SendEndAsync(
+            EndMatchRequest body,
+            CancellationToken cancellation)
+        {
+            await WriteAsync("POST", "end", body, cancellation).ConfigureAwait(false);
+            return _snapshot.ResultJson;
+        }
 
         private Task WriteAsync(
-            string method, string action, CancellationToken cancellation, params (string, object?)[] fields) =>
-            Enqueue(() => SendAsync(CallTo(method, action, fields), cancellation), cancellation);
-
-        private async Task RunUpdaterAsync(Func<string?, string?> updater, CancellationToken cancellation)
+            string method,
+            string action,
+            IJsonWritable body,
+            CancellationToken cancellation)
         {
-            for (var deadlineMs = Time.NowMs + RetryBudget.RetryTimeoutMs; ;)
+            var call = CallTo(method, action, body);
+            return _writes.RunAsync(() => SendAsync(call, cancellation), cancellation);
+        }
+
+        private async Task RunMoveAsync(Json move, CancellationToken cancellation)
+        {
+            var conflict = await SendMoveAsync(move, cancellation);
+            if (conflict != null)
+            {
+                // A conflict means only that this client's state was very old. The response has
+                // updated it.
+                conflict = await SendMoveAsync(move, cancellation);
+            }
+
+            if (conflict != null)
+            {
+                throw conflict;
+            }
+        }
+
+        private Task<GamemeshException?> SendMoveAsync(Json move, CancellationToken cancellation)
+        {
+            var body = new MoveRequest(move, _userId, _state.Version ?? 0, Guid.NewGuid());
+            return WriteOnceAsync(CallTo("POST", "moves", body), cancellation);
+        }
+
+        private async Task RunUpdaterAsync(
+            Func<string?, string?> updater,
+            CancellationToken cancellation)
+        {
+            var deadlineMs = Time.NowMs + RetryBudget.RetryTimeoutMs;
+            while (true)
             {
                 var known = _state;
-                var next = await _platform.GameContext.RunAsync(() => Task.FromResult(updater(known["state"].Text))).OrCanceled(cancellation);
-                if (next == null) return;
+                var next = await _platform.GameContext
+                    .RunAsync(() => Task.FromResult(updater(known.Text)))
+                    .OrCanceled(cancellation);
+                if (next == null)
+                {
+                    return;
+                }
+
                 var state = Check.Json(next, "state", MaxStateLength);
-                if (await WriteOnceAsync("PUT", "state", known, cancellation, ("state", state)) is not { } conflict) return;
-                if (Time.NowMs > deadlineMs) throw conflict;
+                var body = new UpdateStateRequest(state, known.Version ?? 0, Guid.NewGuid());
+                var conflict = await WriteOnceAsync(CallTo("PUT", "state", body), cancellation);
+                if (conflict == null)
+                {
+                    return;
+                }
+
+                if (Time.NowMs > deadlineMs)
+                {
+                    throw conflict;
+                }
             }
         }
 
         /// <summary>
-        /// Retries the write until its outcome is known. Returns the conflict if another write was applied first.
+        /// Retries the write until its outcome is known. Returns the conflict if another write was
+        /// applied first.
         /// </summary>
         private async Task<GamemeshException?> WriteOnceAsync(
-            string method, string action, Json known, CancellationToken cancellation, params (string, object?)[] fields)
+            Call call,
+            CancellationToken cancellation)
         {
-            var call = CallTo(method, action,
-                fields.Append(("state_version", known["state_version"].Long)).Append(("update_id", Guid.NewGuid().ToString())).ToArray());
-            try { await SendAsync(call, cancellation); }
+            try
+            {
+                await SendAsync(call, cancellation);
+                return null;
+            }
             catch (GamemeshException error)
             {
                 var isConflict = error.Code is "version_conflict" or "version_too_old";
-                if (isConflict) Apply(_snapshot, error.Problem);
-                // After a retry, only these errors guarantee that no earlier copy was applied.
-                if (error.IsTemporary || (call.SentTo.Count > 1 && error.Code is not ("version_conflict" or "match_ended" or "forbidden")))
-                    throw new GamemeshException("outcome_unknown", $"The write may have been applied. {error.Message}", error);
-                if (isConflict) return error;
+                if (isConflict)
+                {
+                    Apply(_snapshot, error.Problem.State);
+                }
+
+                if (MayHaveBeenApplied(call, error))
+                {
+                    throw new GamemeshException(
+                        "outcome_unknown",
+                        $"The write may have been applied. {error.Message}",
+                        error);
+                }
+
+                if (isConflict)
+                {
+                    return error;
+                }
+
                 throw;
             }
-            return null;
         }
 
-        private Call CallTo(string method, string action, params (string, object?)[] fields) =>
-            new(method, $"/game/matches/{Id}/{action}", Json.Write(fields));
+        private static bool MayHaveBeenApplied(Call call, GamemeshException error)
+        {
+            // After a retry, only these errors guarantee that no earlier copy was applied.
+            var isConclusive = error.Code is "version_conflict" or "match_ended" or "forbidden";
+            var wasRetried = call.SentTo.Count > 1;
+            return error.IsTemporary || (wasRetried && !isConclusive);
+        }
 
-        private async Task SendAsync(Call call, CancellationToken cancellation) =>
-            Apply(await _api.SendAsync(call, cancellation));
+        private Call CallTo(string method, string action, IJsonWritable body) =>
+            new Call(method, $"/game/matches/{Id}/{action}", body);
+
+        private async Task SendAsync(Call call, CancellationToken cancellation)
+        {
+            var response = await _api.SendAsync(call, cancellation);
+            Apply(new MatchSnapshot(response));
+        }
     }
 }

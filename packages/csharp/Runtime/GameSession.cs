@@ -8,10 +8,16 @@ using Gamemesh.Internal;
 
 namespace Gamemesh
 {
-    /// <summary>A player's live session. It reconnects automatically, including when it moves to another region.</summary>
+    /// <summary>
+    /// A player's live session. It reconnects automatically, including when it moves to another
+    /// region.
+    /// </summary>
     public sealed class GameSession : IDisposable
     {
-        /// <summary>If the session moves this soon after a reconnect, the disconnect counts as part of the move.</summary>
+        /// <summary>
+        /// If the session moves this soon after a reconnect, the disconnect counts as part of the
+        /// move.
+        /// </summary>
         private const int MoveWindowMs = 30_000;
 
         private readonly SynchronizationContext _context;
@@ -29,66 +35,108 @@ namespace Gamemesh
         private readonly Event<GamemeshException> _scoreRejected;
         private readonly Event<SessionEndReason> _ended;
         private long _version;
-        private bool _isLive, _isOver;
+        private bool _isLive;
+        private bool _isOver;
         private double? _disconnectedAtMs;
         private double _reconnectedAtMs;
 
-        internal GameSession(Servers servers, Json state)
+        internal GameSession(Servers servers, SessionSnapshot session)
         {
-            var events = _events = new Dispatcher(servers.Platform.GameContext);
-            (Id, UserId, Region) =
-                (state["session_id"].String ?? "", state["user_id"].String ?? "", state["region"].String ?? "");
-            (_context, _watchlist) = (servers.Platform.ClientContext, new(events));
-            (_stateChanged, _moved, _scoreRejected, _ended) = (new(events), new(events), new(events), new(events));
+            Id = session.Id;
+            UserId = session.UserId;
+            Region = session.Region ?? "";
+
+            _events = new Dispatcher(servers.Platform.GameContext);
+            _stateChanged = new Event<ConnectionState>(_events);
+            _moved = new Event<SessionMove>(_events);
+            _scoreRejected = new Event<GamemeshException>(_events);
+            _ended = new Event<SessionEndReason>(_events);
+
+            _context = servers.Platform.ClientContext;
+            _watchlist = new Watchlist(_events);
             _api = new Api(servers, new RetryBudget(), () => servers.Ranked(Region));
-            _tickets = new Tickets(_api, UserId, events, _stop.Token);
+            _tickets = new Tickets(_api, UserId, _events, _stop.Token);
             _connection = new Connection(this, _scores, _api);
             _outbox = new Outbox(_connection);
         }
 
-        /// <summary>The connection was lost or restored. A new handler first receives the current state.</summary>
+        /// <summary>
+        /// The connection was lost or restored. A new handler first receives the current state.
+        /// </summary>
         public event Action<ConnectionState> StateChanged
         {
             add => _stateChanged.Add(value);
             remove => _stateChanged.Remove(value);
         }
+
         /// <summary>The session moved to another region.</summary>
-        public event Action<SessionMove> Moved { add => _moved.Add(value); remove => _moved.Remove(value); }
-        /// <summary>A watched player's score arrived or changed. Subscribe before you call a watch method.</summary>
+        public event Action<SessionMove> Moved
+        {
+            add => _moved.Add(value);
+            remove => _moved.Remove(value);
+        }
+
+        /// <summary>
+        /// A watched player's score arrived or changed. Subscribe before you call a watch method.
+        /// </summary>
         public event Action<PlayerScore> PlayerChanged
         {
             add => _watchlist.Changed.Add(value);
             remove => _watchlist.Changed.Remove(value);
         }
-        /// <summary>The score of the player with this user ID was deleted, or the player left the watched top 100.</summary>
+
+        /// <summary>
+        /// The score of the player with this user ID was deleted, or the player left the watched
+        /// top 100.
+        /// </summary>
         public event Action<string> PlayerRemoved
         {
             add => _watchlist.Removed.Add(value);
             remove => _watchlist.Removed.Remove(value);
         }
+
         /// <summary>
-        /// The server rejected a score, for example because only game servers can write scores. It is not resent.
+        /// The server rejected a score, for example because only game servers can write scores. It
+        /// is not resent.
         /// </summary>
         public event Action<GamemeshException> ScoreRejected
         {
             add => _scoreRejected.Add(value);
             remove => _scoreRejected.Remove(value);
         }
+
         /// <summary>
-        /// The player is in a match, possibly from before a restart. A new handler first receives <see cref="Match"/>.
+        /// The player is in a match, possibly from before a restart. A new handler first receives
+        /// <see cref="Match"/>.
         /// </summary>
-        public event Action<GameMatch> MatchJoined { add => _tickets.Joined.Add(value); remove => _tickets.Joined.Remove(value); }
-        /// <summary>The client has stopped and will not reconnect. <see cref="Dispose"/> does not raise this event.</summary>
-        public event Action<SessionEndReason> Ended { add => _ended.Add(value); remove => _ended.Remove(value); }
+        public event Action<GameMatch> MatchJoined
+        {
+            add => _tickets.Joined.Add(value);
+            remove => _tickets.Joined.Remove(value);
+        }
+
+        /// <summary>
+        /// The client has stopped and will not reconnect. <see cref="Dispose"/> does not raise this
+        /// event.
+        /// </summary>
+        public event Action<SessionEndReason> Ended
+        {
+            add => _ended.Add(value);
+            remove => _ended.Remove(value);
+        }
 
         /// <summary>The session's ID.</summary>
         public string Id { get; }
+
         /// <summary>The player's user ID.</summary>
         public string UserId { get; }
+
         /// <summary>The region that currently hosts the session.</summary>
         public string Region { get; private set; }
+
         /// <summary>
-        /// The match that the player is in. After a restart, it is null until <see cref="MatchJoined"/> is raised.
+        /// The match that the player is in. After a restart, it is null until
+        /// <see cref="MatchJoined"/> is raised.
         /// </summary>
         public GameMatch? Match => _tickets.Joined.Value;
 
@@ -96,44 +144,72 @@ namespace Gamemesh
         private bool IsStopped => _stop.IsCancellationRequested;
 
         /// <summary>
-        /// Joins a queue and completes when the match starts. If the player is already waiting or playing in this queue, that
-        /// ticket is resumed. Canceling waits until a server has canceled the ticket, and returns the match if it has started.
+        /// Joins a queue and completes when the match starts. If the player is already waiting or
+        /// playing in this queue, that ticket is resumed. Canceling waits until a server has
+        /// canceled the ticket, and returns the match if it has started.
         /// </summary>
-        /// <exception cref="GamemeshException">The ticket timed out or was rejected, or the player has a cooldown.</exception>
+        /// <exception cref="GamemeshException">
+        /// The ticket timed out or was rejected, or the player has a cooldown.
+        /// </exception>
         public Task<GameMatch> PlayAsync(
-            string queue, PlayOptions? options = null, CancellationToken cancellationToken = default) =>
-            RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), null, options, cancellationToken);
-
-        /// <summary>
-        /// Creates a private match that friends can join with its code, or returns the one that the player is in.
-        /// </summary>
-        public Task<GameMatch> CreateLobbyAsync(
-            string queue, LobbyOptions? options = null, CancellationToken cancellationToken = default) =>
-            RequestMatchAsync(queue ?? throw new ArgumentNullException(nameof(queue)), "new", options, cancellationToken);
-
-        /// <summary>Joins the private match that has this code. Case and hyphens are ignored.</summary>
-        /// <exception cref="GamemeshException">The lobby does not exist, is full or is closed.</exception>
-        public Task<GameMatch> JoinLobbyAsync(
-            string code, LobbyOptions? options = null, CancellationToken cancellationToken = default)
+            string queue,
+            PlayOptions? options = null,
+            CancellationToken cancellationToken = default)
         {
-            Check.That(code is not (null or "new"), nameof(code), "be a lobby code");
-            return RequestMatchAsync(null, code, options, cancellationToken);
+            Check.NotNull(queue, nameof(queue));
+            return RequestMatchAsync(queue, lobby: null, options, cancellationToken);
         }
 
-        /// <summary>Selects up to 100 players for <see cref="PlayerChanged"/>, replacing the previous selection.</summary>
-        public void Watch(IEnumerable<string> userIds) =>
-            Select(Selection.Of(userIds?.ToArray() ?? throw new ArgumentNullException(nameof(userIds))));
+        /// <summary>
+        /// Creates a private match that friends can join with its code, or returns the one that the
+        /// player is in.
+        /// </summary>
+        public Task<GameMatch> CreateLobbyAsync(
+            string queue,
+            LobbyOptions? options = null,
+            CancellationToken cancellationToken = default)
+        {
+            Check.NotNull(queue, nameof(queue));
+            return RequestMatchAsync(queue, TicketSpec.NewLobby, options, cancellationToken);
+        }
+
+        /// <summary>
+        /// Joins the private match that has this code. Case and hyphens are ignored.
+        /// </summary>
+        /// <exception cref="GamemeshException">
+        /// The lobby does not exist, is full or is closed.
+        /// </exception>
+        public Task<GameMatch> JoinLobbyAsync(
+            string code,
+            LobbyOptions? options = null,
+            CancellationToken cancellationToken = default)
+        {
+            Check.That(code is not (null or TicketSpec.NewLobby), nameof(code), "be a lobby code");
+            return RequestMatchAsync(queue: null, code, options, cancellationToken);
+        }
+
+        /// <summary>
+        /// Selects up to 100 players for <see cref="PlayerChanged"/>, replacing the previous
+        /// selection.
+        /// </summary>
+        public void Watch(IEnumerable<string> userIds)
+        {
+            Check.NotNull(userIds, nameof(userIds));
+            Select(Selection.Of(userIds.ToArray()));
+        }
 
         /// <summary>Selects the 100 best players for <see cref="PlayerChanged"/>.</summary>
         public void WatchTop() => Select(Selection.Top);
 
         /// <summary>
-        /// Sets the player's score and, optionally, a JSON object that every player can read. You can call this method on
-        /// every frame, even while the client is reconnecting, because only the latest score is sent.
+        /// Sets the player's score and, optionally, a JSON object that every player can read. You
+        /// can call this method on every frame, even while the client is reconnecting, because only
+        /// the latest score is sent.
         /// </summary>
         public void SetScore(long score, string? metadataJson = null)
         {
-            var metadata = metadataJson == null ? null : Check.Metadata(metadataJson, nameof(metadataJson));
+            var metadata =
+                metadataJson == null ? null : Check.Metadata(metadataJson, nameof(metadataJson));
             _context.Post(() =>
             {
                 _scores.Set(score, metadata);
@@ -141,27 +217,42 @@ namespace Gamemesh
             });
         }
 
-        /// <summary>Waits until the latest score is saved. Returns false if the client stops first.</summary>
+        /// <summary>
+        /// Waits until the latest score is saved. Returns false if the client stops first.
+        /// </summary>
         /// <exception cref="GamemeshException">The server rejected the score.</exception>
         public Task<bool> WaitForSaveAsync(CancellationToken cancellationToken = default) =>
             _context.RunAsync(() => SavedAsync(cancellationToken));
 
         /// <summary>
-        /// Waits for the latest score to be saved, cancels a pending request for a match, and ends the session. The player
-        /// stays in their match. You can also call this method after <see cref="Dispose"/>.
+        /// Waits for the latest score to be saved, cancels a pending request for a match, and ends
+        /// the session. The player stays in their match. You can also call this method after
+        /// <see cref="Dispose"/>.
         /// </summary>
-        /// <exception cref="GamemeshException">No server confirmed the exit, so the session may still be active.</exception>
-        public Task ExitAsync(CancellationToken cancellationToken = default) => _context.RunAsync(async () =>
+        /// <exception cref="GamemeshException">
+        /// No server confirmed the exit, so the session may still be active.
+        /// </exception>
+        public Task ExitAsync(CancellationToken cancellationToken = default)
         {
-            var pending = Task.WhenAll(SavedAsync(cancellationToken), _tickets.CancelAsync());
-            await Time.WaitAsync(pending, RetryBudget.RetryTimeoutMs, cancellationToken);
-            if (_isOver) return true;
-            var response = await _api.SendAsync(new("POST", "/game/exit", Json.Write(("session_id", Id))), cancellationToken);
-            EndWithStatus(response);
-            return true;
-        });
+            return _context.RunAsync(async () =>
+            {
+                var pending = Task.WhenAll(SavedAsync(cancellationToken), _tickets.CancelAsync());
+                await Time.WaitAsync(pending, RetryBudget.RetryTimeoutMs, cancellationToken);
+                if (!_isOver)
+                {
+                    var call = new Call("POST", "/game/exit", new ExitRequest(Id));
+                    var response = await _api.SendAsync(call, cancellationToken);
+                    EndWithStatus(new SessionSnapshot(response));
+                }
 
-        /// <summary>Closes the connection and stops all events. The player can resume the session and its ticket later.</summary>
+                return true;
+            });
+        }
+
+        /// <summary>
+        /// Closes the connection and stops all events. The player can resume the session and its
+        /// ticket later.
+        /// </summary>
         public void Dispose()
         {
             _events.Mute();
@@ -172,119 +263,220 @@ namespace Gamemesh
         {
             SendWatch();
             SendScore();
-            if (_isLive) return;
-            (_isLive, _reconnectedAtMs) = (true, Time.NowMs);
+            if (_isLive)
+            {
+                return;
+            }
+
+            _isLive = true;
+            _reconnectedAtMs = Time.NowMs;
             _stateChanged.Set(ConnectionState.Live);
         }
 
         internal void HandleDrop(double atMs)
         {
-            (_isLive, _disconnectedAtMs) = (false, atMs);
+            _isLive = false;
+            _disconnectedAtMs = atMs;
             _stateChanged.Set(ConnectionState.Reconnecting);
         }
 
-        internal void HandleFinalClose(int code) => End(code switch
+        internal void HandleFinalClose(int code)
         {
-            1000 => SessionEndReason.Exited,
-            4404 => SessionEndReason.NotFound,
-            4409 => SessionEndReason.Replaced,
-            _ => SessionEndReason.Rejected,
-        });
-
-        internal void HandleMessage(Json message)
-        {
-            switch (message["type"].String)
+            var reason = code switch
             {
-                case "session": ApplyState(message); break;
-                case "ticket": _tickets.Apply(message); break;
-                case "players": _watchlist.ApplyPlayers(message); break;
-                case "top": _watchlist.ApplyTop(message); break;
-                case "saved": SettleScore(message, null); break;
-                case "error": SettleScore(message, new(message["code"].String ?? "", message["detail"].String ?? "")); break;
-                case "busy": _api.Budget.MarkBusy(); _connection.ScoreHandled(); break;
+                CloseCodes.Normal => SessionEndReason.Exited,
+                CloseCodes.NotFound => SessionEndReason.NotFound,
+                CloseCodes.Replaced => SessionEndReason.Replaced,
+                _ => SessionEndReason.Rejected,
+            };
+            End(reason);
+        }
+
+        internal void HandleMessage(ServerMessage message)
+        {
+            switch (message)
+            {
+                case SessionMessage update:
+                    Apply(update.Session);
+                    break;
+                case TicketMessage update:
+                    _tickets.Apply(update.Ticket);
+                    break;
+                case PlayersMessage players:
+                    _watchlist.ApplyPlayers(players);
+                    break;
+                case TopMessage top:
+                    _watchlist.ApplyTop(top);
+                    break;
+                case SavedMessage saved:
+                    SettleScore(saved.Receipt, null);
+                    break;
+                case ErrorMessage error:
+                    SettleScore(error.Receipt, new GamemeshException(error.Code, error.Detail));
+                    break;
+                case BusyMessage:
+                    _api.Budget.MarkBusy();
+                    _connection.ScoreHandled();
+                    break;
             }
         }
 
-        /// <summary>Runs after several failed handshakes, whose cause a transport does not report.</summary>
+        /// <summary>
+        /// Runs after several failed handshakes, whose cause a transport does not report.
+        /// </summary>
         internal async void CheckSessionExists()
         {
-            // The check cannot wait for the budget, because the connection attempts would always spend it first.
+            // The check cannot wait for the budget, because the connection attempts would always
+            // spend it first.
             _api.Budget.Add(-1);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             deadline.CancelAfter(Platform.AttemptTimeoutMs);
-            try { await _api.SendAsync(new("GET", $"/game/sessions/{Id}"), deadline.Token); }
-            catch (GamemeshException error) when (error.Code == "session_not_found") { End(SessionEndReason.NotFound); }
-            catch (Exception error) when (error is GamemeshException or OperationCanceledException) { /* Keep trying. */ }
+            try
+            {
+                await _api.SendAsync(new Call("GET", $"/game/sessions/{Id}"), deadline.Token);
+            }
+            catch (GamemeshException error) when (error.Code == "session_not_found")
+            {
+                End(SessionEndReason.NotFound);
+            }
+            catch (Exception error) when (error is GamemeshException or OperationCanceledException)
+            {
+                // Keep trying.
+            }
         }
 
         private Task<GameMatch> RequestMatchAsync(
-            string? queue, string? lobby, TicketOptions? options, CancellationToken cancellation)
+            string? queue,
+            string? lobby,
+            TicketOptions? options,
+            CancellationToken cancellation)
         {
-            var request = TicketRequest.Of(queue, lobby, options);
-            return _context.RunAsync(() => _tickets.PlayAsync(request, cancellation));
+            var spec = new TicketSpec(queue, lobby, options);
+            return _context.RunAsync(() => _tickets.PlayAsync(spec, cancellation));
         }
 
-        private void Select(Selection selection) => _context.Post(() =>
+        private void Select(Selection selection)
         {
-            if (selection == _watchlist.Selection) return;
-            _watchlist.Selection = selection;
-            SendWatch();
-        });
+            _context.Post(() =>
+            {
+                if (selection != _watchlist.Selection)
+                {
+                    _watchlist.Selection = selection;
+                    SendWatch();
+                }
+            });
+        }
 
         private async Task<bool> SavedAsync(CancellationToken cancellation)
         {
             var count = _scores.Count;
             while (_scores.SavedCount < count && !IsStopped)
             {
-                if (_scores.Rejection.Count >= count) throw _scores.Rejection.Error!;
+                if (_scores.RejectedCount >= count)
+                {
+                    throw _scores.Rejection!;
+                }
+
                 cancellation.ThrowIfCancellationRequested();
                 await _scoreSettled.WaitAsync(cancellation);
             }
+
             return _scores.SavedCount >= count;
         }
 
-        private void SettleScore(Json response, GamemeshException? error)
+        private void SettleScore(ScoreReceipt receipt, GamemeshException? error)
         {
             _connection.ScoreHandled();
-            if (_scores.Settle(response, error)) SendScore();
-            if (error != null) _scoreRejected.Raise(error);
+            var mustResend = _scores.Settle(receipt, error);
+            if (mustResend)
+            {
+                SendScore();
+            }
+
+            if (error != null)
+            {
+                _scoreRejected.Raise(error);
+            }
+
             _scoreSettled.Notify();
         }
 
-        private void ApplyState(Json state)
+        private void Apply(SessionSnapshot session)
         {
             // After a reconnect, the new server may send an older version of the session.
-            if (state["version"].Long <= _version) return;
-            var from = Region;
-            (_version, Region) = (state["version"].Long, state["region"].String ?? from);
-            if (state["status"].String != "active") { EndWithStatus(state); return; }
-            _api.Servers.Discover(state["url"].String, Region);
-            if (Region == from) return;
-            var pauseMs = Time.NowMs - _reconnectedAtMs < MoveWindowMs ? _reconnectedAtMs - _disconnectedAtMs : null;
-            _moved.Raise(new(from, Region, TimeSpan.FromMilliseconds(pauseMs ?? 0)));
-            _connection.MoveToRegion();
+            if (session.Version <= _version)
+            {
+                return;
+            }
+
+            var previousRegion = Region;
+            _version = session.Version;
+            Region = session.Region ?? previousRegion;
+            if (!session.IsActive)
+            {
+                EndWithStatus(session);
+                return;
+            }
+
+            _api.Servers.Discover(session.Url, Region);
+            if (Region != previousRegion)
+            {
+                _moved.Raise(new SessionMove(previousRegion, Region, RecentPause()));
+                _connection.MoveToRegion();
+            }
+        }
+
+        private TimeSpan RecentPause()
+        {
+            if (_disconnectedAtMs == null || Time.NowMs - _reconnectedAtMs >= MoveWindowMs)
+            {
+                return TimeSpan.Zero;
+            }
+
+            return TimeSpan.FromMilliseconds(_reconnectedAtMs - _disconnectedAtMs.Value);
         }
 
         private void SendScore()
         {
-            if (_scores.IsUnsaved && !IsStopped) _outbox.Add("score", () => _scores.Message(isLast: IsStopped));
+            if (_scores.IsUnsaved && !IsStopped)
+            {
+                _outbox.Add("score", BuildScoreMessage);
+            }
+        }
+
+        private string? BuildScoreMessage()
+        {
+            if (!_scores.IsUnsaved)
+            {
+                return null;
+            }
+
+            var message = _scores.BeginSend(isLast: IsStopped);
+            return JsonWriter.Serialize(message);
         }
 
         private void SendWatch()
         {
-            if (_watchlist.Selection is { } selection && !IsStopped)
+            var selection = _watchlist.Selection;
+            if (selection != null && !IsStopped)
+            {
                 _outbox.Add("watch", () => selection.Message, selection.Players);
+            }
         }
 
-        private void EndWithStatus(Json state)
+        private void EndWithStatus(SessionSnapshot session)
         {
             _isOver = true;
-            End(state["status"].String == "expired" ? SessionEndReason.Expired : SessionEndReason.Exited);
+            End(session.IsExpired ? SessionEndReason.Expired : SessionEndReason.Exited);
         }
 
         private void End(SessionEndReason reason)
         {
-            if (!IsStopped) _ended.Set(reason);
+            if (!IsStopped)
+            {
+                _ended.Set(reason);
+            }
+
             Stop();
         }
 

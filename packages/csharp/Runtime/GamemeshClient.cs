@@ -9,36 +9,49 @@ using Gamemesh.Internal;
 namespace Gamemesh
 {
     /// <summary>
-    /// A client for a Gamemesh cluster. You can use it, its sessions and its matches from any thread. Their events run on
-    /// the synchronization context that called <see cref="ConnectAsync"/>, such as Unity's main thread. Without a context,
-    /// they run on the thread pool, in order and one at a time.
+    /// A client for a Gamemesh cluster. You can use it, its sessions and its matches from any
+    /// thread. Their events run on the synchronization context that called
+    /// <see cref="ConnectAsync"/>, such as Unity's main thread. Without a context, they run on the
+    /// thread pool, in order and one at a time.
     /// </summary>
     public sealed class GamemeshClient
     {
         private const int MaxUrls = 32;
+
         private readonly Servers _servers;
 
-        private GamemeshClient(Servers servers) => _servers = servers;
+        private GamemeshClient(Servers servers)
+        {
+            _servers = servers;
+        }
 
         /// <summary>The available regions, nearest first.</summary>
         public IReadOnlyList<Region> Regions => _servers.Regions;
 
         /// <summary>
-        /// Connects to a cluster and finds the nearest region. Pass addresses at several sites, so that players can connect
-        /// while a site is down. One reachable address is enough.
+        /// Connects to a cluster and finds the nearest region. Pass addresses at several sites, so
+        /// that players can connect while a site is down. One reachable address is enough.
         /// </summary>
         /// <exception cref="GamemeshException">No server responded within 30 seconds.</exception>
         public static Task<GamemeshClient> ConnectAsync(
-            IEnumerable<string> urls, ClientOptions? options = null, CancellationToken cancellationToken = default)
+            IEnumerable<string> urls,
+            ClientOptions? options = null,
+            CancellationToken cancellationToken = default)
         {
-            var addresses = (urls ?? throw new ArgumentNullException(nameof(urls))).Select(Check.NormalizeUrl).ToArray();
-            Check.That(addresses.Length is > 0 and <= MaxUrls && !addresses.Contains(null), nameof(urls),
+            Check.NotNull(urls, nameof(urls));
+            var addresses = urls.Select(Check.NormalizeUrl).ToArray();
+            Check.That(
+                addresses.Length > 0 && addresses.Length <= MaxUrls && !addresses.Contains(null),
+                nameof(urls),
                 $"have 1 to {MaxUrls} HTTP or HTTPS URLs without credentials, query or fragment");
-            var platform = new Platform(options?.Transport ?? new DefaultTransport(), options?.TokenProvider);
+
+            var transport = options?.Transport ?? new DefaultTransport();
+            var platform = new Platform(transport, options?.TokenProvider);
             var servers = new Servers(platform, addresses!);
             return platform.ClientContext.RunAsync(async () =>
             {
-                // Measuring needs no token, but a broken token provider should fail here instead of in StartAsync.
+                // Measuring needs no token, but a broken token provider should fail here instead of
+                // in StartAsync.
                 await new RetryBudget().RetryAsync(platform.GetTokenAsync, cancellationToken);
                 await new RetryBudget().RetryAsync(servers.MeasureAsync, cancellationToken);
                 return new GamemeshClient(servers);
@@ -46,23 +59,37 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// Starts a session in the preferred or the nearest region, and opens its live connection. Retries create at most one
-        /// session. If the player already has an active session, the server's <c>ACTIVE_SESSION_POLICY</c> determines the result.
+        /// Starts a session in the preferred or the nearest region, and opens its live connection.
+        /// Retries create at most one session. If the player already has an active session, the
+        /// server's <c>ACTIVE_SESSION_POLICY</c> determines the result.
         /// </summary>
         /// <exception cref="GamemeshException">
         /// The server rejected the request, or no server responded within 30 seconds.
         /// </exception>
-        public Task<GameSession> StartAsync(string userId, string? region = null, CancellationToken cancellationToken = default)
+        public Task<GameSession> StartAsync(
+            string userId,
+            string? region = null,
+            CancellationToken cancellationToken = default)
         {
             Check.UserId(userId, nameof(userId));
-            Check.That(region == null || Check.IsRegion(region), nameof(region), "have 1 to 32 characters: a-z, 0-9 or -");
+            Check.That(
+                region == null || Check.IsRegion(region),
+                nameof(region),
+                "have 1 to 32 characters: a-z, 0-9 or -");
             return _servers.Platform.ClientContext.RunAsync(async () =>
             {
                 await Time.SettleAsync(_servers.RefreshAsync(), cancellationToken);
-                var api = new Api(_servers, new RetryBudget(), () => _servers.Ranked(region, isStart: true));
-                var body = Json.Write(("user_id", userId), ("region", region), ("latencies_ms", _servers.Latencies));
-                var call = new Call("POST", "/game/start", body, IdempotencyKey: Guid.NewGuid().ToString());
-                return new GameSession(_servers, await api.SendAsync(call, cancellationToken));
+
+                var budget = new RetryBudget();
+                var api = new Api(_servers, budget, () => _servers.Ranked(region, isStart: true));
+                var body = new StartSessionRequest(userId, region, _servers.LatenciesMs);
+                var call = new Call("POST", "/game/start", body)
+                {
+                    IdempotencyKey = Guid.NewGuid().ToString(),
+                };
+
+                var response = await api.SendAsync(call, cancellationToken);
+                return new GameSession(_servers, new SessionSnapshot(response));
             });
         }
     }

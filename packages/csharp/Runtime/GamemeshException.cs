@@ -4,39 +4,70 @@ using Gamemesh.Internal;
 
 namespace Gamemesh
 {
-    /// <summary>Thrown when the server rejects a request, or when no server responds in time.</summary>
+    /// <summary>
+    /// Thrown when the server rejects a request, or when no server responds in time.
+    /// </summary>
     public sealed class GamemeshException : Exception
     {
         /// <summary>Creates an exception that has no HTTP status.</summary>
-        public GamemeshException(string code, string message, Exception? inner = null) : base(message, inner) => Code = code;
+        public GamemeshException(string code, string message, Exception? inner = null)
+            : base(message, inner)
+        {
+            Code = code;
+        }
 
-        internal GamemeshException(string url, TransportResponse response, Json problem)
-            : this(problem["code"].String ?? "unexpected_response",
-                problem["detail"].String ?? $"{url} is not a Gamemesh server.") =>
-            (Status, RetryAfter, Problem) = (response.Status, response.RetryAfter ?? TimeSpan.Zero, problem);
+        internal GamemeshException(string url, TransportResponse response, Problem problem)
+            : base(problem.Detail ?? $"{url} is not a Gamemesh server.")
+        {
+            Code = problem.Code ?? "unexpected_response";
+            Status = response.Status;
+            RetryAfter = response.RetryAfter ?? TimeSpan.Zero;
+            Problem = problem;
+        }
 
         /// <summary>
-        /// A stable code that you can branch on. It is a server error code, such as <c>illegal_move</c>, or one of
-        /// <c>unreachable</c>, <c>unexpected_response</c>, <c>invalid_argument</c>, <c>ticket_timed_out</c>,
-        /// <c>ticket_canceled</c>, <c>ticket_rejected</c>, <c>session_ended</c> and <c>outcome_unknown</c>.
+        /// A stable code that you can branch on. It is a server error code, such as
+        /// <c>illegal_move</c>, or one of <c>unreachable</c>, <c>unexpected_response</c>,
+        /// <c>invalid_argument</c>, <c>ticket_timed_out</c>, <c>ticket_canceled</c>,
+        /// <c>ticket_rejected</c>, <c>session_ended</c> and <c>outcome_unknown</c>.
         /// </summary>
         public string Code { get; }
+
         /// <summary>The HTTP status, if the error came from a server.</summary>
         public int? Status { get; }
+
         /// <summary>How long to wait before trying again. Zero if the server did not say.</summary>
         public TimeSpan RetryAfter { get; }
-        /// <summary>The ID of the failed request, which you can search for in the server's logs.</summary>
-        public string? RequestId => Problem["request_id"].String;
+
+        /// <summary>
+        /// The ID of the failed request, which you can search for in the server's logs.
+        /// </summary>
+        public string? RequestId => Problem.RequestId;
+
         /// <summary>The server's problem document. Some codes add fields to it.</summary>
         public string? ProblemJson => Problem.Text;
 
-        internal Json Problem { get; } = Json.Null;
-        // A cooldown can last minutes, so the game should show it instead of waiting. Failed rules would fail again.
-        internal bool IsTemporary =>
-            Code is not ("invalid_argument" or "cooldown" or "rules_failed") && Status is null or >= 500 or 408 or 429;
+        internal Problem Problem { get; } = Problem.None;
 
-        /// <summary>Prefers a transient error, so that one wrong address does not stop the retries for the others.</summary>
-        internal GamemeshException PreferTemporary(GamemeshException? previous) =>
-            previous?.IsTemporary == true && !(Status != null && IsTemporary) ? previous : this;
+        // A cooldown can last minutes, so the game should show it instead of waiting. Failed rules
+        // would fail again.
+        internal bool IsTemporary =>
+            Code is not ("invalid_argument" or "cooldown" or "rules_failed")
+            && Status is null or >= 500 or 408 or 429;
+
+        /// <summary>
+        /// Prefers a transient error, so that one wrong address does not stop the retries for the
+        /// others.
+        /// </summary>
+        internal GamemeshException PreferTemporary(GamemeshException? previous)
+        {
+            if (previous == null || !previous.IsTemporary)
+            {
+                return this;
+            }
+
+            var isFromServer = Status != null;
+            return IsTemporary && isFromServer ? this : previous;
+        }
     }
 }

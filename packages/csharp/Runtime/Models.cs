@@ -4,28 +4,46 @@ using System.Collections.Generic;
 
 namespace Gamemesh
 {
-    /// <summary>A region that accepts sessions. <c>Latency</c> is the round-trip time, once it has been measured.</summary>
+    /// <summary>
+    /// A region that accepts sessions. <c>Latency</c> is the round-trip time, once it has been
+    /// measured.
+    /// </summary>
     public sealed record Region(string Name, string? Url, TimeSpan? Latency);
 
     /// <summary>A watched player's score and metadata.</summary>
     public sealed record PlayerScore(string UserId, long Score, string? MetadataJson);
 
-    /// <summary>A session's move between regions. <c>Pause</c> is how long this client was disconnected during it.</summary>
+    /// <summary>
+    /// A session's move between regions. <c>Pause</c> is how long this client was disconnected
+    /// during it.
+    /// </summary>
     public sealed record SessionMove(string From, string To, TimeSpan Pause);
 
-    /// <summary>A match's state or, with rules, this player's view of it. <c>Left</c> lists who left after the start.</summary>
+    /// <summary>
+    /// A match's state or, with rules, this player's view of it. <c>Left</c> lists who left after
+    /// the start.
+    /// </summary>
     public sealed record MatchChange(string? StateJson, IReadOnlyList<string> Left);
 
     /// <summary>
-    /// The user IDs of a match's current members, by team. If a lobby's start failed, <c>StartError</c> is
-    /// <c>no_capacity</c>, <c>rejected</c>, <c>allocation_failed</c> or <c>member_left</c>, and the host can start again.
+    /// The user IDs of a match's current members, by team. If a lobby's start failed,
+    /// <c>StartError</c> is <c>no_capacity</c>, <c>rejected</c>, <c>allocation_failed</c> or
+    /// <c>member_left</c>, and the host can start again.
     /// </summary>
-    public sealed record Roster(IReadOnlyList<IReadOnlyList<string>> Teams, string? Host, string? StartError);
+    public sealed record Roster(
+        IReadOnlyList<IReadOnlyList<string>> Teams,
+        string? Host,
+        string? StartError);
 
-    /// <summary>A game server. <c>ServerJson</c> comes from your allocator, and each failover raises <c>Epoch</c>.</summary>
+    /// <summary>
+    /// A game server. <c>ServerJson</c> comes from your allocator, and each failover raises
+    /// <c>Epoch</c>.
+    /// </summary>
     public sealed record GameServer(string? ServerJson, string JoinToken, long Epoch);
 
-    /// <summary>How a match ended for this player. Only a finished match can have a result.</summary>
+    /// <summary>
+    /// How a match ended for this player. Only a finished match can have a result.
+    /// </summary>
     public sealed record MatchEnd(MatchEndReason Reason, string? ResultJson);
 
     /// <summary>Whether a session is connected to a server.</summary>
@@ -33,22 +51,35 @@ namespace Gamemesh
     {
         /// <summary>The client is connected.</summary>
         Live,
-        /// <summary>The client is searching for a server. The game can keep running and setting scores.</summary>
+
+        /// <summary>
+        /// The client is searching for a server. The game can keep running and setting scores.
+        /// </summary>
         Reconnecting,
     }
 
     /// <summary>Why a session's client has stopped.</summary>
     public enum SessionEndReason
     {
-        /// <summary>The game or an operator ended the session, or the player started a session elsewhere.</summary>
+        /// <summary>
+        /// The game or an operator ended the session, or the player started a session elsewhere.
+        /// </summary>
         Exited,
+
         /// <summary>The session timed out.</summary>
         Expired,
+
         /// <summary>The session no longer exists.</summary>
         NotFound,
-        /// <summary>The server rejected the player's token or a message. The session is still active.</summary>
+
+        /// <summary>
+        /// The server rejected the player's token or a message. The session is still active.
+        /// </summary>
         Rejected,
-        /// <summary>The player opened too many newer connections. The session is still active.</summary>
+
+        /// <summary>
+        /// The player opened too many newer connections. The session is still active.
+        /// </summary>
         Replaced,
     }
 
@@ -57,10 +88,13 @@ namespace Gamemesh
     {
         /// <summary>The host has not started the match yet.</summary>
         Lobby,
+
         /// <summary>The match is waiting for a game server.</summary>
         Placing,
+
         /// <summary>The match is in progress.</summary>
         Running,
+
         /// <summary>The match is over for all members.</summary>
         Ended,
     }
@@ -70,12 +104,18 @@ namespace Gamemesh
     {
         /// <summary>A member, the rules or the game server ended the match.</summary>
         Finished,
+
         /// <summary>This player left. The match may continue for the other members.</summary>
         Left,
+
         /// <summary>The host, the rules or the game server removed this player.</summary>
         Removed,
-        /// <summary>The match reached the queue's time limit, or the lobby did not start within 30 minutes.</summary>
+
+        /// <summary>
+        /// The match reached the queue's time limit, or the lobby did not start within 30 minutes.
+        /// </summary>
         Expired,
+
         /// <summary>No game server could take over the match.</summary>
         ServerLost,
     }

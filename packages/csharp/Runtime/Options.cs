@@ -10,11 +10,15 @@ namespace Gamemesh
     public sealed class ClientOptions
     {
         /// <summary>
-        /// Returns a valid token from your login service. Required if <c>PLAYER_KEY</c> is set on the servers. The client
-        /// calls it for every request, so cache the token until it expires. It runs where the events run.
+        /// Returns a valid token from your login service. Required if <c>PLAYER_KEY</c> is set on
+        /// the servers. The client calls it for every request, so cache the token until it expires.
+        /// It runs where the events run.
         /// </summary>
         public Func<CancellationToken, Task<string>>? TokenProvider { get; set; }
-        /// <summary>The client's access to the network. The default is a <see cref="DefaultTransport"/>.</summary>
+
+        /// <summary>
+        /// The client's access to the network. The default is a <see cref="DefaultTransport"/>.
+        /// </summary>
         public ITransport? Transport { get; set; }
     }
 
@@ -23,9 +27,16 @@ namespace Gamemesh
     {
         /// <summary>The player's rating, from 0 to 1,000,000.</summary>
         public int? Skill { get; set; }
-        /// <summary>Players are matched only with players in the same pool, such as a game build or a map.</summary>
+
+        /// <summary>
+        /// Players are matched only with players in the same pool, such as a game build or a map.
+        /// </summary>
         public string? Pool { get; set; }
-        /// <summary>Up to 256 characters of JSON for your rules, allocator and webhook. Other players cannot see it.</summary>
+
+        /// <summary>
+        /// Up to 256 characters of JSON for your rules, allocator and webhook. Other players cannot
+        /// see it.
+        /// </summary>
         public string? DataJson { get; set; }
     }
 
@@ -33,7 +44,8 @@ namespace Gamemesh
     public sealed class PlayOptions : TicketOptions
     {
         /// <summary>
-        /// The user IDs of players who want to be on one team, including this player. All must pass the same list.
+        /// The user IDs of players who want to be on one team, including this player. All must pass
+        /// the same list.
         /// </summary>
         public IReadOnlyList<string>? Party { get; set; }
     }

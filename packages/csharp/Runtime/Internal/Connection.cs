@@ -5,17 +5,38 @@ using System.Linq;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// A WebSocket that reconnects automatically. It prefers the session's region, and falls back to the nearest healthy
-    /// server. docs/protocol.md describes its states.
+    /// A WebSocket that reconnects automatically. It prefers the session's region, and falls back
+    /// to the nearest healthy server. docs/protocol.md describes its states.
     /// </summary>
     internal sealed class Connection
     {
-        private enum State { Offline, Live, Silent, Stalled, Closed }
-        private enum Trigger { Connected, Lost, PingOverdue, Received, ScoreOverdue, ScoreHandled, Ended }
+        private enum State
+        {
+            Offline,
+            Live,
+            Silent,
+            Stalled,
+            Closed,
+        }
 
-        private const int TickMs = 500, RateLimitPauseMs = 2_000;
-        private const int Restart = 1012, RateLimited = 4429;
-        /// <summary>The probability, per tick, that a client on a fallback server tries the session's region again.</summary>
+        private enum Trigger
+        {
+            Connected,
+            Lost,
+            PingOverdue,
+            Received,
+            ScoreOverdue,
+            ScoreHandled,
+            Ended,
+        }
+
+        private const int TickMs = 500;
+        private const int RateLimitPauseMs = 2_000;
+
+        /// <summary>
+        /// The probability, per tick, that a client on a fallback server tries the session's region
+        /// again.
+        /// </summary>
         private const double ReturnProbability = 1.0 / 60;
 
         private readonly GameSession _session;
@@ -24,34 +45,45 @@ namespace Gamemesh.Internal
         private readonly RetryBudget _budget;
         private readonly Dialer _dialer;
         private readonly Alarm _ticker = new();
+
         /// <summary>Jitter keeps a server's players from all switching at once.</summary>
         private readonly int _maxUnsavedTicks = 4 + (int)(Time.Random() * 3);
+
         private State _state = State.Offline;
+
         /// <summary>The current socket, which carries the game's messages.</summary>
         private Link? _link;
-        /// <summary>When the current socket stopped working, while it is silent or stalled.</summary>
+
+        /// <summary>
+        /// When the current socket stopped working, while it is silent or stalled.
+        /// </summary>
         private double? _troubleSinceMs;
+
         private int _unsavedTicks;
         private bool _wasTokenRejected;
 
         public Connection(GameSession session, Scores scores, Api api)
         {
-            (_session, _scores, _servers, _budget) = (session, scores, api.Servers, api.Budget);
+            _session = session;
+            _scores = scores;
+            _servers = api.Servers;
+            _budget = api.Budget;
             _dialer = new Dialer(this, _budget);
             _dialer.Search();
             Tick();
         }
 
-        /// <summary>True if the attempts are trials, which means that the player is still connected.</summary>
+        /// <summary>
+        /// True if the attempts are trials, which means that the player is still connected.
+        /// </summary>
         public bool IsStalled => _state == State.Stalled;
-        private Server? RegionServer => _servers.Ranked().Find(server => server.Region == _session.Region);
 
-        /// <summary>Returns false without sending if there is no connection.</summary>
-        public bool Send(string message)
-        {
-            _link?.Send(message);
-            return _link != null;
-        }
+        public bool HasSocket => _link != null;
+
+        private Server? RegionServer =>
+            _servers.Ranked().Find(server => server.Region == _session.Region);
+
+        public void Send(string message) => _link?.Send(message);
 
         public void ScoreHandled()
         {
@@ -60,13 +92,23 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>
-        /// Switches to a server in the session's region. The current socket stays open until the new one is ready.
+        /// Switches to a server in the session's region. The current socket stays open until the
+        /// new one is ready.
         /// </summary>
         public void MoveToRegion()
         {
-            if (_state != State.Live || RegionServer is not { } server) return;
-            if (_dialer.Attempts.Append(_link!).Any(link => link.Server.Region == server.Region)) return;
-            if (_budget.TrySpendOnOptional()) _dialer.Attempts.Add(Open(server));
+            var server = RegionServer;
+            if (_state != State.Live || server == null)
+            {
+                return;
+            }
+
+            var hasLinkToRegion = _link!.Server.Region == server.Region
+                || _dialer.Attempts.Any(link => link.Server.Region == server.Region);
+            if (!hasLinkToRegion && _budget.TrySpendOnOptional())
+            {
+                _dialer.Attempts.Add(Open(server));
+            }
         }
 
         public void Close() => Dispatch(Trigger.Ended);
@@ -76,59 +118,128 @@ namespace Gamemesh.Internal
 
         public Link Open(Server server)
         {
-            // The new server moves the session only if that server also cannot reach the region.
-            var report = server.Region != _session.Region && RegionServer != null ? $"&unreachable={_session.Region}" : "";
-            return new Link(this, _servers, server, _session.FeedPath + report);
+            var path = _session.FeedPath;
+            if (server.Region != _session.Region && RegionServer != null)
+            {
+                // The new server moves the session only if that server also cannot reach the
+                // region.
+                path += $"&unreachable={_session.Region}";
+            }
+
+            return new Link(this, _servers, server, path);
         }
 
-        public void HandleOpen(Link link) => link.Send((IsStalled ? _scores.Message() : null) ?? Json.Write(("type", "ping")));
+        public void HandleOpen(Link link)
+        {
+            if (IsStalled && _scores.IsUnsaved)
+            {
+                link.Send(_scores.BeginSend());
+            }
+            else
+            {
+                link.Send(new PingMessage());
+            }
+        }
 
-        public void HandlePingOverdue(double sinceMs) => Dispatch(Trigger.PingOverdue, sinceMs: sinceMs);
+        public void HandlePingOverdue(double sinceMs) =>
+            Dispatch(Trigger.PingOverdue, sinceMs: sinceMs);
 
         /// <summary>
-        /// An attempt succeeds with its first message. A trial succeeds only when its server shows that it can write.
+        /// An attempt succeeds with its first message. A trial succeeds only when its server shows
+        /// that it can write.
         /// </summary>
-        public void HandleMessage(Link link, Json message)
+        public void HandleMessage(Link link, ServerMessage message)
         {
             link.Inbox.Enqueue(message);
             var isAttempt = link != _link;
             if (isAttempt && IsStalled)
             {
-                if (message["type"].String is not ("saved" or "busy")) return;
+                if (message is not (SavedMessage or BusyMessage))
+                {
+                    return;
+                }
+
                 _link!.Server.MarkFailed();
             }
+
             link.Confirm();
             if (isAttempt)
             {
                 _dialer.Accept(link);
-                (_unsavedTicks, _wasTokenRejected) = (0, false);
+                _unsavedTicks = 0;
+                _wasTokenRejected = false;
             }
+
             Dispatch(isAttempt ? Trigger.Connected : Trigger.Received, link);
-            while (link.Inbox.Count > 0 && _state != State.Closed) _session.HandleMessage(link.Inbox.Dequeue());
+            while (link.Inbox.Count > 0 && _state != State.Closed)
+            {
+                _session.HandleMessage(link.Inbox.Dequeue());
+            }
         }
 
         public void HandleClose(Link link, int code)
         {
             // After the first rejection of a token, the client retries with a fresh one.
-            if (code is 1000 or 1009 or 4400 or 4403 or 4404 or 4409 || (code == Link.Unauthorized && _wasTokenRejected))
+            var isTokenRejected = code == CloseCodes.Unauthorized;
+            if (CloseCodes.IsFinal(code) || (isTokenRejected && _wasTokenRejected))
             {
                 _session.HandleFinalClose(code);
                 return;
             }
-            _wasTokenRejected |= code == Link.Unauthorized;
+
+            _wasTokenRejected |= isTokenRejected;
             var isAttempt = _dialer.Attempts.Remove(link);
-            // An open connection may break because of the player's network, and a trial may fail on every server.
-            var isServerAtFault = code is Link.TimedOut or Restart || (code == Link.Abnormal && isAttempt);
-            if (isServerAtFault && !(isAttempt && IsStalled)) link.Server.MarkFailed();
-            if (!isAttempt) Dispatch(Trigger.Lost);
-            if (_state == State.Live) return;
-            var pauseMs = code == RateLimited ? RateLimitPauseMs : 0;
-            if (link.IsStable && _dialer.Attempts.Count == 0) _dialer.Search(pauseMs);
-            else _dialer.Retry(pauseMs);
-            if (isAttempt && !IsStalled && _dialer.Failures % 8 == 4) _session.CheckSessionExists();
+            if (IsServerAtFault(code, isAttempt))
+            {
+                link.Server.MarkFailed();
+            }
+
+            if (!isAttempt)
+            {
+                Dispatch(Trigger.Lost);
+            }
+
+            if (_state == State.Live)
+            {
+                return;
+            }
+
+            var pauseMs = code == CloseCodes.RateLimited ? RateLimitPauseMs : 0;
+            if (link.IsStable && _dialer.Attempts.Count == 0)
+            {
+                _dialer.Search(pauseMs);
+            }
+            else
+            {
+                _dialer.Retry(pauseMs);
+            }
+
+            if (isAttempt && !IsStalled && _dialer.Failures % 8 == 4)
+            {
+                _session.CheckSessionExists();
+            }
         }
 
-        /// <summary>Defines every transition. Returns null if the trigger changes nothing.</summary>
+        private bool IsServerAtFault(int code, bool isAttempt)
+        {
+            // A trial may fail on every server.
+            if (isAttempt && IsStalled)
+            {
+                return false;
+            }
+
+            // An open connection may break because of the player's network.
+            if (code == CloseCodes.Abnormal)
+            {
+                return isAttempt;
+            }
+
+            return code is CloseCodes.TimedOut or CloseCodes.Restart;
+        }
+
+        /// <summary>
+        /// Defines every transition. Returns null if the trigger changes nothing.
+        /// </summary>
         private static State? NextState(State state, Trigger trigger) => (state, trigger) switch
         {
             (State.Closed, _) => null,
@@ -142,32 +253,91 @@ namespace Gamemesh.Internal
             _ => null,
         };
 
-        /// <summary>The only method that changes the state. It calls the session last, because that can dispatch again.</summary>
+        /// <summary>
+        /// The only method that changes the state. It calls the session last, because that can
+        /// dispatch again.
+        /// </summary>
         private void Dispatch(Trigger trigger, Link? link = null, double? sinceMs = null)
         {
-            if (NextState(_state, trigger) is not { } state) return;
-            var (previous, previousSinceMs) = (_link, _troubleSinceMs);
-            (_state, _troubleSinceMs) = (state, sinceMs);
-            _link = state is State.Offline or State.Closed ? null : link ?? previous;
-            if (_link != previous) previous?.Close();
-            if (state == State.Live) _link!.Server.FailedAtMs = Server.Never;
-            if (state == State.Silent) _link!.Server.MarkFailed();
-            if (state is State.Silent or State.Stalled) _dialer.Search();
-            if (state is State.Live or State.Closed) _dialer.Stop();
-            if (state == State.Closed) _ticker.Clear();
-            if (state == State.Closed || _link == previous) return;
-            if (previousSinceMs != null || _link == null) _session.HandleDrop(previousSinceMs ?? Time.NowMs);
-            if (_link != null) _session.HandleOpen();
+            var next = NextState(_state, trigger);
+            if (next == null)
+            {
+                return;
+            }
+
+            var previous = _link;
+            var previousSinceMs = _troubleSinceMs;
+            _state = next.Value;
+            _troubleSinceMs = sinceMs;
+
+            var hasSocket = _state != State.Offline && _state != State.Closed;
+            _link = hasSocket ? (link ?? previous) : null;
+            if (_link != previous)
+            {
+                previous?.Close();
+            }
+
+            OnStateEntered();
+            if (_state == State.Closed || _link == previous)
+            {
+                return;
+            }
+
+            if (previousSinceMs != null || _link == null)
+            {
+                _session.HandleDrop(previousSinceMs ?? Time.NowMs);
+            }
+
+            if (_link != null)
+            {
+                _session.HandleOpen();
+            }
+        }
+
+        private void OnStateEntered()
+        {
+            switch (_state)
+            {
+                case State.Live:
+                    _link!.Server.MarkHealthy();
+                    _dialer.Stop();
+                    break;
+                case State.Silent:
+                    _link!.Server.MarkFailed();
+                    _dialer.Search();
+                    break;
+                case State.Stalled:
+                    _dialer.Search();
+                    break;
+                case State.Closed:
+                    _dialer.Stop();
+                    _ticker.Clear();
+                    break;
+            }
         }
 
         private void Tick()
         {
             _ticker.Set(TickMs, Tick);
-            if (_link == null) return;
+            if (_link == null)
+            {
+                return;
+            }
+
             _link.Tick();
-            if (_scores.IsInFlight && ++_unsavedTicks >= _maxUnsavedTicks)
-                Dispatch(Trigger.ScoreOverdue, sinceMs: Time.NowMs - _unsavedTicks * TickMs);
-            if (Time.Random() < ReturnProbability) MoveToRegion();
+            if (_scores.IsInFlight)
+            {
+                _unsavedTicks++;
+                if (_unsavedTicks >= _maxUnsavedTicks)
+                {
+                    Dispatch(Trigger.ScoreOverdue, sinceMs: Time.NowMs - _unsavedTicks * TickMs);
+                }
+            }
+
+            if (Time.Random() < ReturnProbability)
+            {
+                MoveToRegion();
+            }
         }
     }
 }

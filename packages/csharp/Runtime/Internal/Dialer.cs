@@ -4,74 +4,123 @@ using System.Linq;
 
 namespace Gamemesh.Internal
 {
-    /// <summary>Searches for a server by trying the candidates in turn. Attempts can overlap.</summary>
+    /// <summary>
+    /// Searches for a server by trying the candidates in turn. Attempts can overlap.
+    /// </summary>
     internal sealed class Dialer
     {
-        private const int NextServerAfterMs = 1_500, FirstTrialPauseMs = 8_000, MaxTrialPauseMs = 30_000;
+        private const int NextServerAfterMs = 1_500;
+        private const int FirstTrialPauseMs = 8_000;
+        private const int MaxTrialPauseMs = 30_000;
 
         private readonly Connection _connection;
         private readonly RetryBudget _budget;
+
         /// <summary>The servers that have had their turn in this round.</summary>
         private readonly HashSet<Server> _tried = new();
+
         private readonly Alarm _next = new();
         private int _trialRounds;
 
-        public Dialer(Connection connection, RetryBudget budget) => (_connection, _budget) = (connection, budget);
+        public Dialer(Connection connection, RetryBudget budget)
+        {
+            _connection = connection;
+            _budget = budget;
+        }
 
         /// <summary>The links that have not yet succeeded or failed, oldest first.</summary>
         public List<Link> Attempts { get; } = new();
+
         /// <summary>The number of failures since the search began.</summary>
         public int Failures { get; private set; }
 
         /// <summary>Begins a new search, with the best candidate and without backoff.</summary>
         public void Search(double delayMs = 0)
         {
-            Failures = _trialRounds = 0;
+            Failures = 0;
+            _trialRounds = 0;
             _tried.Clear();
             _next.Set(delayMs, TryNext);
         }
 
-        public void Retry(double extraDelayMs) => _next.Set(Time.BackoffMs(Failures++) + extraDelayMs, TryNext);
+        public void Retry(double extraDelayMs)
+        {
+            _next.Set(Time.BackoffMs(Failures) + extraDelayMs, TryNext);
+            Failures++;
+        }
 
         /// <summary>
-        /// Takes a link that has succeeded out of the search, and marks the servers that it overtook as failed.
+        /// Takes a link that has succeeded out of the search, and marks the servers that it
+        /// overtook as failed.
         /// </summary>
         public void Accept(Link winner)
         {
-            foreach (var link in Attempts.TakeWhile(link => link != winner)) link.Server.MarkFailed();
+            foreach (var link in Attempts.TakeWhile(link => link != winner))
+            {
+                link.Server.MarkFailed();
+            }
+
             Attempts.Remove(winner);
         }
 
         public void Stop()
         {
             _next.Clear();
-            Attempts.ForEach(link => link.Close());
+            foreach (var link in Attempts)
+            {
+                link.Close();
+            }
+
             Attempts.Clear();
         }
 
         private void TryNext()
         {
-            var servers = _connection.Candidates().Except(Attempts.Select(link => link.Server)).ToList();
+            var connecting = Attempts.Select(link => link.Server);
+            var servers = _connection.Candidates().Except(connecting).ToList();
             if (servers.All(_tried.Contains))
             {
-                if (_connection.IsStalled) { PauseTrials(); return; }
+                if (_connection.IsStalled)
+                {
+                    PauseTrials();
+                    return;
+                }
+
                 _tried.Clear();
             }
-            if (servers.Find(candidate => !_tried.Contains(candidate)) is not { } server) return;
+
+            var server = servers.Find(candidate => !_tried.Contains(candidate));
+            if (server == null)
+            {
+                return;
+            }
+
             // While an attempt waits for the store, another attempt would only repeat its reads.
-            var mayTry = !Attempts.Any(link => link.IsQueued) && _budget.TrySpend();
-            _next.Set(mayTry ? NextServerAfterMs + 2 * server.LatencyMs : Time.BackoffMs(0, NextServerAfterMs), TryNext);
-            if (!mayTry) return;
+            if (Attempts.Any(link => link.IsQueued) || !_budget.TrySpend())
+            {
+                _next.Set(Time.BackoffMs(0, NextServerAfterMs), TryNext);
+                return;
+            }
+
+            _next.Set(NextServerAfterMs + 2 * server.LatencyMs, TryNext);
             _tried.Add(server);
             Attempts.Add(_connection.Open(server));
         }
 
-        /// <summary>Backs off after a trial on every server has failed, because the store has probably stalled for all.</summary>
+        /// <summary>
+        /// Backs off after a trial on every server has failed, because the store has probably
+        /// stalled for all.
+        /// </summary>
         private void PauseTrials()
         {
-            if (Attempts.Count > 0) return;
+            if (Attempts.Count > 0)
+            {
+                return;
+            }
+
             _tried.Clear();
-            _next.Set(Time.BackoffMs(_trialRounds++, FirstTrialPauseMs, MaxTrialPauseMs), TryNext);
+            _next.Set(Time.BackoffMs(_trialRounds, FirstTrialPauseMs, MaxTrialPauseMs), TryNext);
+            _trialRounds++;
         }
     }
 }

@@ -7,48 +7,106 @@ using System.Threading.Tasks;
 namespace Gamemesh.Internal
 {
     /// <summary>A client's threads, its network access and the game's login service.</summary>
-    internal sealed record Platform(ITransport Transport, Func<CancellationToken, Task<string>>? TokenProvider)
+    internal sealed record Platform(
+        ITransport Transport,
+        Func<CancellationToken, Task<string>>? TokenProvider)
     {
         public const int AttemptTimeoutMs = 5_000;
 
         /// <summary>Runs the client's code.</summary>
         public SynchronizationContext ClientContext { get; } = new SerialContext();
+
         /// <summary>Runs the game's code.</summary>
-        public SynchronizationContext GameContext { get; } =
-            SynchronizationContext.Current is { } current && current.GetType() != typeof(SynchronizationContext)
-                ? current : new SerialContext();
+        public SynchronizationContext GameContext { get; } = CaptureContext();
 
         public async Task<string?> GetTokenAsync()
         {
-            if (TokenProvider == null) return null;
+            if (TokenProvider == null)
+            {
+                return null;
+            }
+
             using var deadline = new CancellationTokenSource(AttemptTimeoutMs);
             var timedOut = deadline.Token;
             string token;
-            try { token = await GameContext.RunAsync(() => TokenProvider(timedOut)).OrCanceled(timedOut); }
-            catch (Exception error) { throw new GamemeshException("unreachable", "The token provider failed.", error); }
-            return Check.IsToken(token) ? token : throw new GamemeshException(
-                "invalid_argument", "The token provider must return a JWT of at most 8192 characters, without \"Bearer\".");
+            try
+            {
+                var request = GameContext.RunAsync(() => TokenProvider(timedOut));
+                token = await request.OrCanceled(timedOut);
+            }
+            catch (Exception error)
+            {
+                throw new GamemeshException("unreachable", "The token provider failed.", error);
+            }
+
+            if (!Check.IsToken(token))
+            {
+                throw new GamemeshException(
+                    "invalid_argument",
+                    "The token provider must return a JWT of at most 8192 characters, "
+                        + "without \"Bearer\".");
+            }
+
+            return token;
         }
 
-        /// <summary>Sends one request. Every failure is a <see cref="GamemeshException"/>, even a cancellation.</summary>
-        public async Task<Json> FetchAsync(TransportRequest request, double timeoutMs, CancellationToken cancellation)
+        /// <summary>
+        /// Sends one request. Every failure is a <see cref="GamemeshException"/>, even a
+        /// cancellation.
+        /// </summary>
+        public async Task<Json> FetchAsync(
+            TransportRequest request,
+            double timeoutMs,
+            CancellationToken cancellation)
         {
-            await Task.Yield(); // Callers count the requests in flight, so even a failure must be asynchronous.
+            // Callers count the requests in flight, so even a failure must be asynchronous.
+            await Task.Yield();
+
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             deadline.CancelAfter((int)timeoutMs);
             TransportResponse response;
             Json body;
             try
             {
-                response = await Transport.SendAsync(request, deadline.Token).OrCanceled(deadline.Token);
-                body = Json.Parse(response.Body ?? "") ?? Json.Null;
+                var sending = Transport.SendAsync(request, deadline.Token);
+                response = await sending.OrCanceled(deadline.Token);
+                body = JsonParser.Parse(response.Body ?? "") ?? Json.Null;
             }
-            catch (Exception error) { throw new GamemeshException("unreachable", $"{request.Url} did not respond.", error); }
-            if (response.Status is >= 200 and < 300 && body.IsObject) return body;
-            throw new GamemeshException(request.Url, response, body);
+            catch (Exception error)
+            {
+                throw new GamemeshException(
+                    "unreachable",
+                    $"{request.Url} did not respond.",
+                    error);
+            }
+
+            if (response.Status is >= 200 and < 300 && body.IsObject)
+            {
+                return body;
+            }
+
+            throw new GamemeshException(request.Url, response, new Problem(body));
         }
 
-        public Task<Json> GetAsync(string url, double timeoutMs = AttemptTimeoutMs, CancellationToken cancellation = default) =>
-            FetchAsync(new("GET", url, new Dictionary<string, string>(), null), timeoutMs, cancellation);
+        public Task<Json> GetAsync(
+            string url,
+            double timeoutMs = AttemptTimeoutMs,
+            CancellationToken cancellation = default)
+        {
+            var request = new TransportRequest("GET", url, new Dictionary<string, string>(), null);
+            return FetchAsync(request, timeoutMs, cancellation);
+        }
+
+        private static SynchronizationContext CaptureContext()
+        {
+            // The base class posts to the thread pool, which would reorder the events.
+            var current = SynchronizationContext.Current;
+            if (current == null || current.GetType() == typeof(SynchronizationContext))
+            {
+                return new SerialContext();
+            }
+
+            return current;
+        }
     }
 }

@@ -6,17 +6,27 @@ using System.Threading.Tasks;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// A token bucket for all the work that a client creates on its own: connection attempts, retries, hedged requests and
-    /// polls. A slow store therefore cannot make the client multiply its load. The first attempt of a game's call is free.
+    /// A token bucket for all the work that a client creates on its own: connection attempts,
+    /// retries, hedged requests and polls. A slow store therefore cannot make the client multiply
+    /// its load. The first attempt of a game's call is free.
     /// </summary>
     internal sealed class RetryBudget
     {
         public const int RetryTimeoutMs = 30_000;
-        private const int MaxTokens = 10, MsPerToken = 5_000, OptionalCost = 2, ReservedTokens = 4, BusyMs = 3_000;
+        private const int MaxTokens = 10;
+        private const int MsPerToken = 5_000;
+        private const int OptionalCost = 2;
+        private const int ReservedTokens = 4;
+        private const int BusyMs = 3_000;
 
-        private double _tokens = MaxTokens, _refilledAtMs = Time.NowMs, _busyUntilMs;
+        private double _tokens = MaxTokens;
+        private double _refilledAtMs = Time.NowMs;
+        private double _busyUntilMs;
 
-        /// <summary>True if the server recently reported a slow store, so another server would not be faster.</summary>
+        /// <summary>
+        /// True if the server recently reported a slow store, so another server would not be
+        /// faster.
+        /// </summary>
         public bool IsBusy => Time.NowMs < _busyUntilMs;
 
         public void MarkBusy() => _busyUntilMs = Time.NowMs + BusyMs;
@@ -27,29 +37,49 @@ namespace Gamemesh.Internal
         {
             Add((Time.NowMs - _refilledAtMs) / MsPerToken);
             _refilledAtMs = Time.NowMs;
-            if (_tokens < reserved + cost) return false;
+            if (_tokens < reserved + cost)
+            {
+                return false;
+            }
+
             _tokens -= cost;
             return true;
         }
 
-        /// <summary>Pays for work that would only make the client faster, and leaves tokens for retries.</summary>
+        /// <summary>
+        /// Pays for work that would only make the client faster, and leaves tokens for retries.
+        /// </summary>
         public bool TrySpendOnOptional() => !IsBusy && TrySpend(OptionalCost, ReservedTokens);
 
-        /// <summary>Retries transient failures. Each retry waits for its backoff, for Retry-After and for a token.</summary>
+        /// <summary>
+        /// Retries transient failures. Each retry waits for its backoff, for Retry-After and for a
+        /// token.
+        /// </summary>
         public async Task<T> RetryAsync<T>(Func<Task<T>> work, CancellationToken cancellation)
         {
             var deadlineMs = Time.NowMs + RetryTimeoutMs;
-            for (var attempt = 0; ;)
+            var attempt = 0;
+            while (true)
             {
                 cancellation.ThrowIfCancellationRequested();
-                try { return await work().OrCanceled(cancellation); }
+                try
+                {
+                    return await work().OrCanceled(cancellation);
+                }
                 catch (GamemeshException error) when (error.IsTemporary)
                 {
-                    var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * (1 + Time.Random() / 2);
+                    var jitter = 1 + Time.Random() / 2;
+                    var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * jitter;
                     do
                     {
-                        if (Math.Max(Time.NowMs, earliestMs) > deadlineMs) throw;
-                        await Time.SleepAsync(Math.Max(earliestMs - Time.NowMs, Time.BackoffMs(attempt++)), cancellation);
+                        if (Math.Max(Time.NowMs, earliestMs) > deadlineMs)
+                        {
+                            throw;
+                        }
+
+                        var delayMs = Math.Max(earliestMs - Time.NowMs, Time.BackoffMs(attempt));
+                        await Time.SleepAsync(delayMs, cancellation);
+                        attempt++;
                     } while (!cancellation.IsCancellationRequested && !TrySpend());
                 }
             }

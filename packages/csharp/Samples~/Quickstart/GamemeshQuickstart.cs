@@ -1,9 +1,13 @@
 using System;
 using System.Threading;
+using System.Threading.Tasks;
 using Gamemesh;
 using UnityEngine;
 
-/// <summary>Add this component to an object in an empty scene, run `npm start` in Gamemesh, and enter Play mode.</summary>
+/// <summary>
+/// Add this component to an object in an empty scene, run `npm start` in Gamemesh, and enter Play
+/// mode.
+/// </summary>
 public sealed class GamemeshQuickstart : MonoBehaviour
 {
     public string[] urls = { "http://localhost:8080" };
@@ -17,20 +21,7 @@ public sealed class GamemeshQuickstart : MonoBehaviour
     {
         try
         {
-            var client = await GamemeshClient.ConnectAsync(urls, cancellationToken: _destroyed.Token);
-            _session = await client.StartAsync(userId, cancellationToken: _destroyed.Token);
-            // The client runs on background threads, which would outlive this object and Play mode.
-            _destroyed.Token.Register(_session.Dispose);
-
-            // The events run on the main thread, so their handlers can use Unity's API.
-            _session.StateChanged += state => Debug.Log($"{state} in {_session.Region}");
-            _session.Moved += move => Debug.Log($"Moved from {move.From} to {move.To}");
-            _session.PlayerChanged += player => Debug.Log($"{player.UserId} has {player.Score} points");
-            _session.WatchTop();
-
-            var match = await _session.PlayAsync("duel", cancellationToken: _destroyed.Token);
-            match.Changed += change => Debug.Log($"State: {change.StateJson}");
-            match.Ended += end => Debug.Log($"{end.Reason}: {end.ResultJson}");
+            await PlayAsync(_destroyed.Token);
         }
         catch (GamemeshException error)
         {
@@ -42,9 +33,32 @@ public sealed class GamemeshQuickstart : MonoBehaviour
         }
     }
 
+    private async Task PlayAsync(CancellationToken destroyed)
+    {
+        var client = await GamemeshClient.ConnectAsync(urls, cancellationToken: destroyed);
+        _session = await client.StartAsync(userId, cancellationToken: destroyed);
+
+        // The client runs on background threads, which would outlive this object and Play mode.
+        destroyed.Register(_session.Dispose);
+
+        // The events run on the main thread, so their handlers can use Unity's API.
+        _session.StateChanged += state => Debug.Log($"{state} in {_session.Region}");
+        _session.Moved += move => Debug.Log($"Moved from {move.From} to {move.To}");
+        _session.PlayerChanged += player => Debug.Log($"{player.UserId} has {player.Score} points");
+        _session.WatchTop();
+
+        var match = await _session.PlayAsync("duel", cancellationToken: destroyed);
+        match.Changed += change => Debug.Log($"State: {change.StateJson}");
+        match.Ended += end => Debug.Log($"{end.Reason}: {end.ResultJson}");
+    }
+
     private void OnGUI()
     {
-        if (_session != null && GUILayout.Button("Score")) _session.SetScore(++_score);
+        if (_session != null && GUILayout.Button("Score"))
+        {
+            _score++;
+            _session.SetScore(_score);
+        }
     }
 
     private void OnDestroy() => _destroyed.Cancel();

@@ -1,4 +1,5 @@
-// Checks what only the C# client has: threads and its own JSON code. The argument names the check to run.
+// Checks what only the C# client has: threads and its own JSON code. The argument names the check
+// to run.
 #nullable enable
 using System;
 using System.Collections.Concurrent;
@@ -15,9 +16,11 @@ using Gamemesh;
 internal static class Checks
 {
     private const string Ticket = """
-        {"type":"ticket","number":1,"version":2,"status":"matched","queue":"duel","match":{"match_id":"m","version":1,
-        "status":"running","queue":"duel","region":"eu","teams":[["ann"],["bob"]],"left":[],"state_version":1,"state":[1]}}
+        {"type":"ticket","number":1,"version":2,"status":"matched","queue":"duel",
+        "match":{"match_id":"m","version":1,"status":"running","queue":"duel","region":"eu",
+        "teams":[["ann"],["bob"]],"left":[],"state_version":1,"state":[1]}}
         """;
+
     private static readonly ScriptedServer Server = new();
     private static readonly Random Randomness = new(1);
 
@@ -25,7 +28,8 @@ internal static class Checks
     {
         // A decimal comma must not leak into JSON.
         var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();
-        (culture.NumberFormat.NumberDecimalSeparator, culture.NumberFormat.NegativeSign) = (",", "\u2212");
+        culture.NumberFormat.NumberDecimalSeparator = ",";
+        culture.NumberFormat.NegativeSign = "\u2212";
         CultureInfo.DefaultThreadCurrentCulture = culture;
         Func<Task<object>> check = args[0] switch
         {
@@ -47,8 +51,10 @@ internal static class Checks
             onToken?.Invoke();
             return Task.FromResult("token");
         }
+
         var options = new ClientOptions { Transport = Server, TokenProvider = GetToken };
-        var session = await (await GamemeshClient.ConnectAsync(new[] { "http://eu" }, options)).StartAsync("ann");
+        var client = await GamemeshClient.ConnectAsync(new[] { "http://eu" }, options);
+        var session = await client.StartAsync("ann");
         await Next<ConnectionState>(handler => session.StateChanged += handler);
         return session;
     }
@@ -56,7 +62,13 @@ internal static class Checks
     private static Task<T> Next<T>(Action<Action<T>> subscribe, Func<T, bool>? isWanted = null)
     {
         var next = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        subscribe(value => _ = isWanted?.Invoke(value) != false && next.TrySetResult(value));
+        subscribe(value =>
+        {
+            if (isWanted == null || isWanted(value))
+            {
+                next.TrySetResult(value);
+            }
+        });
         return next.Task;
     }
 
@@ -65,38 +77,60 @@ internal static class Checks
     {
         var mainThread = Environment.CurrentManagedThreadId;
         var isOnMain = new ConcurrentDictionary<string, bool>();
-        bool Record(string name)
+
+        void Record(string name)
         {
-            isOnMain[name] = isOnMain.GetValueOrDefault(name, true) && Environment.CurrentManagedThreadId == mainThread;
-            return true;
+            var isOnMainNow = Environment.CurrentManagedThreadId == mainThread;
+            isOnMain[name] = isOnMain.GetValueOrDefault(name, true) && isOnMainNow;
         }
+
         var session = await Start(() => Record("token"));
-        var joined = Next<GameMatch>(handler => session.MatchJoined += handler, _ => Record("event"));
+        session.MatchJoined += _ => Record("event");
+        var joined = Next<GameMatch>(handler => session.MatchJoined += handler);
         Server.Push(Ticket);
         var match = await joined;
-        await Task.Run(() => Next<MatchChange>(handler => match.Changed += handler, _ => Record("currentValue")));
-        await Task.Run(() => match.UpdateAsync(_ => Record("updater") ? null : ""));
+
+        await Task.Run(async () =>
+        {
+            match.Changed += _ => Record("currentValue");
+            await match.UpdateAsync(_ =>
+            {
+                Record("updater");
+                return null;
+            });
+        });
         return isOnMain;
     }
 
     /// <summary>
-    /// Blocks the main thread while 1,000 scores and states arrive, and until the client has sent two more pings.
+    /// Blocks the main thread while 1,000 scores and states arrive, and until the client has sent
+    /// two more pings.
     /// </summary>
     private static async Task<object> Blocked()
     {
         var session = await Start();
         Server.Push(Ticket);
         var match = await Next<GameMatch>(handler => session.MatchJoined += handler);
-        var (scores, states) = (new List<long>(), new List<string?>());
+        var scores = new List<long>();
+        var states = new List<string?>();
         session.PlayerChanged += player => scores.Add(player.Score);
         match.Changed += change => states.Add(change.StateJson);
-        var last = Next<PlayerScore>(handler => session.PlayerChanged += handler, player => player.Score == 1_000);
+        var last = Next<PlayerScore>(
+            handler => session.PlayerChanged += handler,
+            player => player.Score == 1_000);
         for (var count = 1; count <= 1_000; count++)
         {
-            Server.Push(Ticket.Replace("\"state_version\":1,\"state\":[1]", $"\"state_version\":{count},\"state\":[{count}]"));
+            var state = $"\"state_version\":{count},\"state\":[{count}]";
+            Server.Push(Ticket.Replace("\"state_version\":1,\"state\":[1]", state));
             Server.Push($$"""{"type":"players","players":[{"id":"bob","score":{{count}}}]}""");
         }
-        for (var pings = Server.Pings; Server.Pings < pings + 2;) Thread.Sleep(10);
+
+        var pingsBefore = Server.Pings;
+        while (Server.Pings < pingsBefore + 2)
+        {
+            Thread.Sleep(10);
+        }
+
         await last;
         return new { scores, states, sockets = Server.Sockets };
     }
@@ -112,65 +146,114 @@ internal static class Checks
         return new { events };
     }
 
-    /// <summary>Returns whether the client accepts metadata at the edges of the server's limits on numbers.</summary>
+    /// <summary>
+    /// Returns whether the client accepts metadata at the edges of the server's limits on numbers.
+    /// </summary>
     private static async Task<object> Numbers()
     {
         var session = await Start();
-        string[] values = { "-" + new string('9', 21), new('9', 22), "1e20", $"[{string.Join(",", Enumerable.Repeat("1e20", 200))}]" };
-        return values.Select(value => Succeeds(() => session.SetScore(1, $$"""{"a":{{value}}}"""))).ToArray();
+        var manyExponents = "[" + string.Join(",", Enumerable.Repeat("1e20", 200)) + "]";
+        string[] values = { "-" + new string('9', 21), new string('9', 22), "1e20", manyExponents };
+
+        return values
+            .Select(value => Succeeds(() => session.SetScore(1, $$"""{"a":{{value}}}""")))
+            .ToArray();
     }
 
-    /// <summary>Sends the start to a transport that first returns no body, and then no response.</summary>
+    /// <summary>
+    /// Sends the start to a transport that first returns no body, and then no response.
+    /// </summary>
     private static async Task<object> FaultyTransport()
     {
-        Server.Faults.Enqueue(new(502, null!, null));
+        Server.Faults.Enqueue(new TransportResponse(502, null!, null));
         Server.Faults.Enqueue(null!);
-        return new { region = (await Start()).Region, unusedFaults = Server.Faults.Count };
+
+        var session = await Start();
+        return new { region = session.Region, unusedFaults = Server.Faults.Count };
     }
 
-    /// <summary>Compares the client with System.Text.Json on mutated documents, and on strings that need escapes.</summary>
+    /// <summary>
+    /// Compares the client with System.Text.Json on mutated documents, and on strings that need
+    /// escapes.
+    /// </summary>
     private static async Task<object> Json()
     {
         var session = await Start();
+        const string seed = """{"a":[1,-2.5e3,true,null,{}],"b\n":"\u00e9\\\/\"é", "c":{"d":[]}}""";
         var disagreements = new List<string>();
         var valid = 0;
         for (var count = 0; count < 5_000; count++)
         {
-            var text = Mutate("""{"a":[1,-2.5e3,true,null,{}],"b\n":"\u00e9\\\/\"é", "c":{"d":[]}}""");
-            var isValid = Succeeds(() => CheckStorable(JsonDocument.Parse(text).RootElement, isRoot: true));
-            if (isValid != Succeeds(() => session.SetScore(-1, text))) disagreements.Add(text);
-            if (isValid) valid++;
+            var text = Mutate(seed);
+            var isValid = Succeeds(() => CheckFields(JsonDocument.Parse(text).RootElement));
+            var isAccepted = Succeeds(() => session.SetScore(-1, text));
+            if (isAccepted != isValid)
+            {
+                disagreements.Add(text);
+            }
+
+            if (isValid)
+            {
+                valid++;
+            }
         }
+
         const string id = "\"\\/\b\f\n\r\t\u0001é😀";
         var received = Next<PlayerScore>(handler => session.PlayerChanged += handler);
-        Server.Push("""{"type":"players","players":[{"id":"\"\\\/\b\f\n\r\t\u0001\u00e9\ud83d\ude00","score":-9223372036854775807}]}""");
+        Server.Push("""
+            {"type":"players","players":[
+            {"id":"\"\\\/\b\f\n\r\t\u0001\u00e9\ud83d\ude00","score":-9223372036854775807}]}
+            """);
+        var player = await received;
+        var isRead = player == new PlayerScore(id, long.MinValue + 1, null);
+
         session.Watch(new[] { "\"\\é😀" });
         session.SetScore(long.MinValue + 1, "{}");
-        var sent = new Dictionary<string, JsonNode>();
-        while (!sent.ContainsKey("watch") || sent.GetValueOrDefault("score")?["metadata"]?.ToJsonString() != "{}")
+        string? watched = null;
+        string? sentScore = null;
+        while (watched == null || sentScore == null)
         {
             var message = await Server.Received.Reader.ReadAsync();
-            sent[(string)message["type"]!] = message;
+            if ((string?)message["type"] == "watch")
+            {
+                watched = (string?)message["players"]![0];
+            }
+            else if (message["metadata"]?.ToJsonString() == "{}")
+            {
+                sentScore = message["score"]!.ToJsonString();
+            }
         }
-        var (sentScore, watched) = (sent["score"]["score"]!.ToJsonString(), (string)sent["watch"]["players"]![0]!);
-        return new { disagreements, valid, isRead = await received == new PlayerScore(id, long.MinValue + 1, null), sentScore, watched };
+
+        return new { disagreements, valid, isRead, sentScore, watched };
     }
 
-    /// <summary>An exception in the client would end this process, or keep the last message from arriving.</summary>
+    /// <summary>
+    /// An exception in the client would end this process, or keep the last message from arriving.
+    /// </summary>
     private static async Task<object> Garbage()
     {
         var session = await Start();
-        var last = Next<PlayerScore>(handler => session.PlayerChanged += handler, player => player.UserId == "last");
+        var last = Next<PlayerScore>(
+            handler => session.PlayerChanged += handler,
+            player => player.UserId == "last");
         session.SetScore(1);
         string[] messages =
         {
             Ticket,
-            """{"type":"players","players":[{"id":"bob","score":1,"metadata":{}}],"removed":["cy"]}""",
-            """{"type":"saved","write":0,"time":9223372036854775807,"superseded_by":5,"resend":true}""",
+            """
+            {"type":"players","players":[{"id":"bob","score":1,"metadata":{}}],"removed":["cy"]}
+            """,
+            """
+            {"type":"saved","write":0,"time":9223372036854775807,"superseded_by":5,"resend":true}
+            """,
             """{"type":"error","write":1,"code":"forbidden","detail":"No."}""",
             """{"type":"top","ids":["bob"]}""",
         };
-        for (var count = 0; count < 20_000; count++) Server.Push(Mutate(messages[count % messages.Length]));
+        for (var count = 0; count < 20_000; count++)
+        {
+            Server.Push(Mutate(messages[count % messages.Length]));
+        }
+
         Server.Push(new string('[', 1_000_000));
         Server.Push("""{"type":"players","players":[{"id":"last","score":1}]}""");
         await last;
@@ -179,30 +262,69 @@ internal static class Checks
 
     private static string Mutate(string text)
     {
-        string[] pieces = { "", "\"", "\\", ",", ":", "[", "]", "{", "}", " ", "\n", "0", "-", ".", "e", "e999", "null", "\\ud800", "u" };
+        string[] pieces =
+        {
+            "", "\"", "\\", ",", ":", "[", "]", "{", "}", " ", "\n",
+            "0", "-", ".", "e", "e999", "null", "\\ud800", "u",
+        };
+
         for (var count = Randomness.Next(1, 4); count > 0; count--)
         {
             var at = Randomness.Next(text.Length);
-            text = text[..at] + pieces[Randomness.Next(pieces.Length)] + text[(at + Randomness.Next(2))..];
+            var inserted = pieces[Randomness.Next(pieces.Length)];
+            var removedLength = Randomness.Next(2);
+            text = text.Remove(at, removedLength).Insert(at, inserted);
         }
+
         return text;
     }
 
-    /// <summary>Throws unless the server could store the value as metadata. Reading a lone surrogate throws.</summary>
-    private static void CheckStorable(JsonElement value, bool isRoot = false)
+    /// <summary>
+    /// Throws unless the server could store the value as metadata. Reading a lone surrogate throws.
+    /// </summary>
+    private static void CheckFields(JsonElement value)
     {
-        if (isRoot || value.ValueKind == JsonValueKind.Object)
-            foreach (var field in value.EnumerateObject().Where(field => field.Name != null)) CheckStorable(field.Value);
-        if (value.ValueKind == JsonValueKind.Array) foreach (var item in value.EnumerateArray()) CheckStorable(item);
-        if (value.ValueKind == JsonValueKind.String) value.GetString();
-        if (value.ValueKind == JsonValueKind.Number && !double.IsFinite(value.GetDouble())) throw new JsonException();
+        foreach (var field in value.EnumerateObject())
+        {
+            _ = field.Name;
+            CheckValue(field.Value);
+        }
+    }
+
+    private static void CheckValue(JsonElement value)
+    {
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Object:
+                CheckFields(value);
+                break;
+            case JsonValueKind.Array:
+                foreach (var item in value.EnumerateArray())
+                {
+                    CheckValue(item);
+                }
+
+                break;
+            case JsonValueKind.String:
+                _ = value.GetString();
+                break;
+            case JsonValueKind.Number when !double.IsFinite(value.GetDouble()):
+                throw new JsonException();
+        }
     }
 
     private static bool Succeeds(Action action)
     {
-        try { action(); }
-        catch (Exception error) when (error is JsonException or InvalidOperationException or ArgumentException) { return false; }
-        return true;
+        try
+        {
+            action();
+            return true;
+        }
+        catch (Exception error)
+            when (error is JsonException or InvalidOperationException or ArgumentException)
+        {
+            return false;
+        }
     }
 }
 
@@ -211,14 +333,20 @@ internal sealed class MainThread : SynchronizationContext
 {
     private readonly BlockingCollection<Action> _queue = new();
 
-    public override void Post(SendOrPostCallback callback, object? state) => _queue.Add(() => callback(state));
+    public override void Post(SendOrPostCallback callback, object? state) =>
+        _queue.Add(() => callback(state));
 
     public static T Run<T>(Func<Task<T>> work)
     {
         var context = new MainThread();
         SetSynchronizationContext(context);
         var task = work();
-        while (!task.IsCompleted) context._queue.Take()();
+        while (!task.IsCompleted)
+        {
+            var callback = context._queue.Take();
+            callback();
+        }
+
         return task.Result;
     }
 }
@@ -227,19 +355,28 @@ internal sealed class MainThread : SynchronizationContext
 internal sealed class ScriptedServer : ITransport, IWebSocket
 {
     private readonly Channel<string> _outgoing = Channel.CreateUnbounded<string>();
-    public volatile int Pings, Sockets;
+    public volatile int Pings;
+    public volatile int Sockets;
 
     public Channel<JsonNode> Received { get; } = Channel.CreateUnbounded<JsonNode>();
+
     /// <summary>The responses to the next writes.</summary>
     public ConcurrentQueue<TransportResponse> Faults { get; } = new();
+
     public int? CloseCode => null;
 
     public void Push(string message) => _outgoing.Writer.TryWrite(message);
 
-    public Task<TransportResponse> SendAsync(TransportRequest request, CancellationToken cancellationToken)
+    public Task<TransportResponse> SendAsync(
+        TransportRequest request,
+        CancellationToken cancellationToken)
     {
         JsonDocument.Parse(request.Body ?? "null").Dispose();
-        if (request.Body != null && Faults.TryDequeue(out var fault)) return Task.FromResult(fault);
+        if (request.Body != null && Faults.TryDequeue(out var fault))
+        {
+            return Task.FromResult(fault);
+        }
+
         var body = request.Url.EndsWith("/game/regions", StringComparison.Ordinal)
             ? """{"regions":[{"region":"eu","url":"http://eu"}],"server_region":"eu"}"""
             : """{"session_id":"s","user_id":"ann","region":"eu","status":"active"}""";
@@ -260,6 +397,7 @@ internal sealed class ScriptedServer : ITransport, IWebSocket
             Push("""{"type":"pong"}""");
             Pings++;
         }
+
         return Received.Writer.WriteAsync(json, cancellationToken).AsTask();
     }
 

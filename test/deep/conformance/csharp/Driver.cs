@@ -2,6 +2,7 @@
 #nullable enable
 using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Net.Http;
@@ -12,12 +13,63 @@ using System.Threading;
 using System.Threading.Tasks;
 using Gamemesh;
 
+/// <summary>One line of input. Each call sets only the fields that it needs.</summary>
+internal sealed class Command
+{
+    // The default encoder escapes non-ASCII characters, and each escape counts as six characters of
+    // the client's limits.
+    private static readonly JsonSerializerOptions Unescaped = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
+
+    private readonly JsonNode _json;
+
+    public Command(JsonNode json)
+    {
+        _json = json;
+    }
+
+    public long Id => (long)_json["id"]!;
+    public string Call => (string)_json["call"]!;
+    public string[] Urls => _json["urls"].Deserialize<string[]>()!;
+    public string? TokenUrl => (string?)_json["token_url"];
+    public string UserId => (string)_json["user_id"]!;
+    public string? Region => (string?)_json["region"];
+    public long Score => long.Parse(JsonOf("score")!);
+    public string? MetadataJson => JsonOf("metadata");
+    public bool WatchesTop => _json["players"] is not JsonArray;
+    public string[] Players => _json["players"].Deserialize<string[]>()!;
+    public string Queue => (string)_json["queue"]!;
+    public string Code => (string)_json["code"]!;
+    public long Target => (long)_json["target"]!;
+    public string? ItemJson => JsonOf("item");
+    public string MoveJson => JsonOf("move") ?? "null";
+    public string? ResultJson => JsonOf("result");
+    public bool IsOpen => (bool)_json["open"]!;
+    public long Epoch => (long)_json["epoch"]!;
+
+    public PlayOptions Play => new()
+    {
+        Skill = (int?)_json["skill"],
+        Pool = (string?)_json["pool"],
+        Party = _json["party"]?.Deserialize<string[]>(),
+        DataJson = JsonOf("data"),
+    };
+
+    public LobbyOptions Lobby => new()
+    {
+        Pool = (string?)_json["pool"],
+        Team = (int?)_json["team"],
+    };
+
+    private string? JsonOf(string name) => _json[name]?.ToJsonString(Unescaped);
+}
+
 internal static class Driver
 {
     private static readonly HttpClient Login = new();
     private static readonly ConcurrentDictionary<long, CancellationTokenSource> Pending = new();
-    // The default encoder escapes non-ASCII characters, and each escape counts as six characters of the client's limits.
-    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly object MatchLock = new();
     private static GamemeshClient _client = null!;
     private static GameSession _session = null!;
@@ -27,20 +79,28 @@ internal static class Driver
     private static void Main()
     {
         using var input = new StreamReader(Console.OpenStandardInput());
-        while (input.ReadLine() is { } line) Respond(JsonNode.Parse(line)!);
+        for (var line = input.ReadLine(); line != null; line = input.ReadLine())
+        {
+            Respond(new Command(JsonNode.Parse(line)!));
+        }
     }
 
-    private static async void Respond(JsonNode command)
+    private static async void Respond(Command command)
     {
-        var id = (long)command["id"]!;
+        var id = command.Id;
+        var cancellation = new CancellationTokenSource();
+        Pending[id] = cancellation;
+
         try
         {
-            Print(new { id, result = await Run(command, (Pending[id] = new()).Token) });
+            var result = await Run(command, cancellation.Token);
+            Print(new { id, result });
         }
-        catch (Exception error) when (CodeOf(error) is { } code)
+        catch (Exception error) when (CodeOf(error) != null)
         {
-            Print(new { id, error = new { code, message = error.Message } });
+            Print(new { id, error = new { code = CodeOf(error), message = error.Message } });
         }
+
         Pending.TryRemove(id, out _);
     }
 
@@ -53,56 +113,108 @@ internal static class Driver
         _ => null,
     };
 
-    private static async Task<object?> Run(JsonNode command, CancellationToken canceled)
+    private static async Task<object?> Run(Command command, CancellationToken canceled)
     {
-        string Text(string name) => (string)command[name]!;
-        string? Json(string name) => command[name]?.ToJsonString(Unescaped);
-        string[]? Strings(string name) => command[name]?.Deserialize<string[]>();
-        LobbyOptions Lobby() => new() { Pool = Text("pool"), Team = (int?)command["team"] };
-
-        switch (Text("call"))
+        switch (command.Call)
         {
             case "connect":
-                var options = new ClientOptions();
-                if (Text("token_url") is { } url) options.TokenProvider = timedOut => Login.GetStringAsync(url, timedOut);
-                _client = await GamemeshClient.ConnectAsync(Strings("urls")!, options, canceled);
-                return new { regions = _client.Regions.Select(region => region.Name) };
+                return await Connect(command, canceled);
             case "start":
-                Subscribe(_session = await _client.StartAsync(Text("user_id"), Text("region"), canceled));
-                return new { session_id = _session.Id, region = _session.Region };
+                return await Start(command, canceled);
             case "play":
-                var play = new PlayOptions
-                {
-                    Skill = (int?)command["skill"], Pool = Text("pool"), Party = Strings("party"), DataJson = Json("data"),
-                };
-                return Adopt(await _session.PlayAsync(Text("queue"), play, canceled));
-            case "create_lobby": return Adopt(await _session.CreateLobbyAsync(Text("queue"), Lobby(), canceled));
-            case "join_lobby": return Adopt(await _session.JoinLobbyAsync(Text("code"), Lobby(), canceled));
-            case "saved": return await _session.WaitForSaveAsync(canceled);
-            case "end": return Parse(await _match.EndAsync(Json("result"), canceled));
-            case "score": _session.SetScore(long.Parse(Json("score")!), Json("metadata")); break;
-            case "watch": Watch(command["players"]!); break;
-            case "exit": await _session.ExitAsync(canceled); break;
-            case "disconnect": _session.Dispose(); break;
-            case "cancel": if (Pending.TryGetValue((long)command["target"]!, out var target)) target.Cancel(); break;
-            case "append": await _match.UpdateAsync(state => Append(state, Json("item")), canceled); break;
-            case "move": await _match.MoveAsync(Json("move") ?? "null", canceled); break;
-            case "start_match": await _match.StartAsync(canceled); break;
-            case "leave": await _match.LeaveAsync(canceled); break;
-            case "remove": await _match.RemoveAsync(Text("user_id"), canceled); break;
-            case "backfill": await _match.SetBackfillAsync((bool)command["open"]!, canceled); break;
-            case "report_unreachable": _match.ReportUnreachable((long)command["epoch"]!); break;
-            case "report_connected": _match.ReportConnected(); break;
-            default: throw new NotSupportedException($"Unknown command {Text("call")}.");
+                return Adopt(await _session.PlayAsync(command.Queue, command.Play, canceled));
+            case "create_lobby":
+                var lobby = await _session.CreateLobbyAsync(command.Queue, command.Lobby, canceled);
+                return Adopt(lobby);
+            case "join_lobby":
+                return Adopt(await _session.JoinLobbyAsync(command.Code, command.Lobby, canceled));
+            case "saved":
+                return await _session.WaitForSaveAsync(canceled);
+            case "end":
+                return Parse(await _match.EndAsync(command.ResultJson, canceled));
+            default:
+                await RunWithoutResult(command, canceled);
+                return null;
         }
-        return null;
+    }
+
+    private static async Task RunWithoutResult(Command command, CancellationToken canceled)
+    {
+        switch (command.Call)
+        {
+            case "score":
+                _session.SetScore(command.Score, command.MetadataJson);
+                break;
+            case "watch":
+                Watch(command);
+                break;
+            case "exit":
+                await _session.ExitAsync(canceled);
+                break;
+            case "disconnect":
+                _session.Dispose();
+                break;
+            case "cancel":
+                Pending.GetValueOrDefault(command.Target)?.Cancel();
+                break;
+            case "append":
+                await _match.UpdateAsync(state => Append(state, command.ItemJson), canceled);
+                break;
+            case "move":
+                await _match.MoveAsync(command.MoveJson, canceled);
+                break;
+            case "start_match":
+                await _match.StartAsync(canceled);
+                break;
+            case "leave":
+                await _match.LeaveAsync(canceled);
+                break;
+            case "remove":
+                await _match.RemoveAsync(command.UserId, canceled);
+                break;
+            case "backfill":
+                await _match.SetBackfillAsync(command.IsOpen, canceled);
+                break;
+            case "report_unreachable":
+                _match.ReportUnreachable(command.Epoch);
+                break;
+            case "report_connected":
+                _match.ReportConnected();
+                break;
+            default:
+                throw new NotSupportedException($"Unknown command {command.Call}.");
+        }
+    }
+
+    private static async Task<object> Connect(Command command, CancellationToken canceled)
+    {
+        var options = new ClientOptions();
+        var tokenUrl = command.TokenUrl;
+        if (tokenUrl != null)
+        {
+            options.TokenProvider = timedOut => Login.GetStringAsync(tokenUrl, timedOut);
+        }
+
+        _client = await GamemeshClient.ConnectAsync(command.Urls, options, canceled);
+        return new { regions = _client.Regions.Select(region => region.Name) };
+    }
+
+    private static async Task<object> Start(Command command, CancellationToken canceled)
+    {
+        _session = await _client.StartAsync(command.UserId, command.Region, canceled);
+        Subscribe(_session);
+        return new { session_id = _session.Id, region = _session.Region };
     }
 
     private static void Subscribe(GameSession session)
     {
         session.StateChanged += state => Print(new { @event = "state", now = Name(state) });
         session.Moved += move => Print(new { @event = "moved", from = move.From, to = move.To });
-        session.ScoreRejected += error => Print(new { @event = "score_rejected", code = error.Code });
+        session.ScoreRejected += error => Print(new
+        {
+            @event = "score_rejected",
+            code = error.Code,
+        });
         session.Ended += reason => Print(new { @event = "ended", why = Name(reason) });
         session.MatchJoined += match =>
         {
@@ -111,38 +223,75 @@ internal static class Driver
         };
     }
 
-    private static void Watch(JsonNode players)
+    private static void Watch(Command command)
     {
         if (!_isWatching)
         {
-            _session.PlayerChanged += player =>
-                Print(new { @event = "player", player = player.UserId, score = player.Score, metadata = Parse(player.MetadataJson) });
+            _isWatching = true;
+            _session.PlayerChanged += player => Print(new
+            {
+                @event = "player",
+                player = player.UserId,
+                score = player.Score,
+                metadata = Parse(player.MetadataJson),
+            });
             _session.PlayerRemoved += player => Print(new { @event = "removed", player });
         }
-        _isWatching = true;
-        if (players is JsonArray) _session.Watch(players.Deserialize<string[]>()!);
-        else _session.WatchTop();
+
+        if (command.WatchesTop)
+        {
+            _session.WatchTop();
+        }
+        else
+        {
+            _session.Watch(command.Players);
+        }
     }
 
     private static object Adopt(GameMatch match)
     {
         lock (MatchLock)
         {
-            if (_match != match) Subscribe(_match = match);
+            if (_match != match)
+            {
+                _match = match;
+                Subscribe(match);
+            }
         }
+
         return new { match_id = match.Id, code = match.Code, teams = match.Teams };
     }
 
     private static void Subscribe(GameMatch match)
     {
-        match.Changed += change => Print(new { @event = "change", state = Parse(change.StateJson), left = change.Left });
-        match.RosterChanged += roster =>
-            Print(new { @event = "roster", teams = roster.Teams, host = roster.Host, start_error = roster.StartError });
+        match.Changed += change => Print(new
+        {
+            @event = "change",
+            state = Parse(change.StateJson),
+            left = change.Left,
+        });
+        match.RosterChanged += roster => Print(new
+        {
+            @event = "roster",
+            teams = roster.Teams,
+            host = roster.Host,
+            start_error = roster.StartError,
+        });
         match.Started += region => Print(new { @event = "started", region });
-        match.ServerAssigned += server =>
-            Print(new { @event = "server", server = Parse(server.ServerJson), join_token = server.JoinToken, epoch = server.Epoch });
+        match.ServerAssigned += server => Print(new
+        {
+            @event = "server",
+            server = Parse(server.ServerJson),
+            join_token = server.JoinToken,
+            epoch = server.Epoch,
+        });
         match.Placing += waitingFor => Print(new { @event = "placing", waiting_for = waitingFor });
-        match.Ended += end => Print(new { @event = "match_ended", reason = Name(end.Reason), result = Parse(end.ResultJson) });
+        match.Ended += end => Print(new
+        {
+            @event = "match_ended",
+            reason = Name(end.Reason),
+            result = Parse(end.ResultJson),
+        });
     }
 
     private static string Append(string? state, string? item)
@@ -154,7 +303,8 @@ internal static class Driver
 
     private static JsonNode? Parse(string? json) => JsonNode.Parse(json ?? "null");
 
-    private static string Name(Enum value) => JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString());
+    private static string Name(Enum value) =>
+        JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString());
 
     private static void Print(object line) => Console.WriteLine(JsonSerializer.Serialize(line));
 }

@@ -1,0 +1,151 @@
+#nullable enable
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>
+    /// One pass of a call over the servers. A stalled request stays in flight while the next server
+    /// is tried, so that a client on a slow network still gets its response.
+    /// </summary>
+    internal sealed class CallRound
+    {
+        /// <summary>
+        /// A slow server that responds to pings gets this long, because a second copy causes
+        /// contention.
+        /// </summary>
+        private const int SlowServerMs = 2_500;
+
+        private const double TokensPerSuccess = 0.2;
+
+        private readonly Api _api;
+        private readonly Call _call;
+        private readonly Dictionary<string, string> _headers;
+        private readonly CancellationToken _done;
+        private readonly TaskCompletionSource<Json> _result = new();
+        private readonly HashSet<Server> _tried = new();
+        private readonly HashSet<Server> _inFlight = new();
+        private GamemeshException? _failure;
+
+        public CallRound(
+            Api api,
+            Call call,
+            Dictionary<string, string> headers,
+            CancellationToken done)
+        {
+            _api = api;
+            _call = call;
+            _headers = headers;
+            _done = done;
+        }
+
+        public Task<Json> RunAsync()
+        {
+            TryNext(trySpend: () => true);
+            return _result.Task;
+        }
+
+        /// <summary>Calls <c>trySpend</c> only if a server is left to try.</summary>
+        private void TryNext(Func<bool> trySpend)
+        {
+            if (_result.Task.IsCompleted || _done.IsCancellationRequested)
+            {
+                return;
+            }
+
+            // If the budget cut a round short, the next round begins with the servers that were
+            // left out.
+            var next = _api.Order()
+                .Except(_tried)
+                .OrderBy(server => _call.SentTo.Count(recipient => recipient == server))
+                .FirstOrDefault();
+            if (next != null && trySpend())
+            {
+                Send(next);
+            }
+            else if (_inFlight.Count == 0 && _failure != null)
+            {
+                _result.TrySetException(_failure);
+            }
+        }
+
+        private async void Send(Server server)
+        {
+            _tried.Add(server);
+            _inFlight.Add(server);
+            _call.SentTo.Add(server);
+            HedgeIfStalled(server);
+
+            var url = server.Url + _call.Path;
+            var request = new TransportRequest(_call.Method, url, _headers, _call.Body);
+            var platform = _api.Servers.Platform;
+            try
+            {
+                var response = await platform.FetchAsync(request, Platform.AttemptTimeoutMs, _done);
+                _result.TrySetResult(response);
+                server.MarkHealthy();
+                _api.Budget.Add(TokensPerSuccess);
+            }
+            catch (GamemeshException error)
+            {
+                _inFlight.Remove(server);
+                HandleFailure(server, error);
+            }
+        }
+
+        private void HandleFailure(Server server, GamemeshException error)
+        {
+            if (_result.Task.IsCompleted || _done.IsCancellationRequested)
+            {
+                return;
+            }
+
+            var isWrongAddress = !error.IsTemporary && error.Code == "unexpected_response";
+            if (!error.IsTemporary && !isWrongAddress)
+            {
+                _result.TrySetException(error);
+                return;
+            }
+
+            // Another server is no remedy for the player's rate limit or for a slow store.
+            var isStoreSlow = _api.Budget.IsBusy && error.RetryAfter > TimeSpan.Zero;
+            var mustWait = error.Code == "rate_limited" || isStoreSlow;
+
+            // A 429 means that the region is full or draining, not that its server has failed.
+            if (error.Status != 429 && !mustWait)
+            {
+                server.MarkFailed();
+            }
+
+            _failure = error.PreferTemporary(_failure);
+            TryNext(trySpend: () => isWrongAddress || (!mustWait && _api.Budget.TrySpend()));
+        }
+
+        private async void HedgeIfStalled(Server server)
+        {
+            await Time.SleepAsync(Servers.CheckAfterMs + server.LatencyMs, _done);
+            if (!MayHedge(server))
+            {
+                return;
+            }
+
+            var isUp = await _api.Servers.RespondsToPingAsync(server, _done);
+            if (isUp)
+            {
+                await Time.SleepAsync(SlowServerMs, _done);
+            }
+
+            if (MayHedge(server))
+            {
+                server.MarkFailed();
+                TryNext(_api.Budget.TrySpendOnOptional);
+            }
+        }
+
+        private bool MayHedge(Server server) =>
+            _inFlight.Contains(server) && !_done.IsCancellationRequested && !_api.Budget.IsBusy;
+    }
+}

@@ -1,0 +1,41 @@
+#nullable enable
+
+namespace Gamemesh.Internal
+{
+    internal sealed class Server
+    {
+        public const double Never = double.NegativeInfinity;
+
+        public Server(string url)
+        {
+            Url = url;
+        }
+
+        public string Url { get; }
+
+        /// <summary>
+        /// A request to this URL does not use the store, so it also serves as a ping.
+        /// </summary>
+        public string RegionsUrl => Url + "/game/regions";
+
+        /// <summary>
+        /// Null for a main server, and until the client learns which region the address belongs to.
+        /// </summary>
+        public string? Region { get; set; }
+
+        /// <summary>Zero until it has been measured.</summary>
+        public double LatencyMs { get; set; }
+
+        public double ConfirmedAtMs { get; set; } = Never;
+        public double FailedAtMs { get; private set; } = Never;
+        public bool IsMeasuredRegion => Region != null && LatencyMs > 0;
+        public bool HasFailed => FailedAtMs > Never;
+
+        /// <summary>How long a healthy server can take to respond to a ping.</summary>
+        public double SilenceMs => 1_000 + 2 * LatencyMs;
+
+        public void MarkFailed() => FailedAtMs = Time.NowMs;
+
+        public void MarkHealthy() => FailedAtMs = Never;
+    }
+}

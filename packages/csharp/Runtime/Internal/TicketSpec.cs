@@ -1,0 +1,89 @@
+#nullable enable
+using System;
+using System.Linq;
+using System.Text.RegularExpressions;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>
+    /// A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), or the code of a
+    /// lobby to join.
+    /// </summary>
+    internal sealed class TicketSpec
+    {
+        public const string NewLobby = "new";
+        private const int MaxDataLength = 256;
+
+        /// <summary>Validates and copies the options, which the game may change later.</summary>
+        public TicketSpec(string? queue, string? lobby, TicketOptions? options)
+        {
+            Queue = queue;
+            Lobby = lobby;
+            Skill = options?.Skill;
+            Pool = options?.Pool;
+            Team = (options as LobbyOptions)?.Team;
+            Party = (options as PlayOptions)?.Party?.ToArray();
+
+            foreach (var id in Party ?? Array.Empty<string>())
+            {
+                Check.UserId(id, nameof(PlayOptions.Party));
+            }
+
+            if (options?.DataJson != null)
+            {
+                Data = Check.Json(options.DataJson, nameof(options.DataJson), MaxDataLength);
+            }
+        }
+
+        public string? Queue { get; }
+        public string? Lobby { get; }
+        public int? Skill { get; }
+        public string? Pool { get; }
+        public int? Team { get; }
+        public string[]? Party { get; }
+        public Json? Data { get; }
+
+        /// <summary>
+        /// True if the ticket may fulfill this request. Only the server knows which lobby a waiting
+        /// ticket is for.
+        /// </summary>
+        public bool MayBeFulfilledBy(TicketSnapshot ticket)
+        {
+            if (ticket == TicketSnapshot.None || (Queue != null && ticket.Queue != Queue))
+            {
+                return false;
+            }
+
+            if (Lobby == null)
+            {
+                return true;
+            }
+
+            if (ticket.Match == null)
+            {
+                return !ticket.IsFromBackend;
+            }
+
+            if (Lobby == NewLobby)
+            {
+                return ticket.Match.Code != null;
+            }
+
+            return Normalize(ticket.Match.Code ?? "") == Normalize(Lobby);
+        }
+
+        public bool IsIdenticalTo(TicketSnapshot ticket)
+        {
+            var isPlain = Lobby == null && Party == null && Data == null;
+            return isPlain && ticket.PartySize == 0 && ticket.Pool == (Pool ?? "");
+        }
+
+        private static string Normalize(string code)
+        {
+            return Regex.Replace(code.ToUpperInvariant(), @"[-\s]", "")
+                .Replace('I', '1')
+                .Replace('L', '1')
+                .Replace('O', '0');
+        }
+    }
+}

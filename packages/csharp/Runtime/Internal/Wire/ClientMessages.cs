@@ -1,0 +1,55 @@
+#nullable enable
+using System.Collections.Generic;
+
+namespace Gamemesh.Internal
+{
+    // The messages that the client sends on the live feed.
+
+    internal sealed record TokenMessage(string Token) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "token");
+            writer.Write("token", Token);
+        }
+    }
+
+    /// <summary><c>Nearest</c> lists the regions by latency, if their order changed.</summary>
+    internal sealed record PingMessage(string? Nearest = null) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "ping");
+            writer.Write("nearest", Nearest);
+        }
+    }
+
+    internal sealed record ScoreMessage(long Score, long? Stamp, Json? Metadata) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "score");
+            writer.Write("score", Score);
+            writer.Write("write", Stamp);
+            writer.Write("metadata", Metadata);
+        }
+    }
+
+    internal sealed record WatchMessage(IReadOnlyList<string> UserIds) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "watch");
+            writer.Write("players", UserIds);
+        }
+    }
+
+    internal sealed record WatchTopMessage : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "watch");
+            writer.Write("players", "top");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+#nullable enable
+using System.Collections.Generic;
+using System.Linq;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>A match as this player sees it, from an HTTP response or a ticket.</summary>
+    internal sealed class MatchSnapshot
+    {
+        public MatchSnapshot(Json json)
+        {
+            Id = json["match_id"].AsString() ?? "";
+            Version = json["version"].AsLong();
+            Queue = json["queue"].AsString() ?? "";
+            Region = json["region"].AsString() ?? "";
+            Code = json["code"].AsString();
+            Host = json["host"].AsString();
+            HasStarted = json["started_at"].Exists;
+            StartError = json["start_error"].AsString();
+            Epoch = json["epoch"].AsLong();
+            WaitingFor = json["waiting_for"].AsString();
+            ServerJson = json["server"].Text;
+            JoinToken = json["join_token"].AsString();
+            IsPlayerRemoved = json["removed"].IsTrue;
+            Left = json["left"].AsStrings();
+            Teams = json["teams"].Items.Select(team => team.AsStrings()).ToArray();
+            State = new MatchState(json);
+            Status = ParseStatus(json["status"].AsString());
+            EndReason = ParseEndReason(json["end_reason"].AsString());
+            ResultJson = json["result"].Text;
+        }
+
+        public string Id { get; }
+        public long Version { get; }
+        public string Queue { get; }
+        public string Region { get; }
+        public string? Code { get; }
+        public string? Host { get; }
+        public bool HasStarted { get; }
+        public string? StartError { get; }
+        public long Epoch { get; }
+        public string? WaitingFor { get; }
+        public string? ServerJson { get; }
+        public string? JoinToken { get; }
+        public bool IsPlayerRemoved { get; }
+        public IReadOnlyList<string> Left { get; }
+        public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
+        public MatchState State { get; }
+        public MatchStatus Status { get; }
+        public MatchEndReason? EndReason { get; }
+        public string? ResultJson { get; }
+
+        private static MatchStatus ParseStatus(string? status) => status switch
+        {
+            "lobby" => MatchStatus.Lobby,
+            "placing" => MatchStatus.Placing,
+            "ended" => MatchStatus.Ended,
+            _ => MatchStatus.Running,
+        };
+
+        private static MatchEndReason? ParseEndReason(string? reason) => reason switch
+        {
+            null => null,
+            "expired" => MatchEndReason.Expired,
+            "server_lost" => MatchEndReason.ServerLost,
+            _ => MatchEndReason.Finished,
+        };
+    }
+
+    /// <summary>A match's shared state, or this player's view of the rules' state.</summary>
+    internal sealed class MatchState
+    {
+        /// <summary>No state has arrived yet.</summary>
+        public static readonly MatchState None = new(Json.Null);
+
+        public MatchState(Json json)
+        {
+            Version = json["state_version"].AsOptionalLong();
+            Text = json["state"].Text;
+        }
+
+        public long? Version { get; }
+        public string? Text { get; }
+
+        public bool IsNewerThan(MatchState other) => (Version ?? -1) > (other.Version ?? -1);
+    }
+}

@@ -1,0 +1,65 @@
+#nullable enable
+using System.Collections.Generic;
+using System.Linq;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>A message of the live feed.</summary>
+    internal abstract record ServerMessage
+    {
+        /// <summary>Returns null if the text is not JSON.</summary>
+        public static ServerMessage? Parse(string text)
+        {
+            var json = JsonParser.Parse(text);
+            if (json == null)
+            {
+                return null;
+            }
+
+            return json["type"].AsString() switch
+            {
+                "session" => new SessionMessage(new SessionSnapshot(json)),
+                "ticket" => new TicketMessage(new TicketSnapshot(json)),
+                "players" => new PlayersMessage(
+                    json["players"].Items.Select(ReadPlayer).ToArray(),
+                    json["removed"].AsStrings()),
+                "top" => new TopMessage(json["ids"].AsStrings()),
+                "saved" => new SavedMessage(new ScoreReceipt(json)),
+                "error" => new ErrorMessage(
+                    new ScoreReceipt(json),
+                    json["code"].AsString() ?? "",
+                    json["detail"].AsString() ?? ""),
+                "busy" => new BusyMessage(),
+                _ => new OtherMessage(),
+            };
+        }
+
+        private static PlayerScore ReadPlayer(Json json)
+        {
+            var userId = json["id"].AsString() ?? "";
+            return new PlayerScore(userId, json["score"].AsLong(), json["metadata"].Text);
+        }
+    }
+
+    internal sealed record SessionMessage(SessionSnapshot Session) : ServerMessage;
+
+    internal sealed record TicketMessage(TicketSnapshot Ticket) : ServerMessage;
+
+    internal sealed record PlayersMessage(
+        IReadOnlyList<PlayerScore> Players,
+        IReadOnlyList<string> Removed) : ServerMessage;
+
+    internal sealed record TopMessage(IReadOnlyList<string> UserIds) : ServerMessage;
+
+    internal sealed record SavedMessage(ScoreReceipt Receipt) : ServerMessage;
+
+    /// <summary>The server rejected a score.</summary>
+    internal sealed record ErrorMessage(ScoreReceipt Receipt, string Code, string Detail)
+        : ServerMessage;
+
+    /// <summary>The server has a score, and is waiting for a slow store.</summary>
+    internal sealed record BusyMessage : ServerMessage;
+
+    /// <summary>A pong or an unknown message. It shows only that the socket works.</summary>
+    internal sealed record OtherMessage : ServerMessage;
+}

@@ -1,0 +1,27 @@
+#nullable enable
+
+namespace Gamemesh.Internal
+{
+    /// <summary>A session, from an HTTP response or the live feed.</summary>
+    internal sealed class SessionSnapshot
+    {
+        public SessionSnapshot(Json json)
+        {
+            Id = json["session_id"].AsString() ?? "";
+            UserId = json["user_id"].AsString() ?? "";
+            Version = json["version"].AsLong();
+            Region = json["region"].AsString();
+            Url = json["url"].AsString();
+            IsActive = json["status"].AsString() == "active";
+            IsExpired = json["status"].AsString() == "expired";
+        }
+
+        public string Id { get; }
+        public string UserId { get; }
+        public long Version { get; }
+        public string? Region { get; }
+        public string? Url { get; }
+        public bool IsActive { get; }
+        public bool IsExpired { get; }
+    }
+}

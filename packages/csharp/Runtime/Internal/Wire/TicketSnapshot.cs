@@ -1,0 +1,57 @@
+#nullable enable
+
+namespace Gamemesh.Internal
+{
+    internal enum TicketStatus
+    {
+        Unknown,
+        Waiting,
+        Matched,
+        TimedOut,
+        Rejected,
+        Canceled,
+    }
+
+    /// <summary>A ticket, from an HTTP response or the live feed.</summary>
+    internal sealed class TicketSnapshot
+    {
+        /// <summary>The player has no ticket yet.</summary>
+        public static readonly TicketSnapshot None = new(Json.Null);
+
+        public TicketSnapshot(Json json)
+        {
+            Number = json["number"].AsLong();
+            Version = json["version"].AsLong();
+            Queue = json["queue"].AsString();
+            Pool = json["pool"].AsString() ?? "";
+            PartySize = json["party_size"].AsLong();
+            IsFromBackend = json["from_backend"].IsTrue;
+            Status = ParseStatus(json["status"].AsString());
+            Match = json["match"].Exists ? new MatchSnapshot(json["match"]) : null;
+        }
+
+        public long Number { get; }
+        public long Version { get; }
+        public string? Queue { get; }
+        public string Pool { get; }
+        public long PartySize { get; }
+        public bool IsFromBackend { get; }
+        public TicketStatus Status { get; }
+        public MatchSnapshot? Match { get; }
+
+        private long MatchVersion => Match?.Version ?? 0;
+
+        public bool IsOlderThan(TicketSnapshot other) =>
+            Version == other.Version ? MatchVersion < other.MatchVersion : Version < other.Version;
+
+        private static TicketStatus ParseStatus(string? status) => status switch
+        {
+            "waiting" => TicketStatus.Waiting,
+            "matched" => TicketStatus.Matched,
+            "timed_out" => TicketStatus.TimedOut,
+            "rejected" => TicketStatus.Rejected,
+            "canceled" => TicketStatus.Canceled,
+            _ => TicketStatus.Unknown,
+        };
+    }
+}
