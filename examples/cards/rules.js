@@ -29,6 +29,8 @@ export function reduce(state, event, context) {
       return onMove(state, event.userId, event.move, context)
     case 'timer':
       return onTimer(state, context)
+    default:
+      return { state }
   }
 }
 
