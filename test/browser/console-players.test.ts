@@ -1,13 +1,13 @@
 // The console's Sessions, player and leaderboard pages, on real servers without the demo.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { ProcessCluster } from '../support/cluster.ts'
+import { InProcessCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
+import { DUEL_QUEUES } from '../support/queues.ts'
 import { openBrowser } from './browser.ts'
 
-const cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
+const cluster = new InProcessCluster({ MATCH_QUEUES: DUEL_QUEUES })
 const CROWD = Array.from({ length: 60 }, (_, index) => `crowd-${index}`)
-const QUEUES = { duel: { teams: 2, team_size: 1, timeout_seconds: 3_600 } }
 let browser: Browser
 let url: string
 
@@ -26,20 +26,16 @@ const start = async (userId: string, region: string): Promise<string> =>
   (await send('POST', 'start', { user_id: userId, region })).session_id
 
 beforeAll(async () => {
-  ;[browser, { url }] = await Promise.all([openBrowser(), cluster.addServer({ MATCH_QUEUES: QUEUES })])
-  await Promise.all(
-    ['eu', 'us'].map((REGION) => cluster.addServer({ REGION, MAIN_SERVER_URL: url, MATCH_QUEUES: QUEUES })),
-  )
-  await eventually(
-    'both regions are available',
-    async () => (await send('GET', 'regions')).regions.length === 2 || undefined,
-  )
+  browser = await openBrowser()
+  const main = await cluster.addServer()
+  for (const region of ['eu', 'us']) await cluster.addRegion(main, region)
+  url = main.url
   await Promise.all(CROWD.map((userId, index) => start(userId, index % 3 === 0 ? 'us' : 'eu')))
 })
 
 afterAll(async () => {
   await browser.close()
-  await cluster[Symbol.asyncDispose]()
+  await cluster.close()
 })
 
 async function open(hash: string): Promise<Page> {

@@ -51,7 +51,7 @@ async function countActiveSessions(region: string): Promise<number> {
 }
 
 describe('the overview', () => {
-  it('[CON-6] shows players continuing after a region is killed, using only the keyboard', async () => {
+  it('[CON-6, CON-8] shows players continuing after a region is killed from the keyboard, and its page links to other servers', async () => {
     const page = await open()
     await until(page, /^3 servers, no players yet\.$/)
     const press = async (name: RegExp) => {
@@ -63,12 +63,22 @@ describe('the overview', () => {
     await until(page, /^24 players online: \d+ in eu, \d+ in us\.$/)
     const [, inEu = ''] = /(\d+) in eu/.exec((await headline(page)) ?? '') ?? []
     expect(await countActiveSessions('eu')).toBe(Number(inEu))
+
+    const euPage = await browser.newPage({ locale: 'en-US' })
+    await euPage.goto(`http://127.0.0.1:${cluster.port + 1}/`)
+    await until(euPage, /session|servers|players/)
+
     await press(/Kill eu/)
     await until(page, new RegExp(`^eu is unavailable\\. All ${inEu} affected players moved to us\\.$`))
     expect(await countActiveSessions('us')).toBe(24)
     expect(await countActiveSessions('eu')).toBe(0)
     await page.locator('.stats', { hasText: 'Sessions lost0 of 24 checked' }).waitFor()
+    await euPage.getByRole('alert').waitFor()
+    expect(await euPage.getByRole('alert').getByRole('link').count()).toBe(2)
+
     await press(/Restart eu/)
+    await euPage.getByRole('alert').waitFor({ state: 'detached' })
+    await euPage.close()
     await until(page, /^24 players online: 24 in us\.$/)
     await press(/Remove players/)
     await until(page, /no players yet/)
@@ -147,20 +157,6 @@ describe('the other pages', () => {
     await until(page, /^The next player goes to us/)
     await page.goto(`${cluster.url}/#mesh`)
     await until(page, /^All 3 servers are healthy/)
-    await page.close()
-  })
-
-  it('[CON-8] keep the last state when the server is unreachable, and link to other servers', async () => {
-    const page = await open()
-      .then((first) => first.close())
-      .then(() => open())
-    await page.goto(`http://127.0.0.1:${cluster.port + 1}/`)
-    await until(page, /session|servers/)
-    cluster.kill('eu')
-    await page.getByRole('alert').waitFor()
-    expect(await page.getByRole('alert').getByRole('link').count()).toBe(2)
-    cluster.release('eu')
-    await page.getByRole('alert').waitFor({ state: 'detached' })
     await page.close()
   })
 })

@@ -1,7 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import type { ServerProcess } from '../support/server-process.ts'
 
 /** Reads a process's peak memory, open files, and time on and waiting for a CPU. Linux only. */
-export function readUsage(pid: number) {
+export function readUsage(server: ServerProcess) {
+  const { pid } = server.child
   const status = readFileSync(`/proc/${pid}/status`, 'utf8')
   const [runningNs = 0, waitingNs = 0] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ').map(Number)
   return {

@@ -13,13 +13,13 @@ import { ENTRY, type Env, ServerProcess } from './server-process.ts'
 /** Environment variables. MATCH_QUEUES may hold the queues themselves instead of a path. */
 export type Settings = Readonly<Record<string, string | object>>
 
-interface Address {
+export interface Address {
   readonly url: string
   readonly port: number
 }
 
 /** Servers that share one store. The store is embedded unless the settings select another. */
-abstract class Cluster<Member extends Address> implements AsyncDisposable {
+export abstract class Cluster<Member extends Address> implements AsyncDisposable {
   /** The working directory of servers and commands. It is removed on `close`. */
   readonly folder: string
   readonly dataDir: string

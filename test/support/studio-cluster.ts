@@ -1,12 +1,11 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
-import { ProcessCluster } from './cluster.ts'
+import { InProcessCluster } from './cluster.ts'
 import { eventually } from './eventually.ts'
 
 const RULES = 'export const reduce = () => ({ state: 0, backfill: true }), view = () => null'
@@ -39,16 +38,15 @@ export async function startStudioCluster() {
     allocator_timeout_seconds: 10,
     allocation_wait_seconds: 600,
   }
-  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
-  writeFileSync(join(folder, 'rules.mjs'), RULES)
-  const cluster = new ProcessCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
+  const cluster = new InProcessCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
+  writeFileSync(join(cluster.folder, 'rules.mjs'), RULES)
   const { url } = await cluster.addServer({
     MATCH_QUEUES: {
       arena: hosted,
       ranked: { ...hosted, webhook: `${studioUrl}/results` },
       scarce: { ...hosted, webhook: `${studioUrl}/broken` },
       full: hosted,
-      cards: { teams: 4, team_size: 1, min_players: 2, rules: join(folder, 'rules.mjs') },
+      cards: { teams: 4, team_size: 1, min_players: 2, rules: join(cluster.folder, 'rules.mjs') },
       duel: { teams: 2, team_size: 1 },
       blitz: { teams: 2, team_size: 1, timeout_seconds: 1 },
     },
@@ -87,9 +85,8 @@ export async function startStudioCluster() {
     finish: (matchId: string, result: unknown) =>
       send('POST', `matches/${matchId}/end`, { result }, serverTokens.get(matchId)),
     async close(): Promise<void> {
-      await cluster[Symbol.asyncDispose]()
+      await cluster.close()
       studio.close()
-      rmSync(folder, { recursive: true })
     },
   }
 }

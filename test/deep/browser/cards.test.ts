@@ -4,21 +4,23 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
 import { openBrowser } from '../../browser/browser.ts'
 import { click, openAs, PHONE, SLEEPER, status, writeCardsQueue } from '../../browser/cards-table.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
 
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-cards-'))
-let cluster: LocalCluster
+const cluster = new ProcessCluster({ MATCH_QUEUES: writeCardsQueue(folder) })
+let main: ServerProcess
+let eu: ServerProcess
 let browser: Browser
 
 beforeAll(async () => {
-  const environment = { MATCH_QUEUES: writeCardsQueue(folder) }
-  ;[cluster, browser] = await Promise.all([startCluster(environment), openBrowser()])
+  ;[{ main, eu }, browser] = await Promise.all([cluster.addLocalServers(), openBrowser()])
 })
 
 afterEach(async () => {
@@ -92,7 +94,7 @@ async function expectAccessible(page: Page): Promise<void> {
 it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, timeouts and a replacement, and no hand leaks', async () => {
   const ann = await newPage()
   const received = record(ann)
-  await openAs(ann, 'Ann', `${cluster.url}/cards?region=eu`)
+  await openAs(ann, 'Ann', `${main.url}/cards?region=eu`)
   await ann.getByRole('link', { name: 'Play with friends' }).click()
   await status(ann, 'Invite your friends')
   const invite = (await ann.locator('#code').getAttribute('href')) ?? ''
@@ -132,7 +134,7 @@ it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, timeou
   await cat.reload()
   expect(await settle(pages)).toEqual(screens)
   for (const page of pages) await page.getByText('Region: eu').waitFor()
-  cluster.kill('eu')
+  await eu.kill()
   await drawRound()
   for (const page of [...pages, dee]) await page.getByText('Region: us').waitFor()
   await eventually('Dee has drawn twice', async () => (await readScreen(dee)).hand.length === 7 || undefined)
@@ -161,7 +163,7 @@ it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, timeou
 })
 
 it('[GAME-3] quick play fills the seat of a player who left, and a wrong code is explained', async () => {
-  const url = `${cluster.url}/cards?region=us`
+  const url = `${main.url}/cards?region=us`
   const ivy = await open('Ivy', `${url}#0000-0000`)
   await status(ivy, 'No lobby has this code.')
   await ivy.getByRole('link', { name: 'Quick play' }).click()

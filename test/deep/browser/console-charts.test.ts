@@ -1,17 +1,14 @@
 // The overview's charts and store health, on real servers without the demo.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { openBrowser } from '../../browser/browser.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
+import { InProcessCluster, ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-charts-'))
 let browser: Browser
 
 beforeAll(async () => {
@@ -20,7 +17,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser.close()
-  rmSync(folder, { recursive: true })
 })
 
 async function open(url: string): Promise<Page> {
@@ -42,14 +38,10 @@ const startSession = (url: string, userId: string) =>
   })
 
 describe('the overview', () => {
-  it.concurrent('[CON-50, CON-51] counts each forwarded start request once in the charts, and keeps the history of a killed region', async () => {
-    await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
+  it.concurrent('[CON-50, CON-51] counts each forwarded start request once in the charts, and keeps the history of a stopped region', async () => {
+    await using cluster = new InProcessCluster()
     const main = await cluster.addServer()
-    const eu = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url })
-    await eventually(
-      'eu is available',
-      async () => (await (await fetch(`${main.url}/game/regions`)).text()).includes('"eu"') || undefined,
-    )
+    const eu = await cluster.addRegion(main, 'eu')
     for (let index = 0; index < 12; index++)
       expect(await (await startSession(main.url, `user-${index}`)).json()).toMatchObject({ region: 'eu' })
 
@@ -65,7 +57,7 @@ describe('the overview', () => {
     }
 
     const [page] = pages
-    await eu.kill()
+    await eu.close()
     await page.reload()
     await chart(page, 'Starts').getByText('eu no data').waitFor()
     await chart(page, 'Starts').getByText('main 0').waitFor()
@@ -79,14 +71,16 @@ describe('the overview', () => {
   })
 
   it.concurrent('[CON-52] reports a store outage, the errors that it causes, and the recovery', async () => {
-    await using cluster = new ProcessCluster({ DATA_DIR: folder, REQUEST_TIMEOUT_SECONDS: '1' })
+    await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '1' })
     const { url } = await cluster.addServer()
     const page = await open(url)
     const store = page.getByRole('region', { name: 'Store' })
     await store.getByText('The embedded store is available.').waitFor()
     await store.getByRole('row', { name: /^main [\d.,]+ ms$/ }).waitFor()
 
-    const lockHolder = spawn(process.execPath, [LOCK_HOLDER, folder], { stdio: ['pipe', 'pipe', 'inherit'] })
+    const lockHolder = spawn(process.execPath, [LOCK_HOLDER, cluster.dataDir], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
     try {
       await once(lockHolder.stdout, 'data')
       expect((await startSession(url, 'alice')).status).toBeGreaterThanOrEqual(500)

@@ -2,8 +2,6 @@
 // printed. `test/backend/console/cluster-observer.test.ts` checks the limit of four seconds in virtual time.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { open as openLmdb } from 'lmdb'
@@ -11,18 +9,18 @@ import type { Browser, Page } from 'playwright-core'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { idKey } from '../../../src/backend/storage/embedded/rows.ts'
 import { startSession } from '../../e2e/backend/live-server.ts'
-import { runGamemesh, type Running } from '../../e2e/gamemesh-process.ts'
 import { BlackholeProxy, PROXY_HOST } from '../../support/blackhole-proxy.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { openBrowser } from '../../browser/browser.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-faults-'))
+const cluster = new ProcessCluster()
 /** Carries all traffic between the two servers. */
 const backbone = new BlackholeProxy()
 /** Carries the traffic between a page and the main server. */
 const uplink = new BlackholeProxy()
-const processes: Running[] = []
 const timings: string[] = []
 const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
 const HEALTHY = /^\d+ sessions? in 1 region\.$/
@@ -30,28 +28,21 @@ const HEALTHY = /^\d+ sessions? in 1 region\.$/
 let browser: Browser
 let page: Page
 let firstPort: number
-let main: Running
-let eu: Running
+let main: ServerProcess
+let eu: ServerProcess
 
 const OFFSETS = { main: 0, eu: 2 }
 const urlOf = (region: keyof typeof OFFSETS, host = '127.0.0.1') =>
   `http://${host}:${firstPort + OFFSETS[region]}`
 
-async function serve(region: keyof typeof OFFSETS): Promise<Running> {
+function serve(region: keyof typeof OFFSETS): Promise<ServerProcess> {
   const port = firstPort + OFFSETS[region]
-  const environment = {
-    STORAGE: 'embedded',
-    DATA_DIR: 'data',
-    HOST: '127.0.0.1',
+  return cluster.addServer({
     PORT: String(port),
     PUBLIC_URL: urlOf(region, PROXY_HOST),
     MESH_ADDRESS: `${PROXY_HOST}:${port + 1}`,
     ...(region === 'eu' && { REGION: region, MAIN_SERVER_URL: urlOf('main', PROXY_HOST) }),
-  }
-  const server = runGamemesh(['serve'], { folder, environment })
-  processes.push(server)
-  await eventually('the server listens', () => server.written().stdout.includes('"serving"') || undefined)
-  return server
+  })
 }
 
 beforeAll(async () => {
@@ -71,11 +62,9 @@ afterEach(() => page.close())
 
 afterAll(async () => {
   await browser.close()
-  for (const server of processes) server.signal('SIGKILL')
-  await Promise.all(processes.map(({ finished }) => finished))
+  await cluster.close()
   backbone.close()
   uplink.close()
-  rmSync(folder, { recursive: true })
   process.stdout.write(`The console showed each fault after: ${timings.join(', ')}\n`)
 })
 
@@ -115,11 +104,11 @@ describe('the overview', () => {
     await euPage.goto(urlOf('eu'))
     await euPage.getByText('connected to eu').waitFor()
     try {
-      await timeFault('SIGSTOP', () => eu.signal('SIGSTOP'), 'h1', /^eu is unavailable/)
+      await timeFault('SIGSTOP', () => eu.freeze(), 'h1', /^eu is unavailable/)
       await expectOutageOfEu()
       await euPage.getByRole('alert').waitFor()
     } finally {
-      eu.signal('SIGCONT')
+      eu.resume()
     }
     await waitForText('h1', HEALTHY)
     await euPage.getByText('connected to eu').waitFor()
@@ -129,7 +118,7 @@ describe('the overview', () => {
   it("[CON-48] names a frozen process as the likely cause when it holds the store's write lock", async () => {
     await openHealthy(urlOf('main'))
     // A server holds the lock too briefly to be frozen at the right moment, so another process takes the lock.
-    const holder = spawn(process.execPath, [LOCK_HOLDER, join(folder, 'data')], {
+    const holder = spawn(process.execPath, [LOCK_HOLDER, cluster.dataDir], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     try {
@@ -139,10 +128,10 @@ describe('the overview', () => {
         '.load-error',
         /^The embedded store is unavailable\. A frozen process probably holds the store's write lock\. Resume or kill/,
       )
-      eu.signal('SIGSTOP')
+      eu.freeze()
       await waitForText('.load-error', /write lock \(not responding: eu\)\./)
     } finally {
-      eu.signal('SIGCONT')
+      eu.resume()
       holder.kill('SIGKILL')
     }
     await waitForText('.store-health p', /^The embedded store is available\.$/)
@@ -175,9 +164,8 @@ describe('the overview', () => {
         ) ?? undefined,
     )
     try {
-      await timeFault('SIGKILL', () => eu.signal('SIGKILL'), 'h1', /^eu is unavailable/)
-      main.signal('SIGKILL')
-      await main.finished
+      await timeFault('SIGKILL', () => void eu.kill(), 'h1', /^eu is unavailable/)
+      await main.kill()
       main = await serve('main')
       await page.reload()
       await expectOutageOfEu()
@@ -198,8 +186,7 @@ describe('the overview', () => {
 
   it('[CON-44] turns red when a session is deleted directly from the store, but not after an erasure', async () => {
     // Restarting both servers empties their samples, which makes the number of checked sessions predictable.
-    for (const server of [main, eu]) server.signal('SIGKILL')
-    await Promise.all([main.finished, eu.finished])
+    await Promise.all([main.kill(), eu.kill()])
     main = await serve('main')
     eu = await serve('eu')
     await openHealthy(urlOf('main'))
@@ -208,9 +195,8 @@ describe('the overview', () => {
     expect((await fetch(`${urlOf('main')}/api/users/eve`, { method: 'DELETE' })).status).toBe(204)
     await waitForText('.stats .good', /^0 of 1 checked$/)
     // The loss must be detected even if the server that acknowledged the session has crashed.
-    eu.signal('SIGKILL')
-    await eu.finished
-    const root = openLmdb({ path: join(folder, 'data', DATA_FILE), maxDbs: 64, overlappingSync: false })
+    await eu.kill()
+    const root = openLmdb({ path: join(cluster.dataDir, DATA_FILE), maxDbs: 64, overlappingSync: false })
     const sessions = root.openDB<Buffer, Buffer>('sessions', { encoding: 'binary', keyEncoding: 'binary' })
     const key = idKey(lostId)
     const row = sessions.get(key) ?? Buffer.alloc(0)

@@ -1,47 +1,32 @@
 // The console of servers that run as they do in containers: on every address, and without the demo.
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { PLAYER_KEY } from '../../deploy/server-environment.ts'
-import { runGamemesh, type Running } from '../../e2e/gamemesh-process.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
 import { openBrowser } from '../../browser/browser.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-console-'))
-const OPEN = { STORAGE: 'embedded', DATA_DIR: 'open' }
-const PROTECTED = { STORAGE: 'embedded', DATA_DIR: 'protected', PLAYER_KEY }
-
-const servers: Running[] = []
+const openCluster = new InProcessCluster({ HOST: '0.0.0.0' })
+const protectedCluster = new InProcessCluster({ HOST: '0.0.0.0', PLAYER_KEY })
 let browser: Browser
 let mainUrl: string
 let euUrl: string
 let protectedUrl: string
 
-async function serve(environment: Record<string, string>): Promise<string> {
-  const port = await freePorts(1, ['0.0.0.0'])
-  const server = runGamemesh(['serve'], { folder, environment: { ...environment, PORT: String(port) } })
-  servers.push(server)
-  await eventually('the server listens', () => server.written().stdout.includes('"serving"') || undefined)
-  return `http://127.0.0.1:${port}`
-}
-
 beforeAll(async () => {
-  ;[browser, mainUrl, protectedUrl] = await Promise.all([openBrowser(), serve(OPEN), serve(PROTECTED)])
-  euUrl = await serve({ ...OPEN, REGION: 'eu', MAIN_SERVER_URL: mainUrl })
+  browser = await openBrowser()
+  const main = await openCluster.addServer()
+  mainUrl = main.url
+  euUrl = (await openCluster.addRegion(main, 'eu')).url
+  protectedUrl = (await protectedCluster.addServer()).url
 })
 
 afterAll(async () => {
   await browser.close()
-  for (const server of servers) server.signal('SIGKILL')
-  await Promise.all(servers.map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
+  await Promise.all([openCluster.close(), protectedCluster.close()])
 })
 
-async function createToken(environment: Record<string, string>, ...flags: string[]): Promise<string> {
-  return (await runGamemesh(['token', 'admin', ...flags], { folder, environment }).finished).stdout.trim()
+async function createToken(cluster: InProcessCluster, ...flags: string[]): Promise<string> {
+  return (await cluster.run(['token', 'admin', ...flags])).stdout.trim()
 }
 
 async function open(url: string, locale = 'en-US'): Promise<Page> {
@@ -59,7 +44,10 @@ async function enterToken(page: Page, token: string): Promise<void> {
 
 describe('the operator token', () => {
   it('[CON-4] is requested when an open cluster needs it, and then lets the operator drain a region', async () => {
-    const [token, readOnlyToken] = await Promise.all([createToken(OPEN), createToken(OPEN, '--read')])
+    const [token, readOnlyToken] = await Promise.all([
+      createToken(openCluster),
+      createToken(openCluster, '--read'),
+    ])
     const page = await open(`${mainUrl}/#regions`)
     await waitForHeading(page, 'An operator token is required.')
     await page.getByText('docker-compose exec main gamemesh token admin').waitFor()
@@ -87,7 +75,7 @@ describe('the operator token', () => {
     await waitForHeading(page, 'An operator token is required.')
     await enterToken(page, 'wrong')
     await waitForHeading(page, 'This token is invalid or was revoked.')
-    await enterToken(page, await createToken(PROTECTED))
+    await enterToken(page, await createToken(protectedCluster))
     await waitForHeading(page, 'No regional servers have joined yet.')
     await page.close()
   })
@@ -116,7 +104,7 @@ describe('the language switch', () => {
 describe('without the demo', () => {
   it('[MATCH-80] the Matches page explains how to turn on matchmaking, also in Russian', async () => {
     const page = await open(`${euUrl}/#matches`, 'ru-RU')
-    await page.getByLabel('Токен оператора').fill(await createToken(OPEN, '--read'))
+    await page.getByLabel('Токен оператора').fill(await createToken(openCluster, '--read'))
     await page.keyboard.press('Enter')
     await waitForHeading(page, 'Подбор матчей выключен.')
     await page.locator('pre', { hasText: 'MATCH_QUEUES=' }).waitFor()
@@ -141,7 +129,7 @@ describe('without the demo', () => {
   })
 
   it("[CON-6] a region's console links neither to an internal address nor to a public proxy", async () => {
-    const proxiedUrl = await serve({ ...OPEN, PLAYER_URL: 'https://game.example' })
+    const { url: proxiedUrl } = await openCluster.addServer({ PLAYER_URL: 'https://game.example' })
     const page = await open(`${euUrl}/#regions`)
     await page.getByText(new URL(proxiedUrl).host).waitFor()
     await page.getByText(new URL(mainUrl).host).waitFor()

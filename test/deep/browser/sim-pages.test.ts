@@ -36,7 +36,7 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
 let browser: Browser
 
 beforeAll(async () => {
-  for (const [name, args] of Object.entries(PAGES)) gamemeshSim(...args, '--html', reportPath(name))
+  for (const [name, args] of Object.entries(PAGES)) await gamemeshSim(...args, '--html', reportPath(name))
   browser = await openBrowser()
 })
 
@@ -134,9 +134,9 @@ describe('the report page of a run', () => {
     }
   })
 
-  it('[SIM-1] is byte-identical for the same seed', () => {
+  it('[SIM-1] is byte-identical for the same seed', async () => {
     const before = readFileSync(reportPath('cluster'), 'utf8')
-    gamemeshSim(...(PAGES['cluster'] ?? []), '--html', reportPath('again'))
+    await gamemeshSim(...(PAGES['cluster'] ?? []), '--html', reportPath('again'))
     expect(readFileSync(reportPath('again'), 'utf8')).toBe(before)
   })
 })

@@ -2,19 +2,22 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
-import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
 import { openBrowser } from '../../browser/browser.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { colorScheme: 'dark', viewport: { width: 360, height: 640 }, hasTouch: true } as const
 const START_MS = Date.now()
 
-let cluster: LocalCluster
+const cluster = new ProcessCluster()
+let main: ServerProcess
+let eu: ServerProcess
 let browser: Browser
 
 beforeAll(async () => {
-  ;[cluster, browser] = await Promise.all([startCluster(), openBrowser()])
+  ;[{ main, eu }, browser] = await Promise.all([cluster.addLocalServers(), openBrowser()])
 })
 
 afterEach(async () => {
@@ -35,7 +38,7 @@ async function openGame(region: string, options: BrowserContextOptions = {}): Pr
   const page = await (await browser.newContext(options)).newPage()
   // The turn timer must not expire on a slow machine.
   await page.clock.setFixedTime(START_MS)
-  await page.goto(`${cluster.url}/tic-tac-toe?region=${region}`)
+  await page.goto(`${main.url}/tic-tac-toe?region=${region}`)
   return page
 }
 
@@ -62,7 +65,7 @@ it('[GAME-1] two browsers finish a game even though their region is killed, one 
   const debug = await o.context().newCDPSession(o)
   await debug.send('Debugger.enable')
   await debug.send('Debugger.pause')
-  cluster.kill('eu')
+  await eu.kill()
   await x.getByText('Region: eu').waitFor({ state: 'hidden' })
   await square(x, 2).click()
   await x.getByText('Region: us').waitFor()

@@ -1,36 +1,23 @@
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
-import { type Running, runGamemesh } from '../gamemesh-process.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const it = itNeeding('a POSIX shell', 'curl')
 const run = promisify(execFile)
 const PAGE = readFileSync(new URL('../../../docs/api.md', import.meta.url), 'utf8')
 const FIRST_PORT = 8080
-const SERVERS = 3
 
-let folder: string
+const cluster = new InProcessCluster()
 let port: number
-let gamemesh: Running
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-examples-'))
-  port = await freePorts(SERVERS)
-  gamemesh = runGamemesh(['up', '--port', String(port)], { folder })
-  await eventually('the servers run', () => gamemesh.written().stdout.includes('Ctrl-C') || undefined)
+  port = (await cluster.addLocalServers()).main.port
 })
 
-afterAll(async () => {
-  gamemesh.signal('SIGTERM')
-  await gamemesh.finished
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 /** The command blocks of the page, each with its documented response. */
 function examples() {

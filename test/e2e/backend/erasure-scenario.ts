@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { expect } from '@jest/globals'
 import request from 'supertest'
 import type { SessionEvent } from '../../../src/backend/index.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
+import { InProcessCluster, waitForRegions } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FeedClient } from './live-server.ts'
 
@@ -40,13 +40,9 @@ export async function startServers(servers: InProcessCluster, variables: Record<
   }
   const main = (await servers.addServer(common, options)).url
   const startRegion = async (region: string) =>
-    (await servers.addServer({ ...common, IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main }, options))
-      .url
+    (await servers.addServer({ ...common, REGION: region, MAIN_SERVER_URL: main }, options)).url
   const [eu, us] = [await startRegion('eu'), await startRegion('us')]
-  await eventually('both regions are available', async () => {
-    const { body } = await request(main).get('/game/regions')
-    return body.regions.length === 2 || undefined
-  })
+  await waitForRegions(main, ['eu', 'us'])
   return { main, eu, us, events }
 }
 

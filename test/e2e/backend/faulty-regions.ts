@@ -1,5 +1,6 @@
 import { expect } from '@jest/globals'
-import { Servers } from '../../crash/servers.ts'
+import type { Servers } from '../../crash/servers.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { type Behavior, StubRegion } from './stub-region.ts'
 
 /** Long enough that a stub region, which registers only once, stays available for a whole test. */
@@ -13,20 +14,36 @@ export interface TestResponse {
   readonly body: Readonly<Record<string, unknown>>
 }
 
+type RealServers = Pick<Servers, 'urlOf' | 'operatorToken' | 'close'>
+
 /** A main server with two real regions, plus any stub regions that a test adds. */
 export class FaultyRegions {
-  readonly servers: Servers
+  readonly servers: RealServers
   readonly #token: string
   readonly #stubs: StubRegion[] = []
   #count = 0
 
-  private constructor(servers: Servers, token: string) {
+  private constructor(servers: RealServers, token: string) {
     this.servers = servers
     this.#token = token
   }
 
+  /** Runs the real servers in this process. */
   static async start(environment: Readonly<Record<string, string>> = {}): Promise<FaultyRegions> {
-    const servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS: '3', ...environment })
+    const cluster = new InProcessCluster({
+      REQUEST_TIMEOUT_SECONDS: '3',
+      PLACEMENT_POLICY: 'first',
+      ...environment,
+    })
+    const servers = await cluster.addLocalServers()
+    return FaultyRegions.on({
+      urlOf: (name) => servers[name as keyof typeof servers].url,
+      operatorToken: () => cluster.operatorToken(),
+      close: () => cluster.close(),
+    })
+  }
+
+  static async on(servers: RealServers): Promise<FaultyRegions> {
     return new FaultyRegions(servers, await servers.operatorToken())
   }
 

@@ -7,12 +7,12 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { Webhook } from 'standardwebhooks'
 import supertest from 'supertest'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { allMatched, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
 
 const SECRET = randomBytes(32).toString('base64')
-const cluster = new ProcessCluster({ MATCH_WEBHOOK_SECRET: SECRET })
+const cluster = new InProcessCluster({ MATCH_WEBHOOK_SECRET: SECRET })
 const calls: (AllocationRequest & { path: string | undefined })[] = []
 const callsFor = (queue: string) => calls.filter((call) => call.queue === queue)
 let url: string
@@ -41,19 +41,14 @@ beforeAll(async () => {
     allocator_timeout_seconds: 10,
     server_timeout_seconds: 3,
   }
-  const queues = { flaky: queue, race: queue }
-  url = (await cluster.addServer({ MATCH_QUEUES: queues })).url
-  await Promise.all(
-    ['eu', 'us'].map((REGION) => cluster.addServer({ REGION, MAIN_SERVER_URL: url, MATCH_QUEUES: queues })),
-  )
-  await eventually('both regions are available', async () => {
-    const { regions } = await sendWithRetries('GET', `${url}/game/regions`)
-    return regions.length === 2 || undefined
-  })
+  const settings = { MATCH_QUEUES: { flaky: queue, race: queue } }
+  const main = await cluster.addServer(settings)
+  for (const region of ['eu', 'us']) await cluster.addRegion(main, region, settings)
+  url = main.url
 })
 
 afterAll(async () => {
-  await cluster[Symbol.asyncDispose]()
+  await cluster.close()
   allocator.close()
 })
 

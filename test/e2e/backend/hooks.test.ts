@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import request from 'supertest'
 import type { BeforeStart } from '../../../src/backend/index.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
+import { InProcessCluster, waitForRegions } from '../../support/cluster.ts'
 import { httpError } from '../../support/http-error.ts'
 
 const servers = new InProcessCluster()
@@ -23,15 +22,13 @@ const start = (userId: string, at = 'main') =>
     .send({ user_id: userId, region: 'eu' })
 
 beforeAll(async () => {
-  const main = (urls['main'] = (await servers.addServer({}, { beforeStart })).url)
-  for (const region of ['eu', 'us'])
-    urls[region] = (
-      await servers.addServer({ IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main }, { beforeStart })
-    ).url
-  await eventually('both regions', async () => {
-    const { body } = await request(main).get('/game/regions')
-    return body.regions.length === 2 || undefined
-  })
+  const main = await servers.addServer({}, { beforeStart })
+  urls['main'] = main.url
+  for (const REGION of ['eu', 'us']) {
+    const { url } = await servers.addServer({ REGION, MAIN_SERVER_URL: main.url }, { beforeStart })
+    urls[REGION] = url
+  }
+  await waitForRegions(main.url, ['eu', 'us'])
 })
 
 afterAll(() => servers.close())

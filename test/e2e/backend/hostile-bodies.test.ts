@@ -1,7 +1,7 @@
 import { describe, expect } from '@jest/globals'
 import { Agent, request } from 'undici'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { readUsage } from '../process-usage.ts'
-import { startSingleServer } from './single-server.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const SENDERS = 12
@@ -30,10 +30,11 @@ const it = itNeeding('Linux', 'loopback addresses besides 127.0.0.1')
 
 describe.each(ROUTES)('$field', ({ path, body, status }) => {
   it('[HTTP-46] costs about as much with numeric keys as with ordinary keys', async () => {
-    const server = await startSingleServer()
+    await using cluster = new ProcessCluster()
+    const server = await cluster.addServer()
 
     async function flood(item: string, subnet: number) {
-      const before = readUsage(server.pid)
+      const before = readUsage(server)
       const send = async (sender: number) => {
         const dispatcher = new Agent({ localAddress: `127.0.${subnet}.${sender + 1}` })
         const options = { headers: { 'content-type': 'application/json' }, dispatcher }
@@ -45,20 +46,16 @@ describe.each(ROUTES)('$field', ({ path, body, status }) => {
         return statuses
       }
       const statuses = (await Promise.all(Array.from({ length: SENDERS }, (_, index) => send(index)))).flat()
-      const { peakMb, runningNs } = readUsage(server.pid)
+      const { peakMb, runningNs } = readUsage(server)
       // A busy machine can make the server shed some of the requests.
       expect(statuses.filter((other) => other !== 503)).toContain(status)
       const parsed = statuses.filter((other) => other === status).length
       return { peakMb, cpuNs: (runningNs - before.runningNs) / parsed }
     }
 
-    try {
-      const ordinary = await flood('{"abc":0}', 1)
-      const hostile = await flood('{"999":0}', 2)
-      expect(hostile.peakMb).toBeLessThan(300)
-      expect(hostile.cpuNs).toBeLessThan(3 * ordinary.cpuNs)
-    } finally {
-      await server.close()
-    }
+    const ordinary = await flood('{"abc":0}', 1)
+    const hostile = await flood('{"999":0}', 2)
+    expect(hostile.peakMb).toBeLessThan(300)
+    expect(hostile.cpuNs).toBeLessThan(3 * ordinary.cpuNs)
   })
 })

@@ -3,35 +3,37 @@ import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { Wire } from '../http-wire.ts'
-import { FeedClient, type LocalCluster, startCluster, startSession } from './live-server.ts'
+import { FeedClient, startSession } from './live-server.ts'
 
 const KEY = 'the secret of the login service 01'
 const UNKNOWN = '550e8400-e29b-41d4-a716-446655440000'
 const bearer = (userId: string) => ({ authorization: `Bearer ${signPlayerToken(KEY, userId)}` })
 
-let cluster: LocalCluster
+const cluster = new InProcessCluster({ PLAYER_KEY: KEY })
+let main: InProcessServer
 let sessionId: string
 
 beforeAll(async () => {
-  cluster = await startCluster({ PLAYER_KEY: KEY })
-  sessionId = await startSession(cluster.url, 'alice', bearer('alice'))
+  main = (await cluster.addLocalServers()).main
+  sessionId = await startSession(main.url, 'alice', bearer('alice'))
 })
 
 afterAll(() => cluster.close())
 
-const urlOf = (index: number) => `http://127.0.0.1:${cluster.port + index}`
+const urlOf = (index: number) => `http://127.0.0.1:${main.port + index}`
 
 describe('the handshake', () => {
   it('[LIVE-5] is rejected for the same reasons as any other request', async () => {
     const rejected = (id: string, userId: string, query = '') =>
-      new FeedClient(cluster.url, id, { headers: bearer(userId), query }).ended
+      new FeedClient(main.url, id, { headers: bearer(userId), query }).ended
     expect(await rejected(UNKNOWN, 'alice')).toBe('HTTP 404')
     expect(await rejected(sessionId, 'bob')).toBe('HTTP 404')
     expect(await rejected('no-uuid', 'alice')).toBe('HTTP 400')
     expect(await rejected(sessionId, 'alice', '?after=x')).toBe('HTTP 400')
-    const plain = await fetch(`${cluster.url}/game/sessions/${sessionId}/live`, { headers: bearer('alice') })
+    const plain = await fetch(`${main.url}/game/sessions/${sessionId}/live`, { headers: bearer('alice') })
     expect([plain.status, plain.headers.get('upgrade')]).toEqual([426, 'websocket'])
     expect(await plain.json()).toMatchObject({ code: 'upgrade_required' })
   })
@@ -39,7 +41,7 @@ describe('the handshake', () => {
   it('[LIVE-5] is handled as a plain request on any other path', async () => {
     const headers = { connection: 'Upgrade', upgrade: 'websocket' }
     const response = await new Promise<string>((resolve) => {
-      const socket = connect(cluster.port, '127.0.0.1')
+      const socket = connect(main.port, '127.0.0.1')
       const lines = [
         'GET /health HTTP/1.1',
         'Host: localhost',
@@ -63,14 +65,14 @@ describe('the handshake', () => {
     ['in chunks', 'Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n'],
     ['that never arrives', 'Expect: 100-continue\r\nContent-Length: 2\r\n\r\n'],
   ])('is handled as a plain request if it has a body %s', async (_what, rest) => {
-    const wire = new Wire(cluster.port).write(handshake() + rest)
+    const wire = new Wire(main.port).write(handshake() + rest)
     expect(await wire.responses()).toMatchObject([{ status: 426 }])
     wire.socket.destroy()
   })
 
   it('is handled as a plain request if it is pipelined behind a pending request', async () => {
     const probe = 'GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n'
-    const wire = new Wire(cluster.port).write(`${probe}${handshake()}\r\n`)
+    const wire = new Wire(main.port).write(`${probe}${handshake()}\r\n`)
     expect(await wire.responses(2)).toMatchObject([{ status: 200 }, { status: 426 }])
     wire.write(`${handshake()}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`)
     await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 ') || undefined)
@@ -99,21 +101,21 @@ describe('an object that impersonates a string or an array', () => {
   const impostor = { length: { toString: 1 } }
 
   it('[LIVE-6] closes the socket of a client without a token, and the server keeps running', async () => {
-    const stranger = new FeedClient(cluster.url, UNKNOWN)
+    const stranger = new FeedClient(main.url, UNKNOWN)
     await once(stranger.socket, 'open')
     stranger.sendJson({ type: 'watch', players: impostor })
     expect(await stranger.ended).toMatch(/^4401 /)
   })
 
   it('[LIVE-6] closes the socket of a player, with the reason', async () => {
-    const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
+    const client = new FeedClient(main.url, sessionId, { headers: bearer('alice') })
     await client.next('session')
     client.sendJson({ type: 'watch', players: impostor })
     expect(await client.ended).toMatch(/^4400 players must be /)
   })
 
   it('[HTTP-2] gets 400 over HTTP', async () => {
-    const response = await fetch(`${cluster.url}/game/start`, {
+    const response = await fetch(`${main.url}/game/start`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...bearer('alice') },
       body: JSON.stringify({ user_id: impostor }),
@@ -136,8 +138,8 @@ describe('a misbehaving client', () => {
   ])('[LIVE-6] is disconnected without affecting others if it %s', async (what, act, code) => {
     const headers = bearer(what)
     const [bad, good] = [
-      new FeedClient(cluster.url, await startSession(cluster.url, what, headers), { headers }),
-      new FeedClient(cluster.url, sessionId, { headers: bearer('alice') }),
+      new FeedClient(main.url, await startSession(main.url, what, headers), { headers }),
+      new FeedClient(main.url, sessionId, { headers: bearer('alice') }),
     ]
     await Promise.all([bad.next('session'), good.next('session')])
     act(bad)
@@ -148,10 +150,10 @@ describe('a misbehaving client', () => {
   })
 
   it('[LIVE-6] is disconnected within seconds if it ignores the close frame', async () => {
-    const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
+    const client = new FeedClient(main.url, sessionId, { headers: bearer('alice') })
     await client.next('session')
     const feeds = async () => {
-      const metrics = await (await fetch(`${cluster.url}/metrics`)).text()
+      const metrics = await (await fetch(`${main.url}/metrics`)).text()
       return /^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1]
     }
     await eventually('only this feed is left', async () => (await feeds()) === '1' || undefined)
@@ -166,15 +168,15 @@ describe('a misbehaving client', () => {
   it('[LIVE-6] cannot leak server resources by opening and dropping many connections', async () => {
     const users = Array.from({ length: 10 }, (_, index) => ({ headers: bearer(`user-${index}`) }))
     const ids = await Promise.all(
-      users.map(({ headers }, index) => startSession(cluster.url, `user-${index}`, headers)),
+      users.map(({ headers }, index) => startSession(main.url, `user-${index}`, headers)),
     )
     for (let round = 0; round < 20; round++) {
-      const clients = ids.map((id, index) => new FeedClient(cluster.url, id, users[index]))
+      const clients = ids.map((id, index) => new FeedClient(main.url, id, users[index]))
       await Promise.all(clients.map((client) => client.next('session')))
       for (const client of clients) client.socket.terminate()
     }
     await eventually('no feed is left', async () => {
-      const metrics = await (await fetch(`${cluster.url}/metrics`)).text()
+      const metrics = await (await fetch(`${main.url}/metrics`)).text()
       return /^gamemesh_live_feeds\S* 0$/m.test(metrics) || undefined
     })
   })

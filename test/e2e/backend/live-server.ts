@@ -1,12 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
+import { waitForRegions } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { pidOf, runGamemesh } from '../gamemesh-process.ts'
 
-/** Main, eu and us, as `npm start` runs them. */
+/** Main, eu and us, under the supervisor of `npm start`, which also provides the demo. */
 export interface LocalCluster {
   /** The main server's port. `eu` and `us` use the following ports. */
   readonly port: number
@@ -18,22 +19,16 @@ export interface LocalCluster {
   release(region: string): void
   /** Freezes the server's process, and returns a function that resumes it. */
   freeze(region: string): () => void
-  /** Gracefully restarts the region's server. */
-  restart(region: string): void
   close(): Promise<void>
 }
 
 export async function startCluster(environment: Record<string, string> = {}): Promise<LocalCluster> {
-  const { writeFileSync } = await import('node:fs')
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-live-'))
   const port = await freePorts(3)
   const servers = runGamemesh(['up', '--port', String(port)], { folder, environment })
   const url = `http://127.0.0.1:${port}`
   await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C') || undefined)
-  await eventually('main knows both regions', async () => {
-    const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
-    return regions.length === 2 || undefined
-  })
+  await waitForRegions(url, ['eu', 'us'])
   const mark = (region: string) => join(folder, 'data', `${region}.down`)
   return {
     port,
@@ -46,7 +41,6 @@ export async function startCluster(environment: Record<string, string> = {}): Pr
       process.kill(pid, 'SIGSTOP')
       return () => void process.kill(pid, 'SIGCONT')
     },
-    restart: (region) => void process.kill(pidOf(servers.pid, region), 'SIGTERM'),
     async close() {
       servers.signal('SIGTERM')
       await servers.finished

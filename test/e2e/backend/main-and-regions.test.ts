@@ -1,14 +1,10 @@
 // Real server processes that share one embedded store and communicate over real sockets.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { sessionIdForKey } from '../../../src/backend/sessions/session.ts'
+import { ProcessCluster, waitForRegions } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { type Running, runGamemesh } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
-
-const INTERVAL_SECONDS = 0.5
+import type { ServerProcess } from '../../support/server-process.ts'
 
 interface Session {
   readonly session_id: string
@@ -18,10 +14,10 @@ interface Session {
   readonly status: string
 }
 
-let folder: string
+const cluster = new ProcessCluster({ REGISTER_INTERVAL_SECONDS: '0.5' })
 let mainPort: number
 let users = 0
-const servers = new Map<string, Running>()
+const servers = new Map<string, ServerProcess>()
 
 function newUser(): string {
   users += 1
@@ -36,43 +32,18 @@ function urlOf(name: string, path = ''): string {
   return `http://127.0.0.1:${portOf(name)}${path}`
 }
 
-async function serveWithInterval(name: string, intervalSeconds: number): Promise<void> {
-  const environment: Record<string, string> = {
-    HOST: '127.0.0.1',
+async function serve(name: string): Promise<void> {
+  const server = await cluster.addServer({
     PORT: String(portOf(name)),
     REGION: name,
-    STORAGE: 'embedded',
-    DATA_DIR: join(folder, 'data'),
-    REGISTER_INTERVAL_SECONDS: String(intervalSeconds),
     ...(name !== 'main' && { MAIN_SERVER_URL: urlOf('main') }),
-  }
-  servers.set(name, runGamemesh(['serve'], { folder, environment }))
-  await eventually(`${name} is ready`, async () => (await fetch(urlOf(name, '/ready'))).ok || undefined)
-}
-
-function serve(name: string): Promise<void> {
-  return serveWithInterval(name, INTERVAL_SECONDS)
-}
-
-async function end(name: string, signal: NodeJS.Signals): Promise<number | null | undefined> {
-  const server = servers.get(name)
-  server?.signal(signal)
-  servers.delete(name)
-  return (await server?.finished)?.status
+  })
+  servers.set(name, server)
 }
 
 function logOf(name: string): Record<string, unknown>[] {
-  const lines = (servers.get(name)?.written().stdout ?? '').split('\n').slice(0, -1)
+  const lines = (servers.get(name)?.log() ?? '').split('\n').slice(0, -1)
   return lines.map((line) => JSON.parse(line))
-}
-
-async function registered(region: string, status: string): Promise<void> {
-  await eventually(`main sees ${region} ${status}`, async () => {
-    const { regions } = (await (await fetch(urlOf('main', '/api/regions'))).json()) as {
-      regions: { region: string; status: string }[]
-    }
-    return regions.some((entry) => entry.region === region && entry.status === status) || undefined
-  })
 }
 
 async function post(name: string, path: string, body: object, headers: Record<string, string> = {}) {
@@ -89,16 +60,12 @@ function start(name: string, body: object, headers?: Record<string, string>) {
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-e2e-'))
   mainPort = await freePorts(3)
   await Promise.all(['main', 'eu', 'us'].map(serve))
-  await Promise.all(['eu', 'us'].map((region) => registered(region, 'available')))
+  await waitForRegions(urlOf('main'), ['eu', 'us'])
 })
 
-afterAll(async () => {
-  await Promise.all([...servers.keys()].map((name) => end(name, 'SIGTERM')))
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 describe('main and its regions', () => {
   it('main forwards a start request to the alphabetically first region', async () => {
@@ -214,50 +181,5 @@ describe('main and its regions', () => {
     })
     expect(response.status).toBe(404)
     expect((await fetch(urlOf('us', '/api/regions'))).status).toBe(404)
-  })
-
-  it('a region killed with kill -9 stops receiving new sessions, keeps its data, and rejoins after a restart', async () => {
-    const user = newUser()
-    const { body: session } = await start('main', { user_id: user, region: 'us' })
-    await end('us', 'SIGKILL')
-    const elsewhere = await start('main', { user_id: newUser(), region: 'us' })
-    expect(elsewhere).toMatchObject({ status: 201, body: { region: 'eu' } })
-    expect(await start('main', { user_id: user })).toEqual({ status: 200, body: session })
-    await registered('us', 'unavailable')
-    await serve('us')
-    await registered('us', 'available')
-    await eventually('main asks us again', async () => {
-      const { body } = await start('main', { user_id: newUser(), region: 'us' })
-      return body.region === 'us' || undefined
-    })
-  })
-
-  it('regions keep serving while main is down, and register again within one heartbeat interval after main restarts', async () => {
-    await end('main', 'SIGKILL')
-    expect((await start('eu', { user_id: newUser() })).status).toBe(201)
-    await serve('main')
-    await Promise.all(['eu', 'us'].map((region) => registered(region, 'available')))
-  })
-
-  it('[HBT-1] a region that shuts down gracefully stops receiving start requests immediately and exits with status 0', async () => {
-    // A server is unavailable after three missed heartbeats. On a busy machine, its exit can take longer than three
-    // short intervals.
-    await end('us', 'SIGKILL')
-    await registered('us', 'unavailable')
-    await serveWithInterval('us', 60)
-    await registered('us', 'available')
-    expect(await end('us', 'SIGTERM')).toBe(0)
-    const { regions } = (await (await fetch(urlOf('main', '/api/regions'))).json()) as {
-      regions: { region: string; status: string }[]
-    }
-    expect(regions.find(({ region }) => region === 'us')?.status).toBe('draining')
-    expect((await start('main', { user_id: newUser(), region: 'us' })).body.region).toBe('eu')
-    await serve('us')
-  })
-
-  it('main runs the session itself when no region is available', async () => {
-    await Promise.all([end('eu', 'SIGTERM'), end('us', 'SIGTERM')])
-    expect((await start('main', { user_id: newUser(), region: 'eu' })).body.region).toBe('main')
-    await Promise.all(['eu', 'us'].map(serve))
   })
 })

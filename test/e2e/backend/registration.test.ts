@@ -1,15 +1,14 @@
-// Real server processes, with authentication off and on.
+// Real servers, with authentication off and on. The region is a process, so that the tests can read its log.
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
+import { InProcessCluster, ProcessCluster, type Settings } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { type Running, runGamemesh } from '../gamemesh-process.ts'
+import { DUEL_QUEUES } from '../../support/queues.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const HEARTBEAT_SECONDS = 0.1
@@ -18,43 +17,32 @@ describe.each([
   ['an open', {}],
   ['a protected', { PLAYER_KEY }],
 ])('in %s cluster', (_kind, access) => {
-  const common = { STORAGE: 'embedded', HOST: '127.0.0.1', ...access }
-  const running: Running[] = []
-  let folder: string
+  let cluster: InProcessCluster
+  let processes: ProcessCluster
   let mainPort: number
   let regionPort: number
   /** The operator's token. An open cluster needs none. */
   let headers: Record<string, string>
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'gamemesh-registration-'))
+    cluster = new InProcessCluster(access)
+    processes = new ProcessCluster(cluster.environment({ LOG_LEVEL: 'info' }))
     mainPort = await freePorts(2)
     regionPort = mainPort + 1
     headers = { 'content-type': 'application/json' }
-    if (!('PLAYER_KEY' in access)) return
-    const { stdout } = await runGamemesh(['token', 'ann'], { folder, environment: common }).finished
-    headers['authorization'] = `Bearer ${stdout.trim()}`
+    if ('PLAYER_KEY' in access) headers['authorization'] = `Bearer ${await cluster.operatorToken()}`
   })
 
   afterEach(async () => {
-    for (const server of running) server.signal('SIGKILL')
-    await Promise.all(running.splice(0).map(({ finished }) => finished))
-    rmSync(folder, { recursive: true })
+    await processes.close()
+    await cluster.close()
   })
 
-  async function serve(port: number, variables: Record<string, string> = {}): Promise<Running> {
-    const environment = { ...common, PORT: String(port), ...variables }
-    const server = runGamemesh(['serve'], { folder, environment })
-    running.push(server)
-    await eventually(
-      'the server is ready',
-      async () => (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined,
-    )
-    return server
-  }
+  const serveMain = () => cluster.addServer({ PORT: String(mainPort) })
 
-  const serveRegion = (variables: Record<string, string>) =>
-    serve(regionPort, {
+  const serveRegion = (variables: Settings) =>
+    processes.addServer({
+      PORT: String(regionPort),
       REGION: 'eu',
       MAIN_SERVER_URL: `http://127.0.0.1:${mainPort}`,
       REGISTER_INTERVAL_SECONDS: String(HEARTBEAT_SECONDS),
@@ -64,14 +52,14 @@ describe.each([
   const send = (port: number, method: string, path: string, body: object) =>
     fetch(`http://127.0.0.1:${port}${path}`, { method, headers, body: JSON.stringify(body) })
 
-  const errorsOf = (server: Running) =>
+  const errorsOf = (server: ServerProcess) =>
     server
-      .written()
-      .stdout.split('\n')
+      .log()
+      .split('\n')
       .filter((line) => line.includes('"level":"error"'))
 
   it('[ACC-15] a regional server with its own store logs one error that says what to do', async () => {
-    await serve(mainPort)
+    await serveMain()
     const eu = await serveRegion({ DATA_DIR: 'other' })
     await eventually('eu logs an error', () => errorsOf(eu)[0])
     await setTimeout(10 * HEARTBEAT_SECONDS * 1000)
@@ -84,11 +72,10 @@ describe.each([
   })
 
   it('[MATCH-48, HBT-1] a region accepts tickets before main starts, and then registers without an error', async () => {
-    writeFileSync(join(folder, 'queues.json'), '{"duel":{"teams":2,"team_size":1}}')
-    const eu = await serveRegion({ MATCH_QUEUES: 'queues.json' })
+    const eu = await serveRegion({ MATCH_QUEUES: DUEL_QUEUES })
     expect((await send(regionPort, 'PUT', '/game/players/ann/ticket', { queue: 'duel' })).status).toBe(201)
-    await serve(mainPort)
-    await eventually('eu registers', () => /"registered with the main server/.exec(eu.written().stdout)?.[0])
+    await serveMain()
+    await eventually('eu registers', () => /"registered with the main server/.exec(eu.log())?.[0])
     expect(errorsOf(eu)).toEqual([])
   })
 
@@ -108,7 +95,7 @@ describe.each([
         .end(JSON.stringify(session))
     }
     await using asia = createServer((request, response) => void respond(request, response))
-    await Promise.all([once(asia.listen(regionPort, '127.0.0.1'), 'listening'), serve(mainPort)])
+    await Promise.all([once(asia.listen(regionPort, '127.0.0.1'), 'listening'), serveMain()])
     const registration = { region: 'asia', base_url: `http://127.0.0.1:${regionPort}` }
     expect((await send(mainPort, 'POST', '/api/regions/register', registration)).status).toBe(200)
     const start = { user_id: 'bob', region: 'asia' }

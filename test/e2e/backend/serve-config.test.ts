@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { closed, type Finished, listenOn, runGamemesh } from '../gamemesh-process.ts'
+import { callCli } from '../../support/cli.ts'
+import { closed, listenOn, runGamemesh } from '../gamemesh-process.ts'
 
 let folder: string
 
@@ -15,15 +16,24 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-function serve(environment: Record<string, string>, command = 'serve'): Promise<Finished> {
-  return runGamemesh([command], { folder, environment }).finished
+function serve(environment: Record<string, string>, command = 'serve') {
+  return callCli([command], { folder, environment })
+}
+
+/** A server with valid settings changes V8's flags and handles signals, so it needs its own process. */
+function serveInChild(environment: Record<string, string>) {
+  return runGamemesh(['serve'], { folder, environment }).finished
 }
 
 describe('gamemesh serve with an invalid configuration', () => {
   it('[CLI-2] reports a port in use in one line, suggests a fix, and exits with status 1', async () => {
     const blocker = await listenOn(0)
     const { port } = blocker.address() as AddressInfo
-    const { status, stderr } = await serve({ HOST: '127.0.0.1', PORT: String(port), STORAGE: 'embedded' })
+    const { status, stderr } = await serveInChild({
+      HOST: '127.0.0.1',
+      PORT: String(port),
+      STORAGE: 'embedded',
+    })
     await closed(blocker)
     expect(stderr).toBe(
       `gamemesh: 127.0.0.1:${port} is in use by another program: stop it, or choose another PORT\n`,
@@ -87,7 +97,7 @@ describe('gamemesh serve with an invalid configuration', () => {
   })
 
   it('[CFG-3] reports an unreachable store in one line and exits with status 1', async () => {
-    const { status, stderr } = await serve({
+    const { status, stderr } = await serveInChild({
       HOST: '127.0.0.1',
       PORT: '0',
       CASSANDRA_HOSTS: '127.0.0.1:1',
@@ -100,16 +110,16 @@ describe('gamemesh serve with an invalid configuration', () => {
 
 describe('the gamemesh command', () => {
   it('[CLI-1] exits with status 2 if the command is unknown or missing', async () => {
-    const unknown = await runGamemesh(['deploy'], { folder }).finished
+    const unknown = await callCli(['deploy'], { folder })
     expect([unknown.status, unknown.stderr]).toEqual([2, expect.stringContaining('unknown command: deploy')])
-    const none = await runGamemesh([], { folder }).finished
+    const none = await callCli([], { folder })
     expect([none.status, none.stderr]).toEqual([2, expect.stringContaining('--help')])
   })
 
   it('[CLI-1] prints --help and --version to stdout', async () => {
-    const help = await runGamemesh(['--help'], { folder }).finished
+    const help = await callCli(['--help'], { folder })
     expect([help.status, help.stdout]).toEqual([0, expect.stringContaining('gamemesh <command>')])
-    const version = await runGamemesh(['--version'], { folder }).finished
+    const version = await callCli(['--version'], { folder })
     expect([version.status, version.stdout]).toEqual([0, expect.stringMatching(/^\d+\.\d+\.\d+\n$/)])
   })
 })

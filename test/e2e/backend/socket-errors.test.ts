@@ -1,9 +1,10 @@
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 import { FeedClient, startSession } from './live-server.ts'
-import { startSingleServer } from './single-server.ts'
 
 /** Plants two bugs in the server process, in the validation of feed messages and of console messages. */
 const PLANT_BUGS = `
@@ -16,15 +17,15 @@ const PLANT_BUGS = `
   JSON.parse = (text, reviver) =>
     text === '"boom"' ? { get token() { throw new TypeError('planted bug') } } : parse(text, reviver)`
 
-let server: Awaited<ReturnType<typeof startSingleServer>>
+const nodeFlags = [`--import=data:text/javascript,${encodeURIComponent(PLANT_BUGS)}`]
+const cluster = new ProcessCluster({}, { nodeFlags })
+let server: ServerProcess
 
 beforeAll(async () => {
-  server = await startSingleServer({
-    nodeFlags: [`--import=data:text/javascript,${encodeURIComponent(PLANT_BUGS)}`],
-  })
+  server = await cluster.addServer()
 })
 
-afterAll(() => server.close())
+afterAll(() => cluster.close())
 
 async function openFeed(userId: string): Promise<FeedClient> {
   const client = new FeedClient(server.url, await startSession(server.url, userId))
@@ -49,7 +50,7 @@ describe('an exception in a message handler', () => {
     await other.next('saved')
     await eventually(
       'the log has the stack',
-      () => /TypeError: planted bug\\n +at /.test(server.output()) || undefined,
+      () => /TypeError: planted bug\\n +at /.test(server.log()) || undefined,
     )
   })
 

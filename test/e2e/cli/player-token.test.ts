@@ -1,27 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, expect, it } from '@jest/globals'
+import { expect, it } from '@jest/globals'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
 import { JSON_HEADERS, post } from '../../backend/api/fixture.ts'
 import { newMain } from '../../backend/composed-main.ts'
-import { type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { callCli } from '../../support/cli.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-token-'))
 
-const running: Running[] = []
-
-afterAll(async () => {
-  for (const server of running) server.signal('SIGKILL')
-  await Promise.all(running.map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
-})
-
-function token(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
-  return runGamemesh(['token', ...args], { folder, environment }).finished
+function token(args: readonly string[], environment: Record<string, string>) {
+  return callCli(['token', ...args], { environment })
 }
 
 it("[ACC-21] a test token works without a login service, and can start only its own player's sessions", async () => {
@@ -59,15 +46,14 @@ it("[ACC-21] a test token cannot be issued without the login service's secret", 
 })
 
 it('[ACC-21] a read-only operator can list regions but cannot start sessions', async () => {
-  const port = await freePorts(1)
-  const environment = { STORAGE: 'embedded', HOST: '127.0.0.1', PORT: String(port), PLAYER_KEY }
-  const reader = (await token(['ann', '--read'], environment)).stdout.trim()
-  running.push(runGamemesh(['serve'], { folder, environment }))
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const reader = (await token(['ann', '--read'], cluster.environment())).stdout.trim()
+  const { url } = await cluster.addServer()
   const request = (path: string, body?: object) =>
-    fetch(`http://127.0.0.1:${port}${path}`, {
+    fetch(url + path, {
       headers: { ...JSON_HEADERS, authorization: `Bearer ${reader}` },
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     })
-  expect((await eventually('main responds', () => request('/api/regions'))).status).toBe(200)
+  expect((await request('/api/regions')).status).toBe(200)
   expect((await request('/game/start', { user_id: 'alice' })).status).toBe(403)
 })

@@ -1,28 +1,29 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { searchSessions, session } from '../../../src/cli/api/session-search.ts'
-import { type LocalCluster, startCluster } from '../backend/live-server.ts'
-import { runGamemesh } from '../gamemesh-process.ts'
+import { callCli } from '../../support/cli.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const UNKNOWN_ID = '550e8400-e29b-41d4-a716-446655440000'
 
-let cluster: LocalCluster
+const cluster = new InProcessCluster({ PLAYER_KEY })
+let main: InProcessServer
 let token: string
 
 beforeAll(async () => {
-  cluster = await startCluster({ PLAYER_KEY })
-  token = (await run(['token', 'ann'])).stdout.trim()
+  main = (await cluster.addLocalServers()).main
+  token = await cluster.operatorToken()
 })
 
 afterAll(() => cluster.close())
 
 function run(args: readonly string[], environment: Record<string, string> = {}) {
-  return runGamemesh(args, { folder: cluster.folder, environment }).finished
+  return callCli(args, { environment: { DATA_DIR: cluster.dataDir, ...environment } })
 }
 
 async function post(path: string, body: object) {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-  const response = await fetch(cluster.url + path, { method: 'POST', headers, body: JSON.stringify(body) })
+  const response = await fetch(main.url + path, { method: 'POST', headers, body: JSON.stringify(body) })
   return session.partial().parse(await response.json())
 }
 
@@ -78,7 +79,7 @@ describe('gamemesh sessions', () => {
       const starts = Array.from({ length: 26 }, (_, n) => start(`user ${batch}.${n}`, n < 22 ? 'eu' : 'us'))
       ids.push(...(await Promise.all(starts)))
     }
-    const target = { url: cluster.url, token: () => token }
+    const target = { url: main.url, token: () => token }
     const search = { user: undefined, region: undefined, status: undefined }
     const all = await searchSessions(target, { ...search, limit: 1_000, cursor: undefined })
     expect(all.sessions.map(({ session_id }) => session_id)).toEqual(expect.arrayContaining(ids))
@@ -100,7 +101,7 @@ describe('gamemesh sessions', () => {
     await post('/game/exit', { session_id: inEu })
     await start('traveler', 'us')
     const search = { user: 'traveler', region: 'eu', status: undefined, limit: 1, cursor: undefined }
-    expect(await searchSessions({ url: cluster.url, token: () => token }, search)).toEqual({
+    expect(await searchSessions({ url: main.url, token: () => token }, search)).toEqual({
       sessions: [expect.objectContaining({ session_id: inEu, status: 'exited' })],
     })
   })
@@ -118,7 +119,7 @@ describe('gamemesh sessions', () => {
 
   it('[CLI-30] with a URL, uses only the token that the user provides', async () => {
     const id = await start('remote', 'us')
-    const GAMEMESH_URL = `http://127.0.0.1:${cluster.port + 1}`
+    const GAMEMESH_URL = `http://127.0.0.1:${main.port + 1}`
     const rejected = await run(['sessions', 'show', id], { GAMEMESH_URL })
     expect(rejected).toMatchObject({ status: 4, stderr: expect.stringContaining('GAMEMESH_TOKEN') })
     const shown = await run(['sessions', 'show', id, '--token', token], {

@@ -1,13 +1,8 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, expect, it } from '@jest/globals'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { FeedClient, startSession } from '../backend/live-server.ts'
-import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const MAX_REVOCATION_MS = 15_000
@@ -16,36 +11,23 @@ const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 
 /** Tests revocation with real commands and two real servers that share the store. */
 export function testRevocation(storeVariables: () => Record<string, string>): void {
-  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-revocation-'))
-  const servers: Running[] = []
+  let cluster: InProcessCluster
 
-  afterAll(async () => {
-    for (const server of servers) server.signal('SIGKILL')
-    await Promise.all(servers.map(({ finished }) => finished))
-    rmSync(folder, { recursive: true })
+  beforeEach(() => {
+    cluster = new InProcessCluster({ ...storeVariables(), PLAYER_KEY })
   })
 
-  const run = (args: string[], variables = {}) =>
-    runGamemesh(args, { folder, environment: { ...storeVariables(), PLAYER_KEY, ...variables } })
+  afterEach(() => cluster.close())
 
   async function token(...args: string[]): Promise<string> {
-    const result = await run(['token', ...args]).finished
+    const result = await cluster.run(['token', ...args])
     expect(result).toMatchObject({ status: 0, stderr: '' })
     return result.stdout.trim()
   }
 
-  async function serve(port: number, variables = {}): Promise<string> {
-    const url = `http://127.0.0.1:${port}`
-    const settings = { HOST: '127.0.0.1', PORT: String(port), REQUEST_TIMEOUT_SECONDS: '30', ...variables }
-    servers.push(run(['serve'], settings))
-    await eventually('the server is ready', async () => (await fetch(`${url}/ready`)).ok || undefined)
-    return url
-  }
-
   it('[ACC-30, ACC-32] a revocation reaches both servers and closes their sockets within 15 s', async () => {
-    const port = await freePorts(2)
-    const main = await serve(port)
-    const eu = await serve(port + 1, { REGION: 'eu', MAIN_SERVER_URL: main })
+    const { url: main } = await cluster.addServer()
+    const { url: eu } = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main })
     const statuses = (bearerToken: string) =>
       Promise.all(
         [main, eu].map(

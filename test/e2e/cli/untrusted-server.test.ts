@@ -9,8 +9,8 @@ import { withFolderValues } from '../../../src/backend/storage/embedded/data-fol
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { callApi } from '../../../src/cli/api/http.ts'
 import { session } from '../../../src/cli/api/session-search.ts'
+import { callCli } from '../../support/cli.ts'
 import { regionServer } from '../../support/region-server.ts'
-import { runGamemesh } from '../gamemesh-process.ts'
 
 const ID = '550e8400-e29b-41d4-a716-446655440000'
 /** Clears the screen, sets the window title, starts a fake row and reverses the text. */
@@ -39,7 +39,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true })
 })
 
-const run = (...args: string[]) => runGamemesh(args, { folder, environment: { DATA_DIR: folder } }).finished
+const run = (...args: string[]) => callCli(args, { folder, environment: { DATA_DIR: folder } })
 
 it('[CLI-27] escapes control characters in tables, JSON and errors', async () => {
   const found = {

@@ -3,19 +3,20 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
-import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { FeedClient } from '../backend/live-server.ts'
 
-let cluster: LocalCluster
+// With this policy, every start except a retry creates a new session.
+const cluster = new InProcessCluster({ ACTIVE_SESSION_POLICY: 'allow' })
+let main: InProcessServer
 let lines: FaultyProxy
 const sessions: GameSession[] = []
 
 beforeAll(async () => {
-  // With this policy, every start except a retry creates a new session.
-  cluster = await startCluster({ ACTIVE_SESSION_POLICY: 'allow' })
-  lines = await FaultyProxy.open(cluster.port, 3)
+  main = (await cluster.addLocalServers()).main
+  lines = await FaultyProxy.open(main.port, 3)
 })
 
 afterEach(() => {
@@ -30,8 +31,8 @@ afterAll(async () => {
 })
 
 /** Starts a player's session and records every event that the game receives. */
-async function play(userId: string) {
-  const session = await (await connect(lines.url)).start(userId)
+async function play(userId: string, url = lines.url) {
+  const session = await (await connect(url)).start(userId)
   sessions.push(session)
   const events: string[] = []
   session.on('state', ({ now }) => events.push(now))
@@ -43,17 +44,8 @@ async function play(userId: string) {
 }
 
 /** Reads the player from another server. */
-async function stored(userId: string): Promise<unknown> {
-  return (await fetch(`${cluster.url}/game/players/${userId}`)).json()
-}
-
-/** Waits until a lost region is back. A session can move before the main server notices the loss. */
-async function bothRegions(): Promise<void> {
-  for (const port of [cluster.port + 1, cluster.port + 2, cluster.port, cluster.port + 1])
-    await eventually('the server lists both regions', async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/game/regions`)
-      return ((await response.json()) as { regions: unknown[] }).regions.length === 2 || undefined
-    })
+async function stored(userId: string, url = main.url): Promise<unknown> {
+  return (await fetch(`${url}/game/players/${userId}`)).json()
 }
 
 describe('the client', () => {
@@ -68,18 +60,17 @@ describe('the client', () => {
 })
 
 describe('a player', () => {
-  itNeeding('POSIX signals')(
-    '[CLIENT-2] continues on another server when their region is restarted',
-    async () => {
-      await bothRegions()
-      const { session, waitForEvent } = await play('ida')
-      cluster.restart(session.region)
-      await waitForEvent('reconnecting')
-      session.score(8)
-      expect(await session.saved()).toBe(true)
-      expect(await stored('ida')).toMatchObject({ score: 8 })
-    },
-  )
+  it('[CLIENT-2] continues on another server when their region shuts down', async () => {
+    await using own = new InProcessCluster()
+    const servers = await own.addLocalServers()
+    const { session, waitForEvent } = await play('ida', servers.main.url)
+
+    await servers[session.region as 'eu' | 'us'].close()
+    await waitForEvent('reconnecting')
+    session.score(8)
+    expect(await session.saved()).toBe(true)
+    expect(await stored('ida', servers.main.url)).toMatchObject({ score: 8 })
+  })
 })
 
 describe('a page', () => {
@@ -91,7 +82,7 @@ describe('a page', () => {
     }
     Object.assign(globalThis, { document: new EventTarget(), sessionStorage })
     try {
-      const mesh = await connect(cluster.url)
+      const mesh = await connect(main.url)
       // Simulate a page that closes before the response arrives.
       const controller = new AbortController()
       const unseen = mesh.start('fay', { signal: controller.signal })
@@ -126,12 +117,9 @@ describe('ending a session', () => {
 })
 
 describe('a game', () => {
-  const serverOf = ({ region }: GameSession) => `http://127.0.0.1:${cluster.port + (region === 'eu' ? 1 : 2)}`
+  const serverOf = ({ region }: GameSession) => `http://127.0.0.1:${main.port + (region === 'eu' ? 1 : 2)}`
   const hundredPlayers = (first: number) =>
     Array.from({ length: 100 }, (_, index) => `player-${first + index}`)
-
-  // A client that starts while its region restarts would connect to another server.
-  beforeAll(bothRegions)
 
   it('[CLIENT-11] reconnects without losing data when another socket exhausts the rate limit', async () => {
     const { session, events } = await play('max')
@@ -156,7 +144,7 @@ describe('a game', () => {
   it('fails immediately without starting a session if there is no global WebSocket, as on Node 20', async () => {
     const failure = run('', 'lea', ['--import', 'data:text/javascript,delete globalThis.WebSocket'])
     await expect(failure).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('Use Node 22') })
-    const response = await fetch(`${cluster.url}/game/sessions?user_id=lea`)
+    const response = await fetch(`${main.url}/game/sessions?user_id=lea`)
     expect(await response.json()).toEqual({ sessions: [] })
   })
 })
@@ -180,7 +168,7 @@ describe('a listener', () => {
 async function run(program: string, userId = 'hal', flags: readonly string[] = []): Promise<string> {
   const client = new URL('../../../dist/client/index.js', import.meta.url)
   const start = `import { connect } from '${client}'
-    const session = await (await connect('${cluster.url}')).start('${userId}')`
+    const session = await (await connect('${main.url}')).start('${userId}')`
   const args = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
   return (await promisify(execFile)(process.execPath, args)).stdout
 }

@@ -4,8 +4,9 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
 import { CLOSE, rejectedMessage } from '../../../src/backend/live/protocol.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 import { sendWithRetries } from '../../support/waiting-player.ts'
-import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
+import { FeedClient } from '../backend/live-server.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -79,16 +80,17 @@ function godotFile(): EngineFile {
   }
 }
 
-let cluster: LocalCluster
+const cluster = new InProcessCluster()
+let main: InProcessServer
 
 beforeAll(async () => {
-  cluster = await startCluster()
+  main = (await cluster.addLocalServers()).main
 })
 
 afterAll(() => cluster.close())
 
 async function post(path: string, body: Fields): Promise<Fields> {
-  const response = await fetch(cluster.url + path, {
+  const response = await fetch(main.url + path, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),
@@ -104,7 +106,7 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   const session = await post(...start)
   const id = String(session['session_id'])
   expect(live).toEqual(['/game/sessions/', '/live'])
-  const feed = new FeedClient(cluster.url, id)
+  const feed = new FeedClient(main.url, id)
   const first = await feed.next('session')
   expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['ping', 'score', 'token', 'watch']))
   feed.sendJson({ type: 'score', score: 0, write: 0 })
@@ -116,7 +118,7 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
     (message['players'] as Fields[]).some(({ score }) => score !== 0),
   )
   expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
-  const rivalUrl = `${cluster.url}/game/players/rival`
+  const rivalUrl = `${main.url}/game/players/rival`
   await sendWithRetries('PUT', rivalUrl, { score: 1 })
   await feed.next('players', (message) =>
     (message['players'] as Fields[]).some((one) => one['id'] === 'rival'),
@@ -126,7 +128,7 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   for (const method of ['PUT', 'DELETE'])
     await sendWithRetries(
       method,
-      `${cluster.url}/game/players/ann/ticket`,
+      `${main.url}/game/players/ann/ticket`,
       method === 'PUT' ? { queue: 'duel' } : undefined,
     )
   await feed.next('ticket')
@@ -134,7 +136,7 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   expect(Object.keys(body)).toEqual(['session_id'])
   expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })
   expect(await feed.ended).toMatch(/^1000 /)
-  const regionList = (await (await fetch(`${cluster.url}/game/regions`)).json()) as Fields
+  const regionList = (await (await fetch(`${main.url}/game/regions`)).json()) as Fields
   const rejection = JSON.parse(rejectedMessage(1, 'forbidden')) as Fields
   const known = [regionList, rejection, first, ...feed.messages, ...(players as Fields[])].flatMap(
     (message) => [...Object.keys(message), message['type']],

@@ -1,36 +1,27 @@
 // A lobby with the real client, against three real servers.
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import { connect, type GameSession, type Match, type MatchEvents } from '../../../src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { writeQueueFile } from '../../support/queues.ts'
-import { type LocalCluster, startCluster } from '../backend/live-server.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-client-lobbies-'))
+const shared = { teams: 4, team_size: 1, min_players: 2, latency_ms: [5_000, 5_000] }
 const sessions: GameSession[] = []
-let cluster: LocalCluster
+const cluster = new InProcessCluster({ MATCH_QUEUES: { shared } })
+let main: InProcessServer
 
 beforeAll(async () => {
-  const shared = { teams: 4, team_size: 1, min_players: 2, latency_ms: [5_000, 5_000] }
-  cluster = await startCluster({
-    MATCH_QUEUES: writeQueueFile(folder, { shared }),
-  })
+  main = (await cluster.addLocalServers()).main
 })
 
 afterEach(() => {
   for (const session of sessions.splice(0)) session.disconnect()
 })
 
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 async function start(): Promise<GameSession> {
-  const session = await (await connect(cluster.url)).start(randomUUID())
+  const session = await (await connect(main.url)).start(randomUUID())
   sessions.push(session)
   return session
 }
@@ -47,7 +38,7 @@ function next<K extends keyof MatchEvents, State>(
 
 it('[LOBBY-2] twelve friends race for three seats through three servers', async () => {
   const lobby = await (await start()).createLobby('shared')
-  const port = Number(new URL(cluster.url).port)
+  const { port } = main
   const friends = Array.from({ length: 12 }, () => randomUUID())
   const results = await Promise.all(
     friends.map((userId, index) =>

@@ -1,28 +1,23 @@
 // Page reloads and aborted calls against real servers. The scenarios that apply to every client are in test/deep/conformance.
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { connect, type GameSession, type Match, type MatchEvents } from '../../../src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { type LocalCluster, startCluster } from '../backend/live-server.ts'
 
 const realFetch = fetch
 const realStorage = Object.getOwnPropertyDescriptor(globalThis, 'sessionStorage')
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-client-matches-'))
+const duel = { teams: 2, team_size: 1, latency_ms: [5_000, 5_000] }
 const sessions: GameSession[] = []
-let cluster: LocalCluster
+const cluster = new InProcessCluster({ MATCH_QUEUES: { duel, doubles: { ...duel, team_size: 2 } } })
+let main: InProcessServer
 /** Each test has its own pool and players. */
 let pool: string
 let ann: string
 let bob: string
 
 beforeAll(async () => {
-  const duel = { teams: 2, team_size: 1, latency_ms: [5_000, 5_000] }
-  const queues = join(folder, 'queues.json')
-  writeFileSync(queues, JSON.stringify({ duel, doubles: { ...duel, team_size: 2 } }))
-  cluster = await startCluster({ MATCH_QUEUES: queues })
+  main = (await cluster.addLocalServers()).main
 })
 
 beforeEach(() => {
@@ -46,13 +41,10 @@ afterEach(() => {
   if (realStorage) Object.defineProperty(globalThis, 'sessionStorage', realStorage)
 })
 
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 async function start(userId: string): Promise<GameSession> {
-  const session = await (await connect(cluster.url)).start(userId)
+  const session = await (await connect(main.url)).start(userId)
   sessions.push(session)
   return session
 }
@@ -67,7 +59,7 @@ async function startMatch() {
   return Promise.all([a.play('duel', { pool }), b.play('duel', { pool })])
 }
 
-const ticketUrl = (userId: string) => `${cluster.url}/game/players/${encodeURIComponent(userId)}/ticket`
+const ticketUrl = (userId: string) => `${main.url}/game/players/${encodeURIComponent(userId)}/ticket`
 const readTicket = async (userId: string) => (await realFetch(ticketUrl(userId))).json()
 const waiting = (userId: string, number = 1) =>
   eventually(`ticket ${number} is waiting`, async () => {

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { callCli } from '../../support/cli.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import {
@@ -134,10 +135,10 @@ describe('gossipers', () => {
   })
 
   it('print help, reject invalid flags and shut down on request', async () => {
-    const help = await nodes.run(['--help']).finished
+    const help = await callCli(['gossiper', '--help'])
     expect(help).toMatchObject({ status: 0, stderr: '' })
     expect(help.stdout).toContain('--peers [LIST]')
-    expect(await nodes.run(['--nonsense']).finished).toMatchObject({ status: 2 })
+    expect(await callCli(['gossiper', '--nonsense'])).toMatchObject({ status: 2 })
     const port = await freePorts(1)
     const node = nodes.run(['--id', 'x', `--addr=127.0.0.1:${port}`])
     await isServing(port)

@@ -1,4 +1,5 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { callCli } from '../../support/cli.ts'
 import { eventually } from '../../support/eventually.ts'
 import { closed, listenOn } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
@@ -67,7 +68,7 @@ describe('gamemesh node', () => {
     ['--detector', ['-mode=seed', '-name=x', '-nodeAddr=localhost:9', '--detector=guess']],
     ['-secret-file', ['-mode=seed', '-name=x', '-nodeAddr=localhost:9', '--secret-file=./none']],
   ])('exits with status 2 and a one-line error for an invalid %s', async (flag, args) => {
-    const { status, stderr, stdout } = await mesh.run(['node', ...args]).finished
+    const { status, stderr, stdout } = await callCli(['node', ...args], { folder: mesh.folder })
     expect({ status, stdout, lines: stderr.trim().split('\n').length }).toEqual({
       status: 2,
       stdout: '',

@@ -5,8 +5,9 @@ import { controlCommand } from '../../../src/cli/mesh/control-command.ts'
 import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
 import { openLayer } from '../../../src/cli/mesh/open-layer.ts'
 import { readCommandLine } from '../../../src/cli/flags.ts'
+import { callCli, type CliResult } from '../../support/cli.ts'
 import { eventually } from '../../support/eventually.ts'
-import { type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
+import { type Running, runGamemesh } from '../gamemesh-process.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
 
@@ -21,7 +22,7 @@ export interface MeshNode extends Running {
   readonly name: string
   readonly address: string
   /** Runs a CLI command against this node. Uses the node's credentials unless the arguments specify others. */
-  readonly cli: (...args: readonly string[]) => Promise<Finished>
+  readonly cli: (...args: readonly string[]) => Promise<CliResult>
   readonly members: () => Promise<readonly Member[]>
   /** Waits until the key has this value on this node. */
   readonly has: (key: string, value: string | number | boolean) => Promise<void>
@@ -47,7 +48,7 @@ export class MeshNodes {
     const running = this.run(args)
     const cli = (...commandArgs: readonly string[]) => {
       const credentials = commandArgs.some(isCredential) ? [] : args.filter(isCredential)
-      return this.run([...commandArgs, `--addr=${address}`, ...credentials]).finished
+      return callCli([...commandArgs, `--addr=${address}`, ...credentials], { folder: this.folder })
     }
     const read = createReader(address, args.filter(isCredential))
     const members = async () => ((await read('/members')) as { readonly members: readonly Member[] }).members
@@ -106,7 +107,7 @@ function isCredential(arg: string): boolean {
   return /^--(secret-file|tls-)/.test(arg)
 }
 
-/** Queries a node from this process. Polling through the CLI would cost 0.2 s of CPU time per call. */
+/** Queries a node's HTTP API. */
 function createReader(address: string, credentials: readonly string[]): (path: string) => Promise<unknown> {
   const { flags } = readCommandLine(controlCommand('members'), credentials)
   return async (path) => {

@@ -6,8 +6,8 @@ import { freshFolder, gamemeshSim } from './sim-commands.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 describe('gamemesh sim', () => {
-  it('[SIMR-2] runs the default simulation and prints the standard report', () => {
-    const { stdout, stderr, status } = gamemeshSim()
+  it('[SIMR-2] runs the default simulation and prints the standard report', async () => {
+    const { stdout, stderr, status } = await gamemeshSim()
     expect(stderr).toBe('')
     expect(status).toBe(0)
     const lines = stdout.split('\n')
@@ -45,20 +45,21 @@ describe('gamemesh sim', () => {
     [['--nodes', '40', '--csv', '--seed', '9']],
     [['--nodes', '40', '--trace']],
     [['--nodes', '30', '--seeds', '5', '--json']],
-  ])('[SIM-1] prints identical output for the same seed: %j', (args: string[]) => {
-    const [one, other] = [gamemeshSim(...args), gamemeshSim(...args)]
+  ])('[SIM-1] prints identical output for the same seed: %j', async (args: string[]) => {
+    const [one, other] = [await gamemeshSim(...args), await gamemeshSim(...args)]
     expect(one.status).toBe(0)
     expect(one.stdout.length).toBeGreaterThan(100)
     expect(other.stdout).toBe(one.stdout)
   })
 
-  it('[SIM-1] produces a different run for a different seed', () => {
-    const [one, other] = ['1', '2'].map((seed) => gamemeshSim('--seed', seed, '--trace').stdout)
-    expect(one).not.toBe(other)
+  it('[SIM-1] produces a different run for a different seed', async () => {
+    const one = await gamemeshSim('--seed', '1', '--trace')
+    const other = await gamemeshSim('--seed', '2', '--trace')
+    expect(one.stdout).not.toBe(other.stdout)
   })
 
-  it('[SIMR-5] reports five consistent statistics in JSON, along with the options that reproduce them', () => {
-    const report = JSON.parse(gamemeshSim('--nodes', '50', '--seed', '3', '--json').stdout)
+  it('[SIMR-5] reports five consistent statistics in JSON, along with the options that reproduce them', async () => {
+    const report = JSON.parse((await gamemeshSim('--nodes', '50', '--seed', '3', '--json')).stdout)
     expect(report).toMatchObject({
       level: 'epidemic',
       version: expect.stringMatching(/^\d+\.\d+\.\d+/),
@@ -75,9 +76,9 @@ describe('gamemesh sim', () => {
     expect(report.result.nodeStates).toMatchObject({ informed: 50, missing: 0, down: 0 })
   })
 
-  it('[SIMR-5] writes every message as a JSON line, including dropped messages', () => {
+  it('[SIMR-5] writes every message as a JSON line, including dropped messages', async () => {
     const file = join(freshFolder(), 'out.jsonl')
-    const { stdout } = gamemeshSim('--drop', '0.3', '--nodes', '30', '--trace', file)
+    const { stdout } = await gamemeshSim('--drop', '0.3', '--nodes', '30', '--trace', file)
     const lines = readFileSync(file, 'utf8').trim().split('\n')
     const events: Record<string, unknown>[] = lines.map((line) => JSON.parse(line))
     expect(stdout).toContain(`Total messages: ${events.length}\n`)
@@ -119,15 +120,15 @@ describe('gamemesh sim', () => {
     },
   )
 
-  itNeeding('a POSIX shell')('[SIMR-5] delivers the whole trace to a slow reader', () => {
+  itNeeding('a POSIX shell')('[SIMR-5] delivers the whole trace to a slow reader', async () => {
     const command = `"${process.execPath}" dist/cli/main.js sim --nodes 20000 --trace 2>/dev/null | (sleep 0.5; wc -l)`
     const { stdout } = spawnSync('bash', ['-c', command], { encoding: 'utf8' })
-    const total = JSON.parse(gamemeshSim('--nodes', '20000', '--json').stdout).result.totalMessages
+    const total = JSON.parse((await gamemeshSim('--nodes', '20000', '--json')).stdout).result.totalMessages
     expect(Number(stdout)).toBe(total)
   })
 
-  it('[SIMR-2] exits with status 1 and reports the coverage if the run does not converge', () => {
-    const { status, stdout, stderr } = gamemeshSim('--nodes', '100', '--strategy', 'relay-once')
+  it('[SIMR-2] exits with status 1 and reports the coverage if the run does not converge', async () => {
+    const { status, stdout, stderr } = await gamemeshSim('--nodes', '100', '--strategy', 'relay-once')
     expect(status).toBe(1)
     expect(stdout).not.toContain('(CONVERGED)')
     expect(stderr).toMatch(
@@ -135,19 +136,19 @@ describe('gamemesh sim', () => {
     )
   })
 
-  it('runs a range of seeds and reports how many converged', () => {
-    const all = gamemeshSim('--nodes', '100', '--seeds', '100')
+  it('runs a range of seeds and reports how many converged', async () => {
+    const all = await gamemeshSim('--nodes', '100', '--seeds', '100')
     expect(all.status).toBe(0)
     expect(all.stdout).toContain('Seeds 1 to 100: 100 of 100 converged')
-    const none = gamemeshSim('--nodes', '100', '--seeds', '5', '--strategy', 'relay-once')
+    const none = await gamemeshSim('--nodes', '100', '--seeds', '5', '--strategy', 'relay-once')
     expect(none.status).toBe(1)
     expect(none.stderr).toContain('5 of 5 seeds did not converge')
   })
 
   it.each([['--drop', '1.5'], ['nothing']])(
     '[SIMR-2] rejects %j with a one-line error and status 2',
-    (...args) => {
-      const { status, stdout, stderr } = gamemeshSim(...args)
+    async (...args) => {
+      const { status, stdout, stderr } = await gamemeshSim(...args)
       expect(status).toBe(2)
       expect(stdout).toBe('')
       expect(stderr).toMatch(/^gamemesh: [^\n]+\n$/)
@@ -155,8 +156,8 @@ describe('gamemesh sim', () => {
     },
   )
 
-  it('[SIMR-2] prints a one-line error if the output file cannot be written', () => {
-    const { status, stderr } = gamemeshSim('--html', '/nowhere/at/all.html')
+  it('[SIMR-2] prints a one-line error if the output file cannot be written', async () => {
+    const { status, stderr } = await gamemeshSim('--html', '/nowhere/at/all.html')
     expect(status).toBe(1)
     expect(stderr).toMatch(/^gamemesh: cannot write to \/nowhere\/at\/all\.html: [^\n]+\n$/)
   })
@@ -166,9 +167,9 @@ describe('gamemesh sim', () => {
     ['max', ['x=7@node-0', 'x=3@node-5'], { x: 7 }],
     ['vector', ['x=7@node-0', 'x=3@node-5'], { x: [7, 3] }],
     ['crdt', ['x=7@node-0', 'x=3@node-5'], { x: 10 }],
-  ])('merges conflicting writes with %s after a partition heals', (merge, writes, state) => {
+  ])('merges conflicting writes with %s after a partition heals', async (merge, writes, state) => {
     const args = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--merge', merge, '--json']
-    const { stdout, status } = gamemeshSim(...args, ...writes.flatMap((write) => ['--write', write]))
+    const { stdout, status } = await gamemeshSim(...args, ...writes.flatMap((write) => ['--write', write]))
     expect(status).toBe(0)
     const { result } = JSON.parse(stdout)
     expect(result.agree).toBe(true)
@@ -176,9 +177,9 @@ describe('gamemesh sim', () => {
     expect(Object.values(result.nodeStates.nodes)).toEqual(Array.from({ length: 8 }, () => state))
   })
 
-  it('keeps a separate state on each side during a partition', () => {
+  it('keeps a separate state on each side during a partition', async () => {
     const args = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--duration', '500ms']
-    const { stdout, status } = gamemeshSim(...args, '--write', 'x=7@node-0', '--write', 'x=3@node-5')
+    const { stdout, status } = await gamemeshSim(...args, '--write', 'x=7@node-0', '--write', 'x=3@node-5')
     expect(status).toBe(1)
     expect(stdout.split('\n').slice(-4, -1)).toEqual([
       'States: different',

@@ -1,14 +1,11 @@
-import { spawnSync } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { callCli } from '../../support/cli.ts'
 
-/** Runs `gamemesh sim` in a child process. */
+/** Runs `gamemesh sim` in the project's folder. */
 export function gamemeshSim(...args: string[]) {
-  return spawnSync(process.execPath, ['dist/cli/main.js', 'sim', ...args], {
-    encoding: 'utf8',
-    maxBuffer: 64 * 1024 * 1024,
-  })
+  return callCli(['sim', ...args], { folder: process.cwd() })
 }
 
 export function freshFolder(): string {

@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { describe, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import { readUsage, slowdown } from '../../../e2e/process-usage.ts'
 import { FeedClient, startSession } from '../../../e2e/backend/live-server.ts'
-import { startSingleServer } from '../../../e2e/backend/single-server.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import type { ServerProcess } from '../../../support/server-process.ts'
 
 const KEY = 'the secret of the login service 01'
 const ATTACK_MS = 5_000
@@ -56,52 +57,55 @@ describe.each([
   ['a protected cluster', { PLAYER_KEY: KEY }],
   ['an open cluster', {}],
 ])('in %s', (_cluster, environment) => {
+  // The control server gets the same starts and no attack. It shows which delays a busy machine causes.
+  const controlCluster = new ProcessCluster(environment)
+  let control: ServerProcess
+
+  beforeAll(async () => {
+    control = await controlCluster.addServer()
+  })
+
+  afterAll(() => controlCluster.close())
+
   it.each<[string, (turn: number) => object]>([
     ['watches 100 accounts with large metadata', () => ({ type: 'watch', players: ACCOUNTS })],
     ['writes scores', (turn) => ({ type: 'score', score: turn, write: turn })],
   ])(
     '[HTTP-45, LIVE-12] 99%% of start requests take under a second while one player %s',
     async (_what, message) => {
-      // The control server gets the same starts and no attack. It shows which delays a busy machine causes.
-      const [target, control] = await Promise.all([
-        startSingleServer({ environment }),
-        startSingleServer({ environment }),
-      ])
-      try {
-        const body = JSON.stringify({ score: 1, metadata: METADATA })
-        for (const id of ACCOUNTS) {
-          const response = await fetch(`${target.url}/game/players/${id}`, {
-            method: 'PUT',
-            headers: headersOf(id),
-            body,
-          })
-          expect(response.status).toBe(200)
-        }
-        const usageBefore = readUsage(target.pid)
-        const startedAtMs = performance.now()
-        const signal = AbortSignal.timeout(ATTACK_MS)
-        const attacking = attack(target.url, message, signal)
-        const starts: Promise<[number, number]>[] = []
-        while (!signal.aborted) {
-          const userId = `player-${starts.length}`
-          starts.push(Promise.all([timeStart(target.url, userId), timeStart(control.url, userId)]))
-          await delay(START_INTERVAL_MS)
-        }
-        const times = await Promise.all(starts)
-        const { opened, saved } = await attacking
-        const budget = 100 + (50 * (performance.now() - startedAtMs)) / 1_000
-        const metrics = await (await fetch(`${target.url}/metrics`)).text()
-
-        // On a busy machine, the scheduler slows the attacked server more than the mostly idle control server.
-        const limitMs = LATE_MS * slowdown(readUsage(target.pid), usageBefore)
-        const late = times.filter(([attacked, calm]) => attacked > limitMs && calm < LATE_MS / 4)
-        expect(late.length).toBeLessThanOrEqual(times.length / 100)
-        expect(opened).toBeGreaterThan(8)
-        expect(opened + saved).toBeLessThanOrEqual(budget)
-        expect(Number(/^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1])).toBeLessThanOrEqual(8)
-      } finally {
-        await Promise.all([target.close(), control.close()])
+      await using cluster = new ProcessCluster(environment)
+      const target = await cluster.addServer()
+      const body = JSON.stringify({ score: 1, metadata: METADATA })
+      for (const id of ACCOUNTS) {
+        const response = await fetch(`${target.url}/game/players/${id}`, {
+          method: 'PUT',
+          headers: headersOf(id),
+          body,
+        })
+        expect(response.status).toBe(200)
       }
+      const usageBefore = readUsage(target)
+      const startedAtMs = performance.now()
+      const signal = AbortSignal.timeout(ATTACK_MS)
+      const attacking = attack(target.url, message, signal)
+      const starts: Promise<[number, number]>[] = []
+      while (!signal.aborted) {
+        const userId = crypto.randomUUID()
+        starts.push(Promise.all([timeStart(target.url, userId), timeStart(control.url, userId)]))
+        await delay(START_INTERVAL_MS)
+      }
+      const times = await Promise.all(starts)
+      const { opened, saved } = await attacking
+      const budget = 100 + (50 * (performance.now() - startedAtMs)) / 1_000
+      const metrics = await (await fetch(`${target.url}/metrics`)).text()
+
+      // On a busy machine, the scheduler slows the attacked server more than the mostly idle control server.
+      const limitMs = LATE_MS * slowdown(readUsage(target), usageBefore)
+      const late = times.filter(([attacked, calm]) => attacked > limitMs && calm < LATE_MS / 4)
+      expect(late.length).toBeLessThanOrEqual(times.length / 100)
+      expect(opened).toBeGreaterThan(8)
+      expect(opened + saved).toBeLessThanOrEqual(budget)
+      expect(Number(/^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1])).toBeLessThanOrEqual(8)
     },
   )
 })

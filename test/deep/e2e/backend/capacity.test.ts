@@ -1,17 +1,13 @@
 // A real main that accepts no sessions, in front of two real regions with a capacity.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 
 const CAPACITY = 20
 
-let folder: string
+const cluster = new InProcessCluster({ REGISTER_INTERVAL_SECONDS: '1' })
 let mainPort: number
-let servers: Running[] = []
+let euPort: number
 
 async function post(port: number, path: string, body: object): Promise<Record<string, unknown>> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`, {
@@ -25,39 +21,17 @@ async function post(port: number, path: string, body: object): Promise<Record<st
 const start = (port: number, user: unknown) => post(port, '/game/start', { user_id: user })
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-capacity-'))
-  mainPort = await freePorts(3)
-  const common = { HOST: '127.0.0.1', STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
-  const regional = {
-    MAIN_SERVER_URL: `http://127.0.0.1:${mainPort}`,
-    REGION_CAPACITY: String(CAPACITY),
-    REGISTER_INTERVAL_SECONDS: '1',
-  }
-  const roles = [
-    { MAIN_ACCEPTS_SESSIONS: 'false' },
-    { ...regional, REGION: 'eu' },
-    { ...regional, REGION: 'us' },
-  ]
-  servers = roles.map((role, index) =>
-    runGamemesh(['serve'], { folder, environment: { ...common, ...role, PORT: String(mainPort + index) } }),
-  )
-  await eventually(
-    'both regions register',
-    () =>
-      servers
-        .slice(1)
-        .every((server) => server.written().stdout.includes('registered with the main server')) || undefined,
-  )
+  const limit = { REGION_CAPACITY: String(CAPACITY) }
+  const main = await cluster.addServer({ MAIN_ACCEPTS_SESSIONS: 'false' })
+  const eu = await cluster.addRegion(main, 'eu', limit)
+  await cluster.addRegion(main, 'us', limit)
+  mainPort = main.port
+  euPort = eu.port
 })
 
-afterAll(async () => {
-  for (const server of servers) server.signal('SIGKILL')
-  await Promise.all(servers.map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 it('[PLC-15, PLC-16] regions stay within their capacity in a burst, resume sessions when full, and reuse freed slots', async () => {
-  const euPort = mainPort + 1
   const responses = await Promise.all(
     Array.from({ length: 10 * CAPACITY }, (_, index) =>
       start(index % 4 ? mainPort : euPort, `user-${index}`),

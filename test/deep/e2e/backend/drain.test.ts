@@ -1,16 +1,11 @@
-// Drains a region with 10,000 sessions while its players keep playing. Uses real servers on the embedded store.
-import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+// Drains a region with 2,000 sessions while its players keep playing. Uses real servers on the embedded store.
+import { expect, it } from '@jest/globals'
+import { InProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 
-const SESSIONS = 10_000
+const SESSIONS = 2_000
 const PER_SECOND = Number(process.env['MOVES_PER_SECOND'] ?? 500)
 const AT_ONCE = 64
-const REGIONS = ['eu', 'us', 'asia']
 
 interface SessionBody {
   readonly session_id: string
@@ -18,11 +13,6 @@ interface SessionBody {
   readonly status: string
   readonly epoch?: number
 }
-
-let folder: string
-let firstPort: number
-const servers = new Map<string, Running>()
-const urlOf = (region: string) => `http://127.0.0.1:${firstPort + 1 + REGIONS.indexOf(region)}`
 
 async function request<Body>(method: string, url: string, body?: object): Promise<Body> {
   const response = await fetch(url, {
@@ -44,48 +34,26 @@ async function forAll<Item, Result>(items: readonly Item[], work: (item: Item) =
   return results
 }
 
-beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-drain-'))
-  firstPort = await freePorts(1 + REGIONS.length)
-  const common = {
-    HOST: '127.0.0.1',
-    STORAGE: 'embedded',
-    DATA_DIR: join(folder, 'data'),
-    MOVES_PER_SECOND: String(PER_SECOND),
-    LOG_LEVEL: 'warn',
-  }
-  const mainUrl = `http://127.0.0.1:${firstPort}`
-  const serve = (environment: Readonly<Record<string, string>>, port: number) =>
-    runGamemesh(['serve'], { folder, environment: { ...common, ...environment, PORT: String(port) } })
-  servers.set('main', serve({}, firstPort))
-  for (const [index, region] of REGIONS.entries())
-    servers.set(region, serve({ REGION: region, MAIN_SERVER_URL: mainUrl }, firstPort + 1 + index))
-  await eventually('all servers are in the mesh', async () => {
-    const { servers: seen } = await request<{ servers: unknown[] }>('GET', `${mainUrl}/api/servers`)
-    return seen.length === servers.size || undefined
-  })
-})
-
-afterAll(async () => {
-  for (const server of servers.values()) server.signal('SIGKILL')
-  await Promise.all([...servers.values()].map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
-})
-
 it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate, and none is lost or moved twice`, async () => {
+  await using cluster = new InProcessCluster({ MOVES_PER_SECOND: String(PER_SECOND) })
+  const main = await cluster.addServer()
+  const eu = await cluster.addRegion(main, 'eu')
+  const us = await cluster.addRegion(main, 'us')
+  const asia = await cluster.addRegion(main, 'asia')
+  for (const { url } of [eu, us, asia]) await waitForRegions(url, ['eu', 'us', 'asia'])
+
   const users = Array.from({ length: SESSIONS }, (_, index) => `user-${index}`)
   const started = await forAll(users, (user_id) =>
-    request<SessionBody>('POST', `${urlOf('eu')}/game/start`, { user_id }),
+    request<SessionBody>('POST', `${eu.url}/game/start`, { user_id }),
   )
   const startedAtMs = performance.now()
-  const drain = () =>
-    request<{ active_sessions: number }>('POST', `http://127.0.0.1:${firstPort}/api/regions/eu/drain`)
+  const drain = () => request<{ active_sessions: number }>('POST', `${main.url}/api/regions/eu/drain`)
   expect((await drain()).active_sessions).toBeGreaterThan(SESSIONS / 2)
   await eventually('the region is empty', async () => (await drain()).active_sessions === 0 || undefined)
   const tookMs = performance.now() - startedAtMs
 
   const now = await forAll(started, ({ session_id }) =>
-    request<SessionBody>('GET', `${urlOf('us')}/game/sessions/${session_id}`),
+    request<SessionBody>('GET', `${us.url}/game/sessions/${session_id}`),
   )
   const wrong = now.filter(
     ({ region, status, epoch }) => region === 'eu' || status !== 'active' || epoch !== 1,

@@ -6,6 +6,7 @@ import { readFinalState, retryAllCalls } from '../../../crash/final-state.ts'
 import { checkHistory } from '../../../crash/checker.ts'
 import { Client } from '../../../crash/client.ts'
 import { Players } from '../../../crash/players.ts'
+import { Servers } from '../../../crash/servers.ts'
 import { FaultyRegions } from '../../../e2e/backend/faulty-regions.ts'
 import {
   type Behavior,
@@ -94,8 +95,8 @@ it('[FWD-24] hundreds of start requests through failing regions create one sessi
 })
 
 it('[FWD-24] start requests finish on time without duplicate sessions while a region is frozen, resumed and killed', async () => {
-  fleet = await FaultyRegions.start({ REQUEST_TIMEOUT_SECONDS })
-  const { servers } = fleet
+  const servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS })
+  fleet = await FaultyRegions.on(servers)
   const found = await playedThroughMain(['eu', 'us', undefined], async (callsEnd) => {
     for (let round = 0; round < 2; round++) {
       await callsEnd(USERS)
@@ -112,16 +113,17 @@ it('[FWD-24] start requests finish on time without duplicate sessions while a re
 })
 
 it('[FWD-4] a region that was frozen does not execute start requests that main has since sent to another region', async () => {
-  fleet = await FaultyRegions.start()
+  const servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS: '3' })
+  fleet = await FaultyRegions.on(servers)
   const users = Array.from({ length: STALE_STARTS }, (_, index) => `user-${index}`)
   const started = await Promise.all(users.map((user) => fleet.start({ user_id: user, region: 'us' })))
-  fleet.servers.signal('eu', 'SIGSTOP')
+  servers.signal('eu', 'SIGSTOP')
   const resumed = await Promise.all(users.map((user) => fleet.start({ user_id: user, region: 'eu' })))
   expect(resumed.map(({ body }) => body)).toEqual(started.map(({ body }) => body))
   const exits = started.map(({ body }) => fleet.post('us', '/game/exit', { session_id: body['session_id'] }))
   expect(new Set((await Promise.all(exits)).map(({ status }) => status))).toEqual(new Set([200]))
 
-  fleet.servers.signal('eu', 'SIGCONT')
+  servers.signal('eu', 'SIGCONT')
   const labels = { route: '/game/start', status: '499' }
   await eventually('eu has seen that no client waits', async () => {
     const count = await fleet.metric('gamemesh_http_request_duration_seconds_count', labels, 'eu')

@@ -8,7 +8,7 @@ import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
 import { WEB_ROOT } from '../../../../src/platform/http/web-files.ts'
 import { Wire } from '../../../e2e/http-wire.ts'
 import { readUsage, slowdown } from '../../../e2e/process-usage.ts'
-import { startSingleServer } from '../../../e2e/backend/single-server.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const KEY = 'the secret of the login service 01'
@@ -72,19 +72,20 @@ async function timeStart(port: number, userId: string): Promise<number> {
 }
 
 async function expectUnharmed(environment: Record<string, string>, attack: Attack) {
-  const server = await startSingleServer({ environment })
-  const port = Number(new URL(server.url).port)
+  await using cluster = new ProcessCluster(environment)
+  const server = await cluster.addServer()
+  const { port } = server
   let stop: (() => void) | undefined
   try {
     await timeStart(port, 'warm-up')
-    const before = readUsage(server.pid)
+    const before = readUsage(server)
     stop = startAttack(port, { ...attack, holdMs: attack.holdMs * slowdown(before) })
     const starts: Promise<number>[] = []
     for (const signal = AbortSignal.timeout(ATTACK_MS); !signal.aborted; await delay(START_INTERVAL_MS))
       starts.push(timeStart(port, `player-${starts.length}`))
     stop()
     const times = await Promise.all(starts)
-    const after = readUsage(server.pid)
+    const after = readUsage(server)
 
     expect(after.peakMb - before.peakMb).toBeLessThan(MAX_GROWTH_MB)
     expect(after.peakMb).toBeLessThan(MAX_MEMORY_MB)
@@ -92,11 +93,10 @@ async function expectUnharmed(environment: Record<string, string>, attack: Attac
     expect(times.filter((ms) => ms < limitMs).length / times.length).toBeGreaterThanOrEqual(0.9)
     await eventually(
       'all files and sockets are closed',
-      () => readUsage(server.pid).descriptors <= before.descriptors || undefined,
+      () => readUsage(server).descriptors <= before.descriptors || undefined,
     )
   } finally {
     stop?.()
-    await server.close()
   }
 }
 

@@ -1,11 +1,7 @@
 // Two real servers of one region behind a real main.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 
 const CAPACITY = 20
 
@@ -15,9 +11,10 @@ interface Listed {
   readonly active_sessions: number
 }
 
-let folder: string
+const cluster = new InProcessCluster({ REGISTER_INTERVAL_SECONDS: '0.5' })
 let mainUrl: string
-const servers = new Map<string, Running>()
+/** The number of start requests that each server has executed. */
+const starts = { a: 0, b: 0 }
 
 async function post<Body>(path: string, body: object): Promise<Body> {
   const response = await fetch(`${mainUrl}${path}`, {
@@ -37,52 +34,20 @@ async function listed(): Promise<Listed[]> {
   return ((await (await fetch(`${mainUrl}/api/regions`)).json()) as { regions: Listed[] }).regions
 }
 
-/** Counts the starts in the server's log. */
-function startsAt(name: string): number {
-  return (
-    servers
-      .get(name)
-      ?.written()
-      .stdout.match(/"path":"\/game\/start"/g)?.length ?? 0
-  )
-}
-
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-region-'))
-  const port = await freePorts(3)
-  mainUrl = `http://127.0.0.1:${port}`
-  const common = { HOST: '127.0.0.1', STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
-  const regional = { REGION: 'eu', MAIN_SERVER_URL: mainUrl, REGISTER_INTERVAL_SECONDS: '0.5' }
-  const environments = {
-    main: {},
-    a: { ...regional, INSTANCE_ID: 'a', REGION_CAPACITY: String(CAPACITY) },
-    b: { ...regional, INSTANCE_ID: 'b', REGION_CAPACITY: String(CAPACITY) },
-  }
-  for (const [index, [name, environment]] of Object.entries(environments).entries())
-    servers.set(
-      name,
-      runGamemesh(['serve'], {
-        folder,
-        environment: { ...common, ...environment, PORT: String(port + index) },
-      }),
-    )
+  mainUrl = (await cluster.addServer()).url
+  const regional = { REGION: 'eu', MAIN_SERVER_URL: mainUrl, REGION_CAPACITY: String(CAPACITY) }
+  for (const INSTANCE_ID of ['a', 'b'] as const)
+    await cluster.addServer({ ...regional, INSTANCE_ID }, { beforeStart: () => void starts[INSTANCE_ID]++ })
   await eventually('main knows both servers', async () => (await listed()).length === 2 || undefined)
 })
 
-afterAll(async () => {
-  for (const server of servers.values()) server.signal('SIGKILL')
-  await Promise.all([...servers.values()].map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 it('[PLC-6] two servers share the start requests, sessions and capacity of their region', async () => {
   for (let user = 0; user < 2 * CAPACITY - 4; user++) expect(await start(user)).toBe('eu')
-  expect(
-    await eventually('these starts are logged', () => {
-      const logged = [startsAt('a'), startsAt('b')] as const
-      return logged[0] + logged[1] === 2 * CAPACITY - 4 ? logged : undefined
-    }),
-  ).toEqual([CAPACITY - 2, CAPACITY - 2])
+  expect(starts).toEqual({ a: CAPACITY - 2, b: CAPACITY - 2 })
+
   // A count that overlaps a write sees that session twice, so the last slots may be free only after the next count.
   let user = 2 * CAPACITY
   for (let slot = 0; slot < 4; slot++)

@@ -1,19 +1,17 @@
 // Two main servers and two regions that share only a store. Heartbeats are sent once an hour, so any faster discovery
 // must come from the mesh and the registry.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import type { ServerProcess } from '../../../support/server-process.ts'
 
 const NAMES = ['main', 'main2', 'eu', 'us'] as const
 type Name = (typeof NAMES)[number]
 
-let folder: string
+const cluster = new ProcessCluster({ REGISTER_INTERVAL_SECONDS: '3600' })
 let firstPort: number
-const servers = new Map<Name, Running>()
+const servers = new Map<Name, ServerProcess>()
 
 function urlOf(name: Name, path = ''): string {
   return `http://127.0.0.1:${firstPort + NAMES.indexOf(name)}${path}`
@@ -21,23 +19,11 @@ function urlOf(name: Name, path = ''): string {
 
 async function serve(name: Name): Promise<void> {
   const isMain = name.startsWith('main')
-  const environment = {
-    HOST: '127.0.0.1',
+  const server = await cluster.addServer({
     PORT: String(firstPort + NAMES.indexOf(name)),
-    STORAGE: 'embedded',
-    DATA_DIR: join(folder, 'data'),
-    REGISTER_INTERVAL_SECONDS: '3600',
     ...(!isMain && { REGION: name, MAIN_SERVER_URL: urlOf('main') }),
-  }
-  servers.set(name, runGamemesh(['serve'], { folder, environment }))
-  await eventually(`${name} is ready`, async () => (await fetch(urlOf(name, '/ready'))).ok || undefined)
-}
-
-async function end(name: Name, signal: NodeJS.Signals): Promise<void> {
-  const server = servers.get(name)
-  server?.signal(signal)
-  servers.delete(name)
-  await server?.finished
+  })
+  servers.set(name, server)
 }
 
 async function regionsAt(name: Name): Promise<string[]> {
@@ -63,22 +49,18 @@ async function post(name: Name, path: string, body: object, headers: Record<stri
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-mains-'))
   firstPort = await freePorts(NAMES.length)
   await serve('main')
   await Promise.all((['eu', 'us'] as const).map(serve))
   await untilSeen('main', 'eu available')
   await untilSeen('main', 'us available')
+  await serve('main2')
 })
 
-afterAll(async () => {
-  await Promise.all([...servers.keys()].map((name) => end(name, 'SIGKILL')))
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 describe('several main servers', () => {
   it('[DISC-1] a second main server on the same store discovers the regions', async () => {
-    await serve('main2')
     await Promise.all([untilSeen('main2', 'eu available'), untilSeen('main2', 'us available')])
     expect((await post('main2', '/game/start', { user_id: 'ann', region: 'us' })).body.region).toBe('us')
   })
@@ -92,22 +74,22 @@ describe('several main servers', () => {
   })
 
   it('[DISC-2] both main servers detect a killed region long before its next heartbeat, and detect its restart immediately', async () => {
-    await end('us', 'SIGKILL')
+    await servers.get('us')?.kill()
     await Promise.all([untilSeen('main', 'us unavailable'), untilSeen('main2', 'us unavailable')])
     await serve('us')
     await Promise.all([untilSeen('main', 'us available'), untilSeen('main2', 'us available')])
   })
 
   it('[DISC-5] an unresponsive region is unavailable until it responds again', async () => {
-    servers.get('us')?.signal('SIGSTOP')
+    servers.get('us')?.freeze()
     await Promise.all([untilSeen('main', 'us unavailable'), untilSeen('main2', 'us unavailable')])
     expect((await post('main2', '/game/start', { user_id: 'dora', region: 'us' })).body.region).toBe('eu')
-    servers.get('us')?.signal('SIGCONT')
+    servers.get('us')?.resume()
     await Promise.all([untilSeen('main', 'us available'), untilSeen('main2', 'us available')])
   })
 
   it('GET /api/servers returns the same list on every server, even after a main server is killed', async () => {
-    await end('main', 'SIGKILL')
+    await servers.get('main')?.kill()
     for (const name of ['main2', 'eu', 'us'] as const)
       await eventually(`${name} has lost the first main`, async () => {
         const { servers: listed } = (await (await fetch(urlOf(name, '/api/servers'))).json()) as {

@@ -1,25 +1,19 @@
 // Real servers that share a store, with a real allocator and a real OTLP receiver.
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { queueList } from '../../../../src/backend/schemas/queue.ts'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { OtlpReceiver } from '../../../e2e/backend/otlp-receiver.ts'
+import { callCli } from '../../../support/cli.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../../support/queues.ts'
 
 const PUT_SPAN = 'PUT /game/players/{player_id}/ticket'
 const CLIENT_SPAN = 'b'.repeat(16)
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
-const STORE = { STORAGE: 'embedded', DATA_DIR: join(folder, 'data') }
 const cluster = new ProcessCluster({
-  ...STORE,
   MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64'),
   OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
   OTEL_BSP_SCHEDULE_DELAY: '50',
@@ -59,10 +53,9 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await cluster[Symbol.asyncDispose]()
+  await cluster.close()
   allocator.close()
   receiver.close()
-  rmSync(folder, { recursive: true })
 })
 
 const listQueues = async (url: string) => queueList.parse(await (await fetch(`${url}/api/queues`)).json())
@@ -112,7 +105,7 @@ it('[MATCH-80] a trace links a sampled ticket to the matcher and to each allocat
 })
 
 it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and doctor reports that server', async () => {
-  const doctor = () => runGamemesh(['doctor'], { folder, environment: STORE }).finished
+  const doctor = () => callCli(['doctor'], { environment: { DATA_DIR: cluster.dataDir } })
   expect((await doctor()).stdout).toMatch(/^ok +all servers have the same queue file and rules$/m)
   const matchId = await play(mainUrl, 'listed', 'e'.repeat(32))
   const [noFile, otherFile] = await Promise.all([

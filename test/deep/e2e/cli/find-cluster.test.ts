@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { RUNNING_FILE } from '../../../../src/cli/up/running-cluster.ts'
+import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
@@ -47,7 +48,7 @@ afterAll(async () => {
 })
 
 function run(command: string, environment: Record<string, string> = {}, workingDirectory = folder) {
-  return runGamemesh(command.split(' '), { folder: workingDirectory, environment }).finished
+  return callCli(command.split(' '), { folder: workingDirectory, environment })
 }
 
 describe('while a protected cluster runs with its own ports, data folder and TTL', () => {

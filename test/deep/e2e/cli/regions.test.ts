@@ -1,24 +1,26 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { type LocalCluster, startCluster } from '../../../e2e/backend/live-server.ts'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
+import type { ServerProcess } from '../../../support/server-process.ts'
 
-let cluster: LocalCluster
+const cluster = new ProcessCluster()
+let main: ServerProcess
+let us: ServerProcess
 
 beforeAll(async () => {
-  cluster = await startCluster()
+  ;({ main, us } = await cluster.addLocalServers())
 })
 
 afterAll(() => cluster.close())
 
 function run(command: string) {
-  return runGamemesh(['regions', ...command.split(' ')], { folder: cluster.folder }).finished
+  return cluster.run(['regions', ...command.split(' ')])
 }
 
 async function startIn(region: string, userId: string): Promise<void> {
   await eventually(`${region} accepts a session`, async () => {
     const response = await fetch(
-      `http://127.0.0.1:${cluster.port + ['main', 'eu', 'us'].indexOf(region)}/game/start`,
+      `http://127.0.0.1:${main.port + ['main', 'eu', 'us'].indexOf(region)}/game/start`,
       {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
@@ -58,7 +60,7 @@ describe('gamemesh regions', () => {
   it('[CLI-27] --wait fails after --timeout if no other region can accept the sessions', async () => {
     await startIn('us', 'bob')
     const setDrained = (region: string, method: string) =>
-      fetch(`${cluster.url}/api/regions/${region}/drain`, { method })
+      fetch(`${main.url}/api/regions/${region}/drain`, { method })
     await Promise.all(['main', 'eu'].map((region) => setDrained(region, 'POST')))
     const result = await run('drain us --wait --timeout 100ms')
     await Promise.all(['main', 'eu', 'us'].map((region) => setDrained(region, 'DELETE')))
@@ -66,8 +68,8 @@ describe('gamemesh regions', () => {
   })
 
   it("[CLI-27] a drain request to a regional server fails with an error that includes main's URL", async () => {
-    const { status, stderr } = await run(`drain eu --url http://127.0.0.1:${cluster.port + 1}`)
-    expect([status, stderr]).toEqual([1, expect.stringContaining(`such as ${cluster.url}\n`)])
+    const { status, stderr } = await run(`drain eu --url http://127.0.0.1:${main.port + 1}`)
+    expect([status, stderr]).toEqual([1, expect.stringContaining(`such as ${main.url}\n`)])
   })
 
   it('[CON-42] removes a region only after its servers have stopped', async () => {
@@ -75,17 +77,17 @@ describe('gamemesh regions', () => {
       status: 1,
       stderr: expect.stringContaining('still has a live server'),
     })
-    cluster.kill('us')
+    await us.kill()
     try {
       await eventually(
         'us is removed',
         async () => (await run('remove us')).stdout.startsWith('Region us was removed') || undefined,
       )
-      const doctor = await runGamemesh(['doctor'], { folder: cluster.folder }).finished
+      const doctor = await cluster.run(['doctor'])
       expect(doctor.stdout).toMatch(/ok +eu at/)
       expect(doctor.stdout).not.toMatch(/\bus at/)
     } finally {
-      cluster.release('us')
+      us = await cluster.addServer(us.env)
     }
     await eventually(
       'us is listed again',
@@ -99,12 +101,12 @@ describe('gamemesh regions', () => {
   })
 
   it('[CLI-27] uses a regional server while main does not respond', async () => {
-    const resume = cluster.freeze('main')
-    const listed = await run('list').finally(resume)
+    main.freeze()
+    const listed = await run('list').finally(() => main.resume())
     expect(listed).toMatchObject({ status: 0, stdout: expect.stringMatching(/^eu +\w+ +1 /m) })
     await eventually('main and eu see all servers again', async () => {
       const views = await Promise.all(
-        [cluster.port, cluster.port + 1].map(async (port) =>
+        [main.port, main.port + 1].map(async (port) =>
           (await fetch(`http://127.0.0.1:${port}/api/regions/status`)).text(),
         ),
       )

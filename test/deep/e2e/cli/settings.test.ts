@@ -4,8 +4,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Finished, runGamemesh } from '../../../e2e/gamemesh-process.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { callCli } from '../../../support/cli.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
 
 const run = promisify(execFile)
 
@@ -17,9 +18,14 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-function settings(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
-  return runGamemesh(['settings', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
-    .finished
+function settings(args: readonly string[], environment: Record<string, string>) {
+  return callCli(['settings', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
+}
+
+/** Rejects if a server cannot start with these variables. */
+async function startAndStop(environment: Record<string, string>): Promise<void> {
+  await using cluster = new InProcessCluster(environment)
+  await cluster.addServer()
 }
 
 describe('gamemesh settings', () => {
@@ -57,19 +63,13 @@ describe('gamemesh settings', () => {
     const [, command = ''] = / run: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
     expect(stdout).toContain('stored settings: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
-    const server = runGamemesh(['serve'], { folder, environment: wanted })
-    await eventually('it serves', () => server.written().stdout.includes('"serving"') || undefined)
-    server.signal('SIGTERM')
-    expect((await server.finished).status).toBe(0)
+    await startAndStop(wanted)
   })
 
   it('[ACC-13] requires --open before a server without PLAYER_KEY can join a protected cluster', async () => {
     const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, 'protected'), PORT: '0' }
     const key = { PLAYER_KEY: 'the secret of the login service 01' }
-    const first = runGamemesh(['serve'], { folder, environment: { ...environment, ...key } })
-    await eventually('it serves', () => first.written().stdout.includes('"serving"') || undefined)
-    first.signal('SIGTERM')
-    await first.finished
+    await startAndStop({ ...environment, ...key })
     expect(
       (await settings(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })).stdout,
     ).toContain('is protected')
@@ -79,9 +79,6 @@ describe('gamemesh settings', () => {
     const [, command = ''] = / turn off authentication: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
     expect(stdout).toContain('is open')
-    const open = runGamemesh(['serve'], { folder, environment: wanted })
-    await eventually('it serves', () => open.written().stdout.includes('"serving"') || undefined)
-    open.signal('SIGTERM')
-    expect((await open.finished).status).toBe(0)
+    await startAndStop(wanted)
   })
 })

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { testRevocation } from '../../../e2e/cli/token-revocation.ts'
+import { callCli } from '../../../support/cli.ts'
 
 const DAY_MS = 86_400_000
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tokens-'))
@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 /** Returns a function that runs `gamemesh token` on its own embedded store. */
 function tokenCommand(dataDir: string) {
   const environment = { STORAGE: 'embedded', DATA_DIR: dataDir }
-  return (...args: string[]) => runGamemesh(['token', ...args], { folder, environment }).finished
+  return (...args: string[]) => callCli(['token', ...args], { folder, environment })
 }
 
 describe('on the embedded store', () => {

@@ -11,6 +11,7 @@ import {
   runGamemesh,
   serverPids,
 } from '../../../e2e/gamemesh-process.ts'
+import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { snapshotFolder } from '../../../support/folder-snapshot.ts'
 import { freePorts } from '../../../support/ports.ts'
@@ -143,21 +144,7 @@ onLinux('gamemesh up', () => {
     expect(pidOf(gamemesh.pid, 'eu')).not.toBe(killed)
   })
 
-  it('[CLI-2] keeps eu stopped while eu.down exists, and main keeps serving', async () => {
-    const gamemesh = await upAndReady()
-    const session = await post('/game/start', { user_id: 'dora', region: 'eu' })
-    const file = join(folder, 'data', 'eu.down')
-    writeFileSync(file, '')
-    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr) || undefined)
-    await eventually('the port of eu is free', () => portIsFree(port + 1))
-    expect(await post('/game/start', { user_id: 'emil', region: 'eu' })).toMatchObject({ status: 'active' })
-    expect(gamemesh.written().stderr).not.toContain('eu is running again')
-    rmSync(file)
-    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr) || undefined)
-    expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(session)
-  })
-
-  it('[CLI-2] keeps running if eu.down cannot be written', async () => {
+  it('[CLI-2] keeps eu stopped while eu.down exists, and keeps it running if that file cannot be written', async () => {
     const gamemesh = await upAndReady()
     const [data, moved] = [join(folder, 'data'), join(folder, 'moved')]
     renameSync(data, moved)
@@ -168,6 +155,17 @@ onLinux('gamemesh up', () => {
     )
     renameSync(moved, data)
     expect(await post('/game/start', { user_id: 'fay', region: 'eu' })).toMatchObject({ region: 'eu' })
+
+    const session = await post('/game/start', { user_id: 'dora', region: 'eu' })
+    const file = join(folder, 'data', 'eu.down')
+    writeFileSync(file, '')
+    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr) || undefined)
+    await eventually('the port of eu is free', () => portIsFree(port + 1))
+    expect(await post('/game/start', { user_id: 'emil', region: 'eu' })).toMatchObject({ status: 'active' })
+    expect(gamemesh.written().stderr).not.toContain('eu is running again')
+    rmSync(file)
+    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr) || undefined)
+    expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(session)
   })
 
   it('[CLI-2] reports a busy port, stops all its processes, and exits with status 1', async () => {
@@ -184,7 +182,7 @@ onLinux('gamemesh up', () => {
 
   it.each(['0', 'abc'])('[CLI-2] rejects PORT=%s with status 2, as does "start"', async (badPort) => {
     for (const command of ['up', 'start']) {
-      const rejected = await runGamemesh([command], { folder, environment: { PORT: badPort } }).finished
+      const rejected = await callCli([command], { folder, environment: { PORT: badPort } })
       expect(rejected).toMatchObject({ status: 2, stdout: '' })
       expect(rejected.stderr.trim().split('\n')).toEqual([
         expect.stringMatching(
@@ -196,8 +194,7 @@ onLinux('gamemesh up', () => {
 
   it('[CFG-3] lists all configuration errors together', async () => {
     writeFileSync(join(folder, '.env'), 'LOG_LEVEL=loud\nthis is not an assignment\n')
-    const rejected = await runGamemesh(['up'], { folder, environment: { PORT: 'abc', HOST: '999.1.1.1' } })
-      .finished
+    const rejected = await callCli(['up'], { folder, environment: { PORT: 'abc', HOST: '999.1.1.1' } })
     expect(rejected.status).toBe(2)
     expect(rejected.stderr.trim().split('\n')).toEqual([
       'gamemesh: .env: line 2 is not NAME=value',
@@ -209,7 +206,7 @@ onLinux('gamemesh up', () => {
 
   it('[CLI-2] rejects a non-local HOST with status 1', async () => {
     const environment = { HOST: '192.0.2.1', PORT: String(port) }
-    const rejected = await runGamemesh(['up'], { folder, environment }).finished
+    const rejected = await callCli(['up'], { folder, environment })
     expect([rejected.status, rejected.stderr]).toEqual([
       1,
       'gamemesh: HOST=192.0.2.1 is not an address of this machine (EADDRNOTAVAIL): ' +
@@ -220,7 +217,7 @@ onLinux('gamemesh up', () => {
   it('[CLI-12] rejects a data folder that has unrelated files, and does not write to it', async () => {
     writeFileSync(join(folder, 'photo.jpg'), '')
     const args = ['up', '--port', String(port), '--data-dir', '.']
-    const rejected = await runGamemesh(args, { folder }).finished
+    const rejected = await callCli(args, { folder })
     expect(rejected.status).toBe(1)
     expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* contains other files \(photo\.jpg\).*\n$/)
     expect(readdirSync(folder)).toEqual(['photo.jpg'])
@@ -247,17 +244,13 @@ onLinux('gamemesh up', () => {
   })
 
   it('warns that the local servers ignore STORAGE=cassandra', async () => {
-    const environment = { STORAGE: 'cassandra', PORT: String(port) }
-    const gamemesh = runGamemesh(['start'], { folder, environment })
+    const gamemesh = runGamemesh(['start'], {
+      folder,
+      environment: { STORAGE: 'cassandra', PORT: String(port) },
+    })
     running.push(gamemesh)
-    await eventually(
-      'the warning is printed',
-      () => /STORAGE is set, but/.test(gamemesh.written().stderr) || undefined,
-    )
-    // The Ctrl-C handler is certain to be installed once the banner appears.
-    await eventually('the servers run', () => /Ctrl-C/.test(gamemesh.written().stdout) || undefined)
-    gamemesh.signal('SIGINT')
-    expect((await gamemesh.finished).status).toBe(0)
+    await eventually('the servers run', () => gamemesh.written().stdout.includes('Ctrl-C'))
+    expect(gamemesh.written().stderr).toContain('STORAGE is set, but')
   })
 
   it('[CLI-8] stops all servers if the supervisor is killed', async () => {

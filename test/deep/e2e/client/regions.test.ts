@@ -1,66 +1,59 @@
 // A player in us, who is 80 ms from eu and 220 ms from asia. Real servers, with the default placement policy.
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { afterEach, expect, it } from '@jest/globals'
 import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import {
+  type Address,
+  type Cluster,
+  InProcessCluster,
+  ProcessCluster,
+  waitForRegions,
+} from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { FaultyProxy } from '../../../e2e/client/faulty-proxy.ts'
 
 const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }
 const US_CAPACITY = 3
 type Name = keyof typeof ROUND_TRIPS_MS
 
-let folder: string
 let mainUrl: string
 let mesh: Gamemesh
-const servers = {} as Record<Name, Running>
 const proxies = {} as Record<Name, FaultyProxy>
 const sessions: GameSession[] = []
 
-beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-client-regions-'))
+async function startServers<Server extends Address>(cluster: Cluster<Server>) {
+  const servers = {} as Record<Name, Server>
   const firstPort = await freePorts(4)
   mainUrl = `http://127.0.0.1:${firstPort}`
   for (const [index, name] of (Object.keys(ROUND_TRIPS_MS) as Name[]).entries()) {
     const port = firstPort + index
     proxies[name] = await FaultyProxy.open(port, 1)
     proxies[name].delay(ROUND_TRIPS_MS[name] / 2)
-    const environment = {
-      HOST: '127.0.0.1',
-      STORAGE: 'embedded',
+    servers[name] = await cluster.addServer({
       PORT: String(port),
       ...(name !== 'main' && { REGION: name, MAIN_SERVER_URL: mainUrl, PLAYER_URL: proxies[name].url }),
       ...(name === 'us' && { REGION_CAPACITY: String(US_CAPACITY) }),
-    }
-    servers[name] = runGamemesh(['serve'], { folder, environment })
-  }
-  for (const { url } of Object.values(proxies))
-    await eventually('the server knows all regions', async () => {
-      const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
-      return regions.length === 3 || undefined
     })
+  }
+  for (const { url } of Object.values(servers)) await waitForRegions(url, ['us', 'eu', 'asia'])
+
   // A busy machine can distort a measurement.
   mesh = await eventually('the expected order of regions', async () => {
     const client = await connect([proxies.main.url, proxies.asia.url])
     await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs) || undefined)
     return client.regions.map(({ region }) => region).join() === 'us,eu,asia' ? client : undefined
   })
-})
+  return servers
+}
 
-afterEach(async () => {
+afterEach(() => {
   for (const session of sessions.splice(0)) session.disconnect()
   for (const proxy of Object.values(proxies)) proxy.close()
-  for (const server of Object.values(servers)) server.signal('SIGKILL')
-  await Promise.all(Object.values(servers).map(({ finished }) => finished))
-  rmSync(folder, { recursive: true })
 })
 
 async function play(userId: string): Promise<GameSession> {
@@ -72,8 +65,8 @@ async function play(userId: string): Promise<GameSession> {
 }
 
 /** A drain lets a region move its own connected players only if the region's lease says that it has live feeds. */
-async function waitForFeedsInLease(region: Name): Promise<void> {
-  const options = { dataDir: join(folder, 'data'), sessionSettings: DEFAULT_SESSION_SETTINGS }
+async function waitForFeedsInLease(dataDir: string, region: Name): Promise<void> {
+  const options = { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
   try {
     await eventually('the lease reports live feeds', async () => {
@@ -92,11 +85,13 @@ function nextMove(session: GameSession): Promise<string> {
 it.each(['SIGSTOP', 'SIGKILL'] as const)(
   '[CLIENT-2, SITE-34] after %s of the nearest region and main, the player is in the next region within 6 s',
   async (signal) => {
+    await using cluster = new ProcessCluster()
+    const servers = await startServers(cluster)
     const session = await play('ann')
     expect(session.region).toBe('us')
     const moved = nextMove(session)
     const startMs = performance.now()
-    for (const server of [servers.us, servers.main]) server.signal(signal)
+    for (const server of [servers.us, servers.main]) server.child.kill(signal)
     expect(await moved).toBe('eu')
     session.score(2)
     await session.saved()
@@ -107,6 +102,8 @@ it.each(['SIGSTOP', 'SIGKILL'] as const)(
 )
 
 it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it through another server', async () => {
+  await using cluster = new InProcessCluster()
+  await startServers(cluster)
   const session = await play('ann')
   proxies.us.delay(60_000)
   session.score(2)
@@ -118,12 +115,14 @@ it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it th
 })
 
 it('[SITE-30] a full or drained region sends its players to the next nearest region', async () => {
+  await using cluster = new InProcessCluster()
+  await startServers(cluster)
   const players: GameSession[] = []
   for (let index = 0; index <= US_CAPACITY; index++) players.push(await play(`player-${index}`))
   expect(players.map(({ region }) => region)).toEqual(['us', 'us', 'us', 'eu'])
   expect((await play('player-0')).id).toBe(players[0]?.id)
 
-  await waitForFeedsInLease('us')
+  await waitForFeedsInLease(cluster.dataDir, 'us')
   const moves = Promise.all(players.slice(0, US_CAPACITY).map(nextMove))
   await fetch(`${mainUrl}/api/regions/us/drain`, { method: 'POST' })
   expect(await moves).toEqual(['eu', 'eu', 'eu'])

@@ -2,7 +2,7 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { parseAllDocuments } from 'yaml'
-import { ProcessCluster } from '../../../support/cluster.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
@@ -13,7 +13,7 @@ import { ExamplePrograms, postSigned, type Program } from './example-programs.ts
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
 const [FLEET] = parseAllDocuments(readProjectFile('examples/agones/fleet.yaml')).map((one) => one.toJS())
 const example = new ExamplePrograms('agones')
-const cluster = new ProcessCluster({ MATCH_WEBHOOK_SECRET })
+const cluster = new InProcessCluster({ MATCH_WEBHOOK_SECRET })
 const agones = new AgonesStandIn()
 let url: string
 let allocatorUrl: string
@@ -35,7 +35,7 @@ afterEach(() => void (agones.failure = undefined))
 
 afterAll(async () => {
   await example[Symbol.asyncDispose]()
-  await cluster[Symbol.asyncDispose]()
+  await cluster.close()
   agones[Symbol.dispose]()
 })
 

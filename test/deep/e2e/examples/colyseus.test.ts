@@ -56,7 +56,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   brokenServer.close()
-  await cluster[Symbol.asyncDispose]()
+  await cluster.close()
   await example[Symbol.asyncDispose]()
 })
 

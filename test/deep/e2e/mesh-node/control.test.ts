@@ -1,29 +1,32 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
+import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
 
-const TIMEOUT_MS = 90_000
 const mesh = new MeshNodes()
 
-afterEach(() => mesh.stopAll(), TIMEOUT_MS)
-afterAll(() => mesh.remove())
+let pair: { seed: MeshNode; node: MeshNode }
 
-async function pair(...more: readonly string[]) {
+beforeAll(async () => {
   const port = await freePorts(2)
   const seed = await mesh.seed('seed', port)
-  const node = await mesh.node('node', port + 1, seed.address, ...more)
+  const node = await mesh.node('node', port + 1, seed.address, '--meta', 'zone=eu')
   await seed.waitForMember('node', 'alive')
   await node.waitForMember('seed', 'alive')
-  return { seed, node }
-}
+  pair = { seed, node }
+})
+
+afterAll(async () => {
+  await mesh.stopAll()
+  mesh.remove()
+})
 
 describe('the CLI for a running node', () => {
   it('[CTL-2] sets, gets, lists and deletes keys across the mesh, and exits with status 1 for a missing key', async () => {
-    const { seed, node } = await pair()
+    const { seed, node } = pair
     expect(await seed.cli('set', 'flags/new', 'true')).toMatchObject({ status: 0, stdout: '' })
     expect(await seed.cli('set', 'motd', 'Hello there')).toMatchObject({ status: 0 })
     await node.has('flags/new', true)
@@ -38,7 +41,7 @@ describe('the CLI for a running node', () => {
   })
 
   it('[CTL-2] streams changes under a prefix until watch is stopped', async () => {
-    const { seed, node } = await pair()
+    const { seed, node } = pair
     const watch = mesh.run(['watch', 'game/', '--json', `--addr=${node.address}`])
     await eventually('the watcher hears', async () => {
       await seed.cli('set', 'other', '0')
@@ -54,7 +57,7 @@ describe('the CLI for a running node', () => {
   })
 
   it('[CTL-2] sends broadcasts, queries the named members and prints rounds as spans', async () => {
-    const { seed, node } = await pair()
+    const { seed, node } = pair
     const events = mesh.run(['events', '--rounds', '--json', `--addr=${node.address}`])
     const seen = (what: string) =>
       eventually(`the event ${what}`, () =>
@@ -106,7 +109,7 @@ describe('the CLI for a running node', () => {
   })
 
   it('reports new metadata as an update event and in the member list', async () => {
-    const { seed, node } = await pair('--meta', 'zone=eu')
+    const { seed, node } = pair
     expect(await node.cli('meta', 'ready=true')).toMatchObject({ status: 0 })
     await seed.waitForLine('Node updated: node')
     await eventually('the metadata', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
@@ -102,7 +103,7 @@ describe('a cluster with a secret', () => {
     expect(await seed.cli('set', 'key', '1', ...right)).toMatchObject({ status: 0 })
     expect(await seed.cli('get', 'key', ...right)).toMatchObject({ status: 0, stdout: '1\n' })
     for (const args of [['get', 'key'], ['set', 'key', '2'], ['leave'], ['watch']]) {
-      const without = await mesh.run([...args, `--addr=${seed.address}`]).finished
+      const without = await callCli([...args, `--addr=${seed.address}`])
       expect(without).toMatchObject({ status: 1, stdout: '' })
       expect(without.stderr).toContain('this node requires a secret; pass --secret-file FILE')
     }

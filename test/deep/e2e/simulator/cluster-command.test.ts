@@ -18,16 +18,16 @@ const KILL = [
 ]
 
 describe('gamemesh sim --kill', () => {
-  it('[CLU-11] reports that all live nodes list the killed node as dead', () => {
-    const { status, stdout } = gamemeshSim('--kill', 'node-3@500ms')
+  it('[CLU-11] reports that all live nodes list the killed node as dead', async () => {
+    const { status, stdout } = await gamemeshSim('--kill', 'node-3@500ms')
     expect(status).toBe(0)
     expect(stdout).toMatch(/^node-3 .*\bdead\b.* 9 of 9 /m)
   })
 })
 
 describe('gamemesh sim cluster', () => {
-  it("[CLU-11] reports the death, its detection time and each node's view", () => {
-    const { status, stdout, stderr } = gamemeshSim(...KILL, '--members')
+  it("[CLU-11] reports the death, its detection time and each node's view", async () => {
+    const { status, stdout, stderr } = await gamemeshSim(...KILL, '--members')
     expect(stderr).toBe('')
     expect(status).toBe(0)
     expect(stdout).toMatch(/^=== Gossip Cluster Simulation ===\nNodes: 6\n/)
@@ -40,8 +40,8 @@ describe('gamemesh sim cluster', () => {
     expect(stdout).toMatch(/^CONVERGED: all live nodes agree/m)
   })
 
-  it('[SIM-1, SIMR-5] prints identical output for the same seed, in the common JSON envelope', () => {
-    const [one, other] = [gamemeshSim(...KILL, '--json'), gamemeshSim(...KILL, '--json')]
+  it('[SIM-1, SIMR-5] prints identical output for the same seed, in the common JSON envelope', async () => {
+    const [one, other] = [await gamemeshSim(...KILL, '--json'), await gamemeshSim(...KILL, '--json')]
     expect(other.stdout).toBe(one.stdout)
     const report = JSON.parse(one.stdout)
     expect(report).toMatchObject({
@@ -54,9 +54,9 @@ describe('gamemesh sim cluster', () => {
     expect(report.traceHash).toBe(report.result.traceHash)
   })
 
-  it('[SIMR-5] writes view accuracy as CSV, and frames as a trace with the common fields', () => {
+  it('[SIMR-5] writes view accuracy as CSV, and frames as a trace with the common fields', async () => {
     const file = join(freshFolder(), 'out.jsonl')
-    const { stdout } = gamemeshSim(...KILL, '--csv', '--trace', file)
+    const { stdout } = await gamemeshSim(...KILL, '--csv', '--trace', file)
     expect(stdout).toMatch(/^at_ms,live_nodes,accuracy,missing,suspected,lingering,states\n0,6,1,/)
     const [first = ''] = readFileSync(file, 'utf8').split('\n')
     expect(Object.keys(JSON.parse(first)).slice(0, 8)).toEqual([
@@ -71,30 +71,37 @@ describe('gamemesh sim cluster', () => {
     ])
   })
 
-  it('compares both failure detectors under the same faults', () => {
-    const { status, stdout } = gamemeshSim(...KILL, '--detector', 'both')
+  it('compares both failure detectors under the same faults', async () => {
+    const { status, stdout } = await gamemeshSim(...KILL, '--detector', 'both')
     expect(status).toBe(0)
     const [header = '', swim = '', phi = ''] = stdout.split('\n')
     expect(header).toMatch(/^Detector +First detection +Last detection +False deaths +Refuted/)
     expect(swim).toMatch(/^swim +\d+ms +\d+ms +0 +0 +\d/)
     expect(phi).toMatch(/^phi +\d+ms +\d+ms +0 +0 +\d/)
-    const { result } = JSON.parse(gamemeshSim(...KILL, '--detector', 'both', '--json').stdout)
+    const { result } = JSON.parse((await gamemeshSim(...KILL, '--detector', 'both', '--json')).stdout)
     expect(result.detectors.map(({ detector }: { detector: string }) => detector)).toEqual(['swim', 'phi'])
-    const rejected = gamemeshSim(...KILL, '--detector', 'both', '--csv')
+    const rejected = await gamemeshSim(...KILL, '--detector', 'both', '--csv')
     expect(rejected.status).toBe(2)
     expect(rejected.stderr).toContain('--csv cannot be combined with --detector both')
   })
 
-  it('runs a range of seeds', () => {
-    const { status, stdout } = gamemeshSim(...KILL, '--seeds', '3')
+  it('runs a range of seeds', async () => {
+    const { status, stdout } = await gamemeshSim(...KILL, '--seeds', '3')
     expect(status).toBe(0)
     expect(stdout).toContain('Seeds 1 to 3: 3 of 3 converged')
   })
 })
 
 describe('gamemesh sim bench', () => {
-  it('prints push, pull and push-pull side by side', () => {
-    const { status, stdout, stderr } = gamemeshSim('bench', 'strategies', '--nodes', '100', '--seeds', '5')
+  it('prints push, pull and push-pull side by side', async () => {
+    const { status, stdout, stderr } = await gamemeshSim(
+      'bench',
+      'strategies',
+      '--nodes',
+      '100',
+      '--seeds',
+      '5',
+    )
     expect(stderr).toBe('')
     expect(status).toBe(0)
     for (const name of ['push ', 'pull ', 'push-pull ', 'broadcast ', 'chain ', 'push (blockchain)'])
@@ -102,8 +109,8 @@ describe('gamemesh sim bench', () => {
     expect(stdout).toContain('n(n-1)/2 = 4,950')
   })
 
-  it('compares all-to-all heartbeats with SWIM on the real engine', () => {
-    const { stdout } = gamemeshSim('bench', 'failure-detection', '--sizes', '4,16', '--json')
+  it('compares all-to-all heartbeats with SWIM on the real engine', async () => {
+    const { stdout } = await gamemeshSim('bench', 'failure-detection', '--sizes', '4,16', '--json')
     const rows: Record<string, number>[] = JSON.parse(stdout).result.failureDetection
     const [few, many] = rows
     expect([few?.['heartbeats'], many?.['heartbeats']]).toEqual([3, 15])

@@ -4,10 +4,10 @@ import { describe, expect, it } from '@jest/globals'
 import { gamemeshSim } from '../../../e2e/simulator/sim-commands.ts'
 
 describe('gamemesh sim mesh', () => {
-  it('[SIMR-5] checks a range of seeds with any number of jobs', () => {
+  it('[SIMR-5] checks a range of seeds with any number of jobs', async () => {
     const args = ['mesh', '--from', '11', '--seeds', '3', '--once', '--json']
-    const alone = gamemeshSim(...args)
-    const shared = gamemeshSim(...args, '--jobs', '2')
+    const alone = await gamemeshSim(...args)
+    const shared = await gamemeshSim(...args, '--jobs', '2')
     expect(alone.status).toBe(0)
     expect(JSON.parse(alone.stdout)).toMatchObject({
       level: 'mesh',

@@ -13,8 +13,8 @@ function fileWith(change: object): string {
 }
 
 describe('gamemesh sim placement', () => {
-  it('[SIM-20, PLC-11] prints the table in docs/placement.md, in which balanced has low latency and no overflow', () => {
-    const { stdout, status } = gamemeshSim('placement', EXAMPLE)
+  it('[SIM-20, PLC-11] prints the table in docs/placement.md, in which balanced has low latency and no overflow', async () => {
+    const { stdout, status } = await gamemeshSim('placement', EXAMPLE)
     expect(status).toBe(0)
     const documented = readFileSync('docs/placement.md', 'utf8')
     expect(documented).toContain(`$ ./bin/gamemesh.js sim placement ${EXAMPLE}\n${stdout}\`\`\`\n`)
@@ -23,28 +23,28 @@ describe('gamemesh sim placement', () => {
     expect(beyondCapacity).toBe('0')
   })
 
-  it('[SIM-20] compares the selected policies on the same seeded day', () => {
+  it('[SIM-20] compares the selected policies on the same seeded day', async () => {
     const file = fileWith({ sessions_per_player: 0.01 })
-    const run = (...args: string[]) => gamemeshSim('placement', file, '--json', ...args).stdout
-    const report = run('--policies', 'load,first')
+    const run = async (...args: string[]) => (await gamemeshSim('placement', file, '--json', ...args)).stdout
+    const report = await run('--policies', 'load,first')
     expect(JSON.parse(report)).toMatchObject({
       level: 'placement',
       seed: 1,
       options: { policies: ['load', 'first'] },
       result: { policies: [{ policy: 'load' }, { policy: 'first' }] },
     })
-    expect(run('--policies', 'load,first', '--seed', '1')).toBe(report)
-    expect(run('--policies', 'load,first', '--seed', '2')).not.toBe(report)
+    expect(await run('--policies', 'load,first', '--seed', '1')).toBe(report)
+    expect(await run('--policies', 'load,first', '--seed', '2')).not.toBe(report)
   })
 
-  it('[SIM-20] rejects an invalid scenario file and lists its errors', () => {
-    const { stderr, status } = gamemeshSim(
+  it('[SIM-20] rejects an invalid scenario file and lists its errors', async () => {
+    const { stderr, status } = await gamemeshSim(
       'placement',
       fileWith({ hours: [1], regions: [{ region: 'EU', location: 'Berlin' }] }),
     )
     expect(status).toBe(2)
     for (const problem of ['hours: ', 'regions.0.region: must be', 'regions.0.location: must be'])
       expect(stderr).toContain(problem)
-    expect(gamemeshSim('placement', '/nowhere').status).toBe(2)
+    expect((await gamemeshSim('placement', '/nowhere')).status).toBe(2)
   })
 })
