@@ -80,7 +80,7 @@ describe('the Sessions page', () => {
     await start(userId, 'us')
     const page = await open('#sessions')
     await page.getByRole('combobox', { name: 'Region' }).selectOption('us')
-    await eventually('only us is listed', async () => (await crowdOn(page)).length === 20 || undefined)
+    await eventually('only us is listed', async () => (await crowdOn(page)).length === 20)
     expect(new Set(await column(page, 'Region'))).toEqual(new Set(['us']))
     expect(page.url()).toContain('#sessions?region=us')
 

@@ -1,17 +1,13 @@
 // The console on a running cluster, in a real browser: what it says is compared with what another server answers.
-import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { readFileSync } from 'node:fs'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { gzipSync } from 'node:zlib'
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import type { Browser } from 'playwright-core'
 import { type LocalCluster, startCluster, startSession } from '../e2e/backend/live-server.ts'
-import { eventually } from '../support/eventually.ts'
 import { openBrowser } from './browser.ts'
-
-const AXE = readFileSync(new URL('../../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8')
+import { headline, openConsole, takeBrowserErrors, waitForHeadline } from './console-page.ts'
 
 let browser: Browser
 let cluster: LocalCluster
-const browserErrors: string[] = []
 
 beforeAll(async () => {
   ;[browser, cluster] = await Promise.all([openBrowser(), startCluster()])
@@ -22,25 +18,9 @@ afterAll(async () => {
   await cluster.close()
 })
 
-async function open(path = '', options: BrowserContextOptions = {}): Promise<Page> {
-  const context = await browser.newContext({ locale: 'en-US', ...options })
-  const page = await context.newPage()
-  page.on('console', (message) => {
-    // The API responds with 404 for a player who has no score or no ticket.
-    const isExpected = message.location().url.includes('/game/players/') && message.text().includes('404')
-    if (message.type() === 'error' && !isExpected) browserErrors.push(message.text())
-  })
-  page.on('pageerror', (error) => browserErrors.push(String(error)))
-  await page.goto(`${cluster.url}/${path}`)
-  await page.waitForSelector('main')
-  return page
-}
+afterEach(() => expect(takeBrowserErrors()).toEqual([]))
 
-const headline = (page: Page) => page.locator('h1').first().textContent()
-const until = (page: Page, expected: RegExp) =>
-  eventually(`the page says ${expected}`, async () =>
-    expected.test((await headline(page)) ?? '') ? true : undefined,
-  )
+const open = (path = '') => openConsole(browser, `${cluster.url}/${path}`)
 
 /** Of these users, as another server tells it. */
 async function countActiveSessions(region: string): Promise<number> {
@@ -53,23 +33,26 @@ async function countActiveSessions(region: string): Promise<number> {
 describe('the overview', () => {
   it('[CON-6, CON-8] shows players continuing after a region is killed from the keyboard, and its page links to other servers', async () => {
     const page = await open()
-    await until(page, /^3 servers, no players yet\.$/)
+    await waitForHeadline(page, /^3 servers, no players yet\.$/)
     const press = async (name: RegExp) => {
       const button = page.getByRole('button', { name })
       await button.focus()
       await page.keyboard.press('Enter')
     }
     await press(/Add 24 players/)
-    await until(page, /^24 players online: \d+ in eu, \d+ in us\.$/)
+    await waitForHeadline(page, /^24 players online: \d+ in eu, \d+ in us\.$/)
     const [, inEu = ''] = /(\d+) in eu/.exec((await headline(page)) ?? '') ?? []
     expect(await countActiveSessions('eu')).toBe(Number(inEu))
 
     const euPage = await browser.newPage({ locale: 'en-US' })
     await euPage.goto(`http://127.0.0.1:${cluster.port + 1}/`)
-    await until(euPage, /session|servers|players/)
+    await waitForHeadline(euPage, /session|servers|players/)
 
     await press(/Kill eu/)
-    await until(page, new RegExp(`^eu is unavailable\\. All ${inEu} affected players moved to us\\.$`))
+    await waitForHeadline(
+      page,
+      new RegExp(`^eu is unavailable\\. All ${inEu} affected players moved to us\\.$`),
+    )
     expect(await countActiveSessions('us')).toBe(24)
     expect(await countActiveSessions('eu')).toBe(0)
     await page.locator('.stats', { hasText: 'Sessions lost0 of 24 checked' }).waitFor()
@@ -79,9 +62,9 @@ describe('the overview', () => {
     await press(/Restart eu/)
     await euPage.getByRole('alert').waitFor({ state: 'detached' })
     await euPage.close()
-    await until(page, /^24 players online: 24 in us\.$/)
+    await waitForHeadline(page, /^24 players online: 24 in us\.$/)
     await press(/Remove players/)
-    await until(page, /no players yet/)
+    await waitForHeadline(page, /no players yet/)
     expect(await countActiveSessions('us')).toBe(0)
     await page.close()
   })
@@ -89,11 +72,14 @@ describe('the overview', () => {
   it('[CON-47] counts real sessions in the headline and on the map while demo players are online', async () => {
     const page = await open()
     await page.getByRole('button', { name: /Add 24 players/ }).click()
-    await until(page, /^24 players online/)
+    await waitForHeadline(page, /^24 players online/)
     const ids = await Promise.all(['dee', 'eve', 'fay'].map((user) => startSession(cluster.url, user)))
     try {
       const [eu, us] = await Promise.all(['eu', 'us'].map(countActiveSessions))
-      await until(page, new RegExp(`^27 sessions: ${eu} in eu, ${us} in us, including 24 demo players\\.$`))
+      await waitForHeadline(
+        page,
+        new RegExp(`^27 sessions: ${eu} in eu, ${us} in us, including 24 demo players\\.$`),
+      )
       expect(await page.locator('.map span').allTextContents()).toEqual([`eu ${eu}`, `us ${us}`])
     } finally {
       for (const id of ids)
@@ -103,27 +89,9 @@ describe('the overview', () => {
           body: JSON.stringify({ session_id: id }),
         })
       await page.getByRole('button', { name: 'Remove players' }).click()
-      await until(page, /no players yet/)
+      await waitForHeadline(page, /no players yet/)
       await page.close()
     }
-  })
-
-  it.each(['en-US', 'ru-RU'])('[CON-9] scrolls wide code samples instead of the page: %s', async (locale) => {
-    const page = await open('', { locale })
-    // The test browser may have no monospace font, and its fallback is narrow enough to fit.
-    await page.evaluate(
-      "for (const sample of document.querySelectorAll('pre')) sample.style.letterSpacing = '3px'",
-    )
-    for (const width of [1280, 375]) {
-      await page.setViewportSize({ width, height: 800 })
-      expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width)
-      expect(
-        await page.evaluate(
-          "[...document.querySelectorAll('pre')].some((one) => one.scrollWidth > one.clientWidth)",
-        ),
-      ).toBe(true)
-    }
-    await page.context().close()
   })
 })
 
@@ -154,57 +122,15 @@ describe('the other pages', () => {
     const page = await open('#regions')
     await page.getByLabel('eu').first().fill('300')
     await page.getByLabel('us').first().fill('10')
-    await until(page, /^The next player goes to us/)
+    await waitForHeadline(page, /^The next player goes to us/)
     await page.goto(`${cluster.url}/#mesh`)
-    await until(page, /^All 3 servers are healthy/)
+    await waitForHeadline(page, /^All 3 servers are healthy/)
     await page.close()
   })
 })
 
-describe('the console on a regional server', () => {
-  it('[CON-8] keeps working and reports a frozen main server, whose own page links to the other servers', async () => {
-    const page = await open()
-    await page.goto(`http://127.0.0.1:${cluster.port + 1}/#mesh`)
-    await until(page, /^All 3 servers are healthy/)
-    const mainPage = await open()
-    const resume = cluster.freeze('main')
-    try {
-      // A frozen server counts as dead soon.
-      await until(page, /^2 of 3 servers are healthy\. No response from main/)
-      await page.getByRole('cell', { name: 'unavailable' }).first().waitFor()
-      await page.goto(`http://127.0.0.1:${cluster.port + 1}/#overview`)
-      await until(page, /^main is unavailable/)
-      expect(await page.getByRole('alert').count()).toBe(0)
-      await mainPage.getByRole('alert').getByRole('link', { name: 'eu' }).waitFor()
-    } finally {
-      resume()
-    }
-    await page.goto(`http://127.0.0.1:${cluster.port + 1}/#mesh`)
-    await until(page, /^All 3 servers are healthy/)
-    await page.close()
-  })
-})
-
-describe('every page', () => {
-  it.each(['', '#sessions', '#players/alice', '#leaderboard', '#matches', '#regions', '#mesh'])(
-    '[CON-9] has no serious accessibility violations in either theme, and fits a phone screen: %s',
-    async (path) => {
-      for (const colorScheme of ['light', 'dark'] as const) {
-        const page = await open(path, { colorScheme, viewport: { width: 375, height: 800 } })
-        await page.waitForSelector('h1, table, .panel')
-        expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(375)
-        const script = `(() => { const module = undefined, exports = undefined, define = undefined; ${AXE} })()`
-        const axe = await page.context().newCDPSession(page)
-        await axe.send('Runtime.evaluate', { expression: script })
-        const found = (await page.evaluate('axe.run()')) as { violations: { id: string; impact: string }[] }
-        const serious = found.violations.filter(({ impact }) => ['serious', 'critical'].includes(impact))
-        expect(serious.map(({ id }) => id)).toEqual([])
-        await page.context().close()
-      }
-    },
-  )
-
-  it('[CON-10] is under 50 kB gzipped, and loads without third-party resources or browser errors', async () => {
+describe('the console', () => {
+  it('[CON-10] is under 50 kB gzipped, and loads without third-party resources', async () => {
     const context = await browser.newContext({ locale: 'en-US' })
     const page = await context.newPage()
     let bytes = 0
@@ -217,7 +143,6 @@ describe('every page', () => {
     await page.waitForSelector('h1')
     await Promise.all(bodies)
     expect(bytes).toBeLessThan(50_000)
-    expect(browserErrors.filter((text) => !/WebSocket|ERR_CONNECTION/.test(text))).toEqual([])
     await context.close()
   })
 })

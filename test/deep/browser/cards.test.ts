@@ -137,7 +137,7 @@ it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, timeou
   await eu.kill()
   await drawRound()
   for (const page of [...pages, dee]) await page.getByText('Region: us').waitFor()
-  await eventually('Dee has drawn twice', async () => (await readScreen(dee)).hand.length === 7 || undefined)
+  await eventually('Dee has drawn twice', async () => (await readScreen(dee)).hand.length === 7)
   const { hand: abandoned } = await readScreen(dee)
   await drawRound()
   await status(dee, 'You missed too many turns.')

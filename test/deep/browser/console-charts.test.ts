@@ -64,10 +64,7 @@ describe('the overview', () => {
     expect(await chart(page, 'Starts').locator('figcaption').textContent()).toContain('12 in 15 min')
     const lastX = async (region: string) =>
       Number(/(\d+) \d+(h0)?$/.exec(await linePath(page, 'Starts', region))?.[1])
-    await eventually(
-      'the line of eu ends early',
-      async () => (await lastX('eu')) < (await lastX('main')) || undefined,
-    )
+    await eventually('the line of eu ends early', async () => (await lastX('eu')) < (await lastX('main')))
   })
 
   it.concurrent('[CON-52] reports a store outage, the errors that it causes, and the recovery', async () => {

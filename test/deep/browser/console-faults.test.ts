@@ -72,7 +72,7 @@ const tile = (name: string) => page.locator('.stats div', { hasText: name }).loc
 
 function waitForText(selector: string, expected: RegExp) {
   return eventually(`${selector} matches ${expected}`, async () =>
-    (await page.locator(selector).allTextContents()).some((text) => expected.test(text)) ? true : undefined,
+    (await page.locator(selector).allTextContents()).some((text) => expected.test(text)),
   )
 }
 
@@ -174,7 +174,7 @@ describe('the overview', () => {
         await page.getByRole('button', { name: 'Remove eu' }).click()
         const response = page.waitForResponse(/api\/regions\/eu$/)
         await page.getByRole('button', { name: 'Yes' }).click()
-        return (await response).ok() || undefined
+        return (await response).ok()
       })
       await page.getByText('eu was removed').waitFor()
       await waitForText('h1', /^No regional servers/)

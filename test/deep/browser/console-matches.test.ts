@@ -38,7 +38,7 @@ async function confirm(page: Page, name: string): Promise<void> {
 function waitForRow(page: Page, name: RegExp, ...userIds: string[]) {
   return eventually(`the page has the row ${name}`, async () => {
     for (const userId of userIds) await cluster.send('GET', `players/${userId}/ticket`)
-    return (await page.getByRole('row', { name }).count()) > 0 || undefined
+    return (await page.getByRole('row', { name }).count()) > 0
   })
 }
 

@@ -23,7 +23,7 @@ import {
   REDUCED_MOTION,
   dragAcrossLinks,
   visitSimulator,
-} from '../../browser/sim-visit.ts'
+} from './sim-visit.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { width: 400, height: 800 }

@@ -98,7 +98,7 @@ it('[GAME-1] two tabs play as two players, and a player loses by resigning or by
   await eventually('the cooldown ends', async () => {
     await second.getByRole('button', { name: 'Play again' }).click()
     await status(second, /Try again in \d s|You are/)
-    return (await second.getByText('You are').isVisible()) || undefined
+    return await second.getByText('You are').isVisible()
   })
   const [x, o] = await byMark(first, second)
   await x.close()

@@ -257,7 +257,7 @@ describe("a region's circuit breaker", () => {
     expect(new Set(many.map(({ status }) => status))).toEqual(new Set([201]))
     await eventually('one start tries, and fails', async () => {
       await request()
-      return (await changes(stub.region, 'half-open')) > 0 || undefined
+      return (await changes(stub.region, 'half-open')) > 0
     })
     // Regardless of timing, exactly one start gets through after each cooldown.
     const tries = await changes(stub.region, 'half-open')
@@ -267,7 +267,7 @@ describe("a region's circuit breaker", () => {
     stub.behavior = respondWith(201, sessionOf)
     await eventually('one start tries, and succeeds', async () => {
       await request()
-      return (await changes(stub.region, 'closed')) === 1 || undefined
+      return (await changes(stub.region, 'closed')) === 1
     })
     expect(await left(stub.region)).toBe(0)
     const before = stub.requests.length

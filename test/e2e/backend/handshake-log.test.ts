@@ -54,7 +54,7 @@ it.each([
 
 it('[TEL-3] an open WebSocket is logged once', async () => {
   const wire = handshake(SESSION_ID)
-  await eventually('the handshake', () => wire.received.includes(' 101 ') || undefined)
+  await eventually('the handshake', () => wire.received.includes(' 101 '))
   expect(loggedStatuses).toEqual([101])
   wire.socket.destroy()
 })

@@ -75,7 +75,7 @@ describe('the handshake', () => {
     const wire = new Wire(main.port).write(`${probe}${handshake()}\r\n`)
     expect(await wire.responses(2)).toMatchObject([{ status: 200 }, { status: 426 }])
     wire.write(`${handshake()}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`)
-    await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 ') || undefined)
+    await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 '))
     wire.socket.destroy()
   })
 })
@@ -156,11 +156,11 @@ describe('a misbehaving client', () => {
       const metrics = await (await fetch(`${main.url}/metrics`)).text()
       return /^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1]
     }
-    await eventually('only this feed is left', async () => (await feeds()) === '1' || undefined)
+    await eventually('only this feed is left', async () => (await feeds()) === '1')
     rawSocketOf(client).pause()
     client.sendJson({ type: 'nonsense' })
     const closedAtMs = performance.now()
-    await eventually('no feed is left', async () => (await feeds()) === '0' || undefined)
+    await eventually('no feed is left', async () => (await feeds()) === '0')
     expect(performance.now() - closedAtMs).toBeLessThan(15_000)
     client.socket.terminate()
   })
@@ -177,7 +177,7 @@ describe('a misbehaving client', () => {
     }
     await eventually('no feed is left', async () => {
       const metrics = await (await fetch(`${main.url}/metrics`)).text()
-      return /^gamemesh_live_feeds\S* 0$/m.test(metrics) || undefined
+      return /^gamemesh_live_feeds\S* 0$/m.test(metrics)
     })
   })
 })

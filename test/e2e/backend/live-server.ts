@@ -14,9 +14,8 @@ export interface LocalCluster {
   readonly url: string
   /** The working directory of its servers. */
   readonly folder: string
-  /** Kills the region's server and keeps it down until it is released. */
+  /** Kills the region's server and keeps it down. */
   kill(region: string): void
-  release(region: string): void
   /** Freezes the server's process, and returns a function that resumes it. */
   freeze(region: string): () => void
   close(): Promise<void>
@@ -27,7 +26,7 @@ export async function startCluster(environment: Record<string, string> = {}): Pr
   const port = await freePorts(3)
   const servers = runGamemesh(['up', '--port', String(port)], { folder, environment })
   const url = `http://127.0.0.1:${port}`
-  await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C') || undefined)
+  await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C'))
   await waitForRegions(url, ['eu', 'us'])
   const mark = (region: string) => join(folder, 'data', `${region}.down`)
   return {
@@ -35,7 +34,6 @@ export async function startCluster(environment: Record<string, string> = {}): Pr
     url,
     folder,
     kill: (region) => writeFileSync(mark(region), ''),
-    release: (region) => rmSync(mark(region), { force: true }),
     freeze(region) {
       const pid = pidOf(servers.pid, region)
       process.kill(pid, 'SIGSTOP')

@@ -48,10 +48,7 @@ describe('an exception in a message handler', () => {
     expect(await unlucky.ended).toMatch(/^1011 /)
     other.sendJson({ type: 'score', score: 2, write: 1 })
     await other.next('saved')
-    await eventually(
-      'the log has the stack',
-      () => /TypeError: planted bug\\n +at /.test(server.log()) || undefined,
-    )
+    await eventually('the log has the stack', () => /TypeError: planted bug\\n +at /.test(server.log()))
   })
 
   it('[BUG-2] closes that console socket with 1011', async () => {

@@ -23,7 +23,7 @@ it('the demo players print a one-line error if the server rejects them', async (
   players.stderr?.on('data', (text: Buffer) => void (stderr += text.toString()))
   const ended = once(players, 'exit')
   players.send({ play: 1 })
-  await eventually('the error is printed', () => stderr.includes('rejected') || undefined)
+  await eventually('the error is printed', () => stderr.includes('rejected'))
   const stoppedMs = performance.now()
   requestStop(players)
   expect(await ended).toEqual([0, null])

@@ -35,7 +35,7 @@ const run = (...args: string[]) => cluster.run(args)
 it('[CLI-20] top prints the regions once to a pipe, and reports an unreachable server', async () => {
   const output = await callCli(['top', main.url], { folder: empty })
   expect(output).toMatchObject({ status: 0, stderr: '' })
-  expect(output.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
+  expect(output.stdout).toMatch(/^.*0 sessions in 2 regions\..*$/m)
   expect(output.stdout).toMatch(/^eu +available +0 +1$/m)
   const failed = await callCli(['top', 'http://127.0.0.1:9'], { folder: empty })
   expect(failed).toMatchObject({ status: 1, stdout: '' })
@@ -46,7 +46,7 @@ it('[CLI-20] top prints the regions once to a pipe, and reports an unreachable s
 it('[CLI-20] top prints its first line in bold if color is enabled', async () => {
   const environment = { FORCE_COLOR: '1' }
   const output = await callCli(['top', main.url], { folder: empty, environment })
-  expect(stripVTControlCharacters(output.stdout)).toMatch(/^3 servers, no players yet\.\n/)
+  expect(stripVTControlCharacters(output.stdout)).toMatch(/^0 sessions in 2 regions\.\n/)
   expect(output.stdout.startsWith('\u001B[1m')).toBe(true)
 })
 

@@ -38,7 +38,7 @@ async function play(userId: string, url = lines.url) {
   session.on('state', ({ now }) => events.push(now))
   session.on('moved', ({ from, to }) => events.push(`${from} -> ${to}`))
   session.on('ended', ({ why }) => events.push(why))
-  const waitForEvent = (what: string) => eventually(what, () => events.includes(what) || undefined)
+  const waitForEvent = (what: string) => eventually(what, () => events.includes(what))
   await waitForEvent('live')
   return { session, events, waitForEvent }
 }

@@ -36,7 +36,7 @@ async function gossiper(id: string, ...flags: string[]) {
     errors: () => lines.map((line) => JSON.parse(line)).filter(({ level }) => level === 'error'),
     update: (player: string) => get(`/update?playerId=${player}&score=1`),
     learns: (player: string) =>
-      eventually(`${id} has ${player}`, async () => (await get('/state')).includes(player) || undefined),
+      eventually(`${id} has ${player}`, async () => (await get('/state')).includes(player)),
   }
 }
 

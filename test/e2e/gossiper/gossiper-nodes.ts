@@ -53,7 +53,7 @@ export const textAt = async (port: number, path: string): Promise<string> =>
 export const stateOf = (port: number): Promise<string> => textAt(port, '/state')
 
 export function isServing(port: number): Promise<true> {
-  return eventually(`a gossiper serves port ${port}`, async () => (await stateOf(port)) !== '' || undefined)
+  return eventually(`a gossiper serves port ${port}`, async () => (await stateOf(port)) !== '')
 }
 
 export async function update(port: number, playerId: string, score: number, more = ''): Promise<string> {

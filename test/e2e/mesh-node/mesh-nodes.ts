@@ -65,15 +65,15 @@ export class MeshNodes {
       has: (key, value) =>
         eventually(`${name} has ${key} = ${value}`, async () => {
           const current = (await read(`/keys/${encodeURIComponent(key)}`)) as { readonly value: unknown }
-          return current.value === value || undefined
+          return current.value === value
         }).then(() => {}),
       waitForLine: (line) =>
-        eventually(`${name} says ${line}`, () =>
-          running.written().stdout.split('\n').includes(line) ? true : undefined,
-        ).then(() => {}),
+        eventually(`${name} says ${line}`, () => running.written().stdout.split('\n').includes(line)).then(
+          () => {},
+        ),
     }
     await eventually(`${name} listens`, () =>
-      running.written().stderr.includes(`${name} is listening at ${address}`) ? true : undefined,
+      running.written().stderr.includes(`${name} is listening at ${address}`),
     )
     return node
   }

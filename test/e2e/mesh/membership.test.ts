@@ -269,7 +269,7 @@ describe('a closing node', () => {
     a.set('last', 1)
     delayMs = 0
     await a.close()
-    await eventually('b has the last update', () => b.get('last') === 1 || undefined)
+    await eventually('b has the last update', () => b.get('last') === 1)
   })
 
   it('[SDK-20] stops when a process with a higher generation takes its name', async () => {

@@ -25,7 +25,7 @@ async function openSockets(url: string): Promise<void> {
 }
 
 async function expectEmptiedWithinCapacity(): Promise<void> {
-  await eventually('eu is empty', async () => (await activeIn('eu')) === 0 || undefined)
+  await eventually('eu is empty', async () => (await activeIn('eu')) === 0)
   const [us, main] = [await activeIn('us'), await activeIn('main')]
   expect(us).toBeLessThanOrEqual(1.2 * CAPACITY)
   expect(us + main).toBe(USERS.length)
@@ -50,7 +50,7 @@ it('[PLC-17] players who send new start requests after their region is killed do
   await eu.kill()
   await eventually('every player has moved', async () => {
     for (const user of USERS) await startSession(urls.main, user)
-    return (await activeIn('eu')) === 0 || undefined
+    return (await activeIn('eu')) === 0
   })
   await expectEmptiedWithinCapacity()
 })

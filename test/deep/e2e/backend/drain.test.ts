@@ -49,7 +49,7 @@ it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate
   const startedAtMs = performance.now()
   const drain = () => request<{ active_sessions: number }>('POST', `${main.url}/api/regions/eu/drain`)
   expect((await drain()).active_sessions).toBeGreaterThan(SESSIONS / 2)
-  await eventually('the region is empty', async () => (await drain()).active_sessions === 0 || undefined)
+  await eventually('the region is empty', async () => (await drain()).active_sessions === 0)
   const tookMs = performance.now() - startedAtMs
 
   const now = await forAll(started, ({ session_id }) =>

@@ -95,7 +95,7 @@ describe('a main server that does not accept sessions', () => {
     for (const region of REGIONAL_NAMES) await fleet.post('main', `/api/regions/${region}/drain`, {})
     await eventually('main knows that the regions are drained', async () => {
       const response = await fleet.start({ user_id: newUser() })
-      return response.body['code'] === 'no_region' || undefined
+      return response.body['code'] === 'no_region'
     })
   })
 

@@ -47,7 +47,7 @@ async function playedThroughMain(
   const playing = players.play(stop.signal)
   const callsEnd = (count: number) => {
     const wanted = client.calls.length + count
-    return eventually(`${count} more calls end`, () => client.calls.length >= wanted || undefined)
+    return eventually(`${count} more calls end`, () => client.calls.length >= wanted)
   }
   try {
     await injectFaults(async (count) => void (await callsEnd(count)))
@@ -127,7 +127,7 @@ it('[FWD-4] a region that was frozen does not execute start requests that main h
   const labels = { route: '/game/start', status: '499' }
   await eventually('eu has seen that no client waits', async () => {
     const count = await fleet.metric('gamemesh_http_request_duration_seconds_count', labels, 'eu')
-    return count >= STALE_STARTS || undefined
+    return count >= STALE_STARTS
   })
   for (const user of users) {
     expect(await fleet.sessionsOf(user)).toMatchObject([{ region: 'us', status: 'exited' }])

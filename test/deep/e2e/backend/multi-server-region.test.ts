@@ -39,7 +39,7 @@ beforeAll(async () => {
   const regional = { REGION: 'eu', MAIN_SERVER_URL: mainUrl, REGION_CAPACITY: String(CAPACITY) }
   for (const INSTANCE_ID of ['a', 'b'] as const)
     await cluster.addServer({ ...regional, INSTANCE_ID }, { beforeStart: () => void starts[INSTANCE_ID]++ })
-  await eventually('main knows both servers', async () => (await listed()).length === 2 || undefined)
+  await eventually('main knows both servers', async () => (await listed()).length === 2)
 })
 
 afterAll(() => cluster.close())
@@ -51,7 +51,7 @@ it('[PLC-6] two servers share the start requests, sessions and capacity of their
   // A count that overlaps a write sees that session twice, so the last slots may be free only after the next count.
   let user = 2 * CAPACITY
   for (let slot = 0; slot < 4; slot++)
-    await eventually('a free slot is used', async () => (await start(++user)) === 'eu' || undefined)
+    await eventually('a free slot is used', async () => (await start(++user)) === 'eu')
   const full = await eventually('main knows all sessions', async () => {
     const regions = await listed()
     const sum = regions.reduce((total, { active_sessions: active }) => total + active, 0)

@@ -34,9 +34,7 @@ async function regionsAt(name: Name): Promise<string[]> {
 }
 
 async function untilSeen(name: Name, wanted: string): Promise<void> {
-  await eventually(`${name} sees ${wanted}`, async () =>
-    (await regionsAt(name)).includes(wanted) ? true : undefined,
-  )
+  await eventually(`${name} sees ${wanted}`, async () => (await regionsAt(name)).includes(wanted))
 }
 
 async function post(name: Name, path: string, body: object, headers: Record<string, string> = {}) {
@@ -96,7 +94,7 @@ describe('several main servers', () => {
           servers: { base_url: string; status: string }[]
         }
         const alive = listed.filter(({ status }) => status === 'alive').map(({ base_url: url }) => url)
-        return alive.length === 3 && !alive.includes(urlOf('main')) ? true : undefined
+        return alive.length === 3 && !alive.includes(urlOf('main'))
       })
     expect((await post('main2', '/game/start', { user_id: 'cem', region: 'eu' })).body.region).toBe('eu')
     await serve('main')

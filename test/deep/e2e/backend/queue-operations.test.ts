@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { queueList } from '../../../../src/backend/schemas/queue.ts'
-import { OtlpReceiver } from '../../../e2e/backend/otlp-receiver.ts'
+import { OtlpReceiver } from './otlp-receiver.ts'
 import { callCli } from '../../../support/cli.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -82,7 +82,7 @@ it('[MATCH-80] a trace links a sampled ticket to the matcher and to each allocat
   const spansNamed = (name: string) => receiver.spans.filter((span) => span.name === name)
   await eventually(
     'the spans arrive',
-    () => (spansNamed('call allocator').length >= 2 && spansNamed(PUT_SPAN).length === 2) || undefined,
+    () => spansNamed('call allocator').length >= 2 && spansNamed(PUT_SPAN).length === 2,
   )
   const spans = receiver.spans.filter(({ traceId }) => traceId === sampled)
   const parentName = (name: string) =>
@@ -115,9 +115,8 @@ it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and docto
   await eventually('us has the report of main', async () =>
     (await listQueues(noFile.url)).recent_matches.find(({ match_id: id }) => id === matchId),
   )
-  await eventually(
-    'eu has joined asia',
-    async () => (await (await fetch(`${euUrl}/api/servers`)).text()).includes('"asia"') || undefined,
+  await eventually('eu has joined asia', async () =>
+    (await (await fetch(`${euUrl}/api/servers`)).text()).includes('"asia"'),
   )
 
   const { stdout, status } = await doctor()

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { OtlpReceiver, parentsOf } from '../../../e2e/backend/otlp-receiver.ts'
+import { OtlpReceiver, parentsOf } from './otlp-receiver.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
 
 const CLIENT_TRACE = 'a'.repeat(32)

@@ -26,7 +26,7 @@ async function startCluster(
     folder: workingDirectory,
     environment,
   })
-  await eventually('the servers run', () => running.written().stdout.includes('Ctrl-C') || undefined)
+  await eventually('the servers run', () => running.written().stdout.includes('Ctrl-C'))
   return { running, url: `http://127.0.0.1:${port}` }
 }
 
@@ -56,10 +56,7 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
     const { stdout, stderr } = await run('token me', { CASSANDRA_HOME: '/opt/cassandra' })
     expect(stderr).toBe('')
     const headers = { authorization: `Bearer ${stdout.trim()}` }
-    await eventually(
-      'it is accepted',
-      async () => (await fetch(`${url}/api/servers`, { headers })).ok || undefined,
-    )
+    await eventually('it is accepted', async () => (await fetch(`${url}/api/servers`, { headers })).ok)
   })
 
   it.each([

@@ -27,7 +27,7 @@ async function startIn(region: string, userId: string): Promise<void> {
         body: JSON.stringify({ user_id: userId }),
       },
     )
-    return response.ok || undefined
+    return response.ok
   })
 }
 
@@ -79,9 +79,8 @@ describe('gamemesh regions', () => {
     })
     await us.kill()
     try {
-      await eventually(
-        'us is removed',
-        async () => (await run('remove us')).stdout.startsWith('Region us was removed') || undefined,
+      await eventually('us is removed', async () =>
+        (await run('remove us')).stdout.startsWith('Region us was removed'),
       )
       const doctor = await cluster.run(['doctor'])
       expect(doctor.stdout).toMatch(/ok +eu at/)
@@ -89,10 +88,7 @@ describe('gamemesh regions', () => {
     } finally {
       us = await cluster.addServer(us.env)
     }
-    await eventually(
-      'us is listed again',
-      async () => /\nus +available/.test((await run('list')).stdout) || undefined,
-    )
+    await eventually('us is listed again', async () => /\nus +available/.test((await run('list')).stdout))
   })
 
   it('[CLI-27] exits with status 3 for an unknown region', async () => {
@@ -110,7 +106,7 @@ describe('gamemesh regions', () => {
           (await fetch(`http://127.0.0.1:${port}/api/regions/status`)).text(),
         ),
       )
-      return views.every((view) => view.match(/"available"/g)?.length === 3) || undefined
+      return views.every((view) => view.match(/"available"/g)?.length === 3)
     })
   })
 })

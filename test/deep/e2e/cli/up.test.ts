@@ -41,7 +41,7 @@ function up(environment: Record<string, string> = {}): Running {
 
 async function upAndReady(environment?: Record<string, string>): Promise<Running> {
   const gamemesh = up(environment)
-  await eventually('the addresses are shown', () => gamemesh.written().stdout.includes('Ctrl-C') || undefined)
+  await eventually('the addresses are shown', () => gamemesh.written().stdout.includes('Ctrl-C'))
   return gamemesh
 }
 
@@ -133,10 +133,7 @@ onLinux('gamemesh up', () => {
     const session = await post('/game/start', { user_id: 'carol', region: 'eu' })
     const killed = pidOf(gamemesh.pid, 'eu')
     process.kill(killed, 'SIGKILL')
-    await eventually(
-      'the restart is printed',
-      () => /eu is running again/.test(gamemesh.written().stderr) || undefined,
-    )
+    await eventually('the restart is printed', () => /eu is running again/.test(gamemesh.written().stderr))
     expect(gamemesh.written().stderr).toContain('eu exited (killed by SIGKILL); restarting')
     expect(await post('/game/exit', { session_id: session.session_id }, 1)).toMatchObject({
       status: 'exited',
@@ -149,22 +146,19 @@ onLinux('gamemesh up', () => {
     const [data, moved] = [join(folder, 'data'), join(folder, 'moved')]
     renameSync(data, moved)
     await post('/api/demo', { do: 'kill', region: 'eu' })
-    await eventually(
-      'the reason is printed',
-      () => /cannot kill eu: ENOENT/.test(gamemesh.written().stderr) || undefined,
-    )
+    await eventually('the reason is printed', () => /cannot kill eu: ENOENT/.test(gamemesh.written().stderr))
     renameSync(moved, data)
     expect(await post('/game/start', { user_id: 'fay', region: 'eu' })).toMatchObject({ region: 'eu' })
 
     const session = await post('/game/start', { user_id: 'dora', region: 'eu' })
     const file = join(folder, 'data', 'eu.down')
     writeFileSync(file, '')
-    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr) || undefined)
+    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr))
     await eventually('the port of eu is free', () => portIsFree(port + 1))
     expect(await post('/game/start', { user_id: 'emil', region: 'eu' })).toMatchObject({ status: 'active' })
     expect(gamemesh.written().stderr).not.toContain('eu is running again')
     rmSync(file)
-    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr) || undefined)
+    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr))
     expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(session)
   })
 
@@ -259,7 +253,7 @@ onLinux('gamemesh up', () => {
     gamemesh.signal('SIGKILL')
     await gamemesh.finished
     try {
-      await eventually('the servers end', () => pids.every((pid) => !isAlive(pid)) || undefined)
+      await eventually('the servers end', () => pids.every((pid) => !isAlive(pid)))
       for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
     } finally {
       for (const pid of pids.filter(isAlive)) process.kill(pid, 'SIGKILL')
@@ -273,7 +267,7 @@ onLinux('gamemesh up', () => {
       under: ['/bin/sh', '-c', '"$@"; exit $?', 'sh'],
     })
     running.push(npmsShell)
-    await eventually('the addresses', () => npmsShell.written().stdout.includes('Ctrl-C') || undefined)
+    await eventually('the addresses', () => npmsShell.written().stdout.includes('Ctrl-C'))
     npmsShell.signal('SIGTERM')
     // The output stream closes when the last process that shares it exits.
     expect((await npmsShell.finished).stderr).toContain('gamemesh: stopped')

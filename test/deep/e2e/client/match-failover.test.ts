@@ -58,13 +58,10 @@ it('[MATCH-90] fifty matches resume from their last save after 30 s without capa
       server.resumedFrom === `the last save of ${match.id}` ? resumed.add(match) : match.reportUnreachable(),
     )
   }
-  await eventually('every player sees the wait', () => waiting.size === matches.length || undefined)
+  await eventually('every player sees the wait', () => waiting.size === matches.length)
   await eu.kill()
-  await eventually(
-    'the fleet has capacity again',
-    () => performance.now() > (fullUntilMs ?? Infinity) || undefined,
-  )
-  await eventually('every match has resumed', () => resumed.size === matches.length || undefined)
+  await eventually('the fleet has capacity again', () => performance.now() > (fullUntilMs ?? Infinity))
+  await eventually('every match has resumed', () => resumed.size === matches.length)
   expect(new Set(matches.map(({ id }) => id)).size).toBe(MATCHES)
   expect(rejections).toBeLessThanOrEqual(8 * MATCHES)
 })

@@ -45,7 +45,7 @@ async function startServers<Server extends Address>(cluster: Cluster<Server>) {
   // A busy machine can distort a measurement.
   mesh = await eventually('the expected order of regions', async () => {
     const client = await connect([proxies.main.url, proxies.asia.url])
-    await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs) || undefined)
+    await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs))
     return client.regions.map(({ region }) => region).join() === 'us,eu,asia' ? client : undefined
   })
   return servers

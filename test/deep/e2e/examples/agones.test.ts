@@ -40,7 +40,7 @@ afterAll(async () => {
 })
 
 const reaches = (server: GameServer, state: GameServer['state']) =>
-  eventually(`${server.name} is ${state}`, () => server.state === state || undefined)
+  eventually(`${server.name} is ${state}`, () => server.state === state)
 
 async function addGameServer() {
   const server = await agones.addGameServer(FLEET.metadata.name, await freePorts(1))
@@ -68,7 +68,7 @@ it('[MATCH-102, MATCH-103] a match starts once its game server is ready, and wai
   first.isSidecarStale = true
   await reaches(first, 'Ready')
   const { userId, poll } = await queueTwoPlayers()
-  await eventually('the allocation', async () => (await poll()) && (first.state === 'Allocated' || undefined))
+  await eventually('the allocation', async () => (await poll()) && first.state === 'Allocated')
   await allocator.prints(new RegExp(first.name))
   expect(await poll()).toMatchObject({ status: 'waiting' })
 
@@ -80,7 +80,7 @@ it('[MATCH-102, MATCH-103] a match starts once its game server is ready, and wai
   await first.kill()
   await eventually('the match waits for capacity', async () => {
     await sendWithRetries('POST', `${url}/game/matches/${match_id}/unreachable`, { epoch, user_id: userId })
-    return (await poll()).match.waiting_for === 'capacity' || undefined
+    return (await poll()).match.waiting_for === 'capacity'
   })
   const second = await addGameServer()
   const resumed = await eventually('the match resumes', async () => {
@@ -102,10 +102,7 @@ it('[MATCH-102] a game server shuts down if its match was canceled before it was
   server.isSidecarStale = true
   await reaches(server, 'Ready')
   const { poll, cancel } = await queueTwoPlayers()
-  await eventually(
-    'the allocation',
-    async () => (await poll()) && (server.state === 'Allocated' || undefined),
-  )
+  await eventually('the allocation', async () => (await poll()) && server.state === 'Allocated')
   await cancel()
   server.isSidecarStale = false
   await reaches(server, 'Shutdown')

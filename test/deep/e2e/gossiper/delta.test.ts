@@ -103,7 +103,7 @@ describe('gossipers with --delta', () => {
     // Responses from earlier rounds may still be in flight.
     await eventually(
       'an idle round costs as little as before',
-      async () => (await idleBytesPerRound(one)) < 1.5 * few + 100 || undefined,
+      async () => (await idleBytesPerRound(one)) < 1.5 * few + 100,
     )
   })
 
@@ -126,9 +126,8 @@ describe('gossipers with --delta', () => {
     await eventually(
       'the death is known',
       async () =>
-        ((await metric(two, 'gamemesh_gossiper_members', 'dead')) === 1 &&
-          (await metric(three, 'gamemesh_gossiper_members', 'dead')) === 1) ||
-        undefined,
+        (await metric(two, 'gamemesh_gossiper_members', 'dead')) === 1 &&
+        (await metric(three, 'gamemesh_gossiper_members', 'dead')) === 1,
     )
     await update(two, 'later', 1)
     await agreed([two, three], (players) => Object.keys(players).length === 201)

@@ -10,7 +10,7 @@ import {
   stateOf,
   update,
 } from '../../../e2e/gossiper/gossiper-nodes.ts'
-import { PartitionProxy } from '../../../e2e/mesh-node/partition-proxy.ts'
+import { PartitionProxy } from '../mesh-node/partition-proxy.ts'
 
 const FAST = '--gossip-interval=100ms'
 /** This integer is too large for a JavaScript number to represent exactly. */
@@ -115,10 +115,7 @@ async function behindProxy(more: readonly string[]) {
     proxy.part([isDelta ? proxyPort(0, port - first) : port])
     const series = 'gamemesh_gossiper_exchange_failures_total'
     const before = await metric(port, series)
-    await eventually(
-      'nothing passes any more',
-      async () => (await metric(port, series)) > before + 1 || undefined,
-    )
+    await eventually('nothing passes any more', async () => (await metric(port, series)) > before + 1)
   }
   return { ports, part }
 }

@@ -43,10 +43,7 @@ async function startPair(extra: readonly string[]) {
   }
   const [one = '', two = ''] = pair.map(({ port }, index) => `https://${index === 0 ? 'one' : 'two'}:${port}`)
   for (const url of [one, two])
-    await eventually(
-      'it serves',
-      async () => (await curl('-H', TOKEN, `${url}/state`)).status === 200 || undefined,
-    )
+    await eventually('it serves', async () => (await curl('-H', TOKEN, `${url}/state`)).status === 200)
   return { one, two }
 }
 
@@ -57,9 +54,8 @@ describe('gossipers with TLS and a token', () => {
       const { one, two } = await startPair(extra)
       expect(await curl(`${one}/update?playerId=a&score=1`)).toMatchObject({ status: 401 })
       expect(await curl('-H', TOKEN, `${one}/update?playerId=a&score=1`)).toMatchObject({ status: 200 })
-      await eventually(
-        'it has reached the other',
-        async () => (await curl('-H', TOKEN, `${two}/state`)).body.includes('"score":1') || undefined,
+      await eventually('it has reached the other', async () =>
+        (await curl('-H', TOKEN, `${two}/state`)).body.includes('"score":1'),
       )
 
       const forged = [
@@ -117,9 +113,9 @@ describe('gossipers whose certificates change', () => {
     copyFileSync(at(authority), place(node, 'ca'))
   }
   const waitForLog = (running: Running, text: string, times = 1) =>
-    eventually(`it says ${text}`, () => running.written().stdout.split(text).length > times || undefined)
+    eventually(`it says ${text}`, () => running.written().stdout.split(text).length > times)
   const state = async (port: number) =>
-    (await curl('-k', `https://localhost:${port}/state`)).body.includes('"new"') || undefined
+    (await curl('-k', `https://localhost:${port}/state`)).body.includes('"new"')
 
   it.each([[[]], [['--delta']]])(
     '[TLS-2] reload the certificates on SIGHUP for new connections, and ignore invalid files (%j)',
@@ -192,12 +188,12 @@ describe('an unauthorized gossiper', () => {
     ] as const)
       await eventually(
         'it takes its own players',
-        async () => (await request(`/update?playerId=${player}&score=1`)).status === 200 || undefined,
+        async () => (await request(`/update?playerId=${player}&score=1`)).status === 200,
       )
     for (const node of running) {
       const failed = () => node.written().stdout.split('gossip with a peer failed').length
       const before = failed()
-      await eventually('gossip fails', () => failed() > before + 2 || undefined)
+      await eventually('gossip fails', () => failed() > before + 2)
     }
     expect((await member('/state')).body).toMatch(/^{"ours":{[^{}]*}}$/)
     expect((await stranger('/state')).body).toMatch(/^{"theirs":{[^{}]*}}$/)

@@ -36,7 +36,7 @@ describe('the CLI for a running node', () => {
     expect(await node.cli('delete', 'flags/new')).toMatchObject({ status: 0 })
     await eventually('it is gone', async () => {
       const { status, stderr } = await seed.cli('get', 'flags/new')
-      return status === 1 && stderr.includes('"flags/new" does not exist') ? true : undefined
+      return status === 1 && stderr.includes('"flags/new" does not exist')
     })
   })
 
@@ -46,7 +46,7 @@ describe('the CLI for a running node', () => {
     await eventually('the watcher hears', async () => {
       await seed.cli('set', 'other', '0')
       await seed.cli('set', 'game/speed', String(performance.now()))
-      return watch.written().stdout.includes('game/speed') ? true : undefined
+      return watch.written().stdout.includes('game/speed')
     })
     watch.signal('SIGINT')
     expect((await watch.finished).status).toBe(0)
@@ -94,7 +94,7 @@ describe('the CLI for a running node', () => {
     const node = await mesh.node('node', port + 1, seed.address)
     await seed.waitForMember('node', 'alive')
     const events = mesh.run(['events', '--rounds', `--addr=${node.address}`])
-    await eventually('the first event', () => events.written().stdout !== '' || undefined)
+    await eventually('the first event', () => events.written().stdout !== '')
     events.closeOutput()
     expect(await events.finished).toMatchObject({ status: 0, stderr: '' })
     seed.signal('SIGTERM')
@@ -114,7 +114,7 @@ describe('the CLI for a running node', () => {
     await seed.waitForLine('Node updated: node')
     await eventually('the metadata', async () => {
       const row = (await seed.members()).find(({ name }) => name === 'node')
-      return JSON.stringify(row).includes('"metadata":{"zone":"eu","ready":true}') ? true : undefined
+      return JSON.stringify(row).includes('"metadata":{"zone":"eu","ready":true}')
     })
   })
 

@@ -40,9 +40,7 @@ describe('a mesh of processes', () => {
     const sleeper = await mesh.node('sleeper', port + 2, seed.address)
     const { generation } = await seed.waitForMember('sleeper', 'alive')
     sleeper.signal('SIGSTOP')
-    await eventually('the seed notices', () =>
-      seed.written().stderr.includes('sleeper (') ? true : undefined,
-    )
+    await eventually('the seed notices', () => seed.written().stderr.includes('sleeper ('))
     expect(seed.written().stderr).toMatch(/sleeper \(.*\) is not responding and is now suspicious/)
     sleeper.signal('SIGCONT')
     expect(await seed.waitForMember('sleeper', 'alive')).toMatchObject({ generation })

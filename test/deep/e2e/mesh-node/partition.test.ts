@@ -1,7 +1,7 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { freePorts } from '../../../support/ports.ts'
 import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
-import { PartitionProxy } from '../../../e2e/mesh-node/partition-proxy.ts'
+import { PartitionProxy } from './partition-proxy.ts'
 
 const NODES = 4
 const mesh = new MeshNodes()

@@ -48,7 +48,7 @@ function tryHandshake(port: number, options: ConnectionOptions): Promise<string>
 }
 
 async function waitForLog(node: MeshNode, text: string): Promise<void> {
-  await eventually(`${node.name} says "${text}"`, () => node.written().stderr.includes(text) || undefined)
+  await eventually(`${node.name} says "${text}"`, () => node.written().stderr.includes(text))
 }
 
 describe('a node without a secret or certificates', () => {
@@ -72,9 +72,8 @@ describe('a cluster with a secret', () => {
       const stranger = mesh.run([...args, ...flags])
       await Promise.race([
         stranger.finished,
-        eventually(
-          'the warning is logged',
-          () => stranger.written().stderr.includes('no seed node has responded') || undefined,
+        eventually('the warning is logged', () =>
+          stranger.written().stderr.includes('no seed node has responded'),
         ),
       ])
       stranger.signal('SIGKILL')
@@ -123,7 +122,7 @@ describe('a cluster with certificates', () => {
     for (const flags of [certificates('foreign'), []]) {
       const stranger = await mesh.node('stranger', port + 2, seed.address, ...flags)
       await eventually('the client is rejected', () =>
-        stranger.written().stderr.includes('no seed node has responded yet') ? true : undefined,
+        stranger.written().stderr.includes('no seed node has responded yet'),
       )
       stranger.signal('SIGKILL')
       await stranger.finished

@@ -11,7 +11,7 @@ import { freePorts } from '../../../support/ports.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
 import { type SeenMatch, sendWithRetries } from '../../../support/waiting-player.ts'
 import { readProjectFile } from '../../../tidy/project-files.ts'
-import { ExamplePrograms, postSigned, type Program } from './example-programs.ts'
+import { ExamplePrograms, postSigned, type Program } from '../../../deep/e2e/examples/example-programs.ts'
 
 const SERVERS = 2
 const MATCHES = 500
@@ -103,7 +103,7 @@ async function endMatch({ match_id }: SeenMatch, firstServer = 0): Promise<void>
   const request = { method: 'POST', headers, body: JSON.stringify({ result: { winner: 0 } }) }
   await onAnyServer(
     firstServer,
-    async (url) => (await fetch(`${url}/game/matches/${match_id}/end`, request)).ok || undefined,
+    async (url) => (await fetch(`${url}/game/matches/${match_id}/end`, request)).ok,
   )
 }
 

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import type { ServerProcess } from '../support/server-process.ts'
+import type { ServerProcess } from '../../support/server-process.ts'
 
 /** Reads a process's peak memory, open files, and time on and waiting for a CPU. Linux only. */
 export function readUsage(server: ServerProcess) {

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { ExampleProcess } from './example-process.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { itNeeding } from '../../../support/needs.ts'
 
 const running: ExampleProcess[] = []
 
@@ -27,7 +27,7 @@ function greeting(port: number): Promise<string | undefined> {
   })
 }
 
-const EXAMPLES = new URL('../../../examples/', import.meta.url)
+const EXAMPLES = new URL('../../../../examples/', import.meta.url)
 
 describe('the examples', () => {
   // Skip the game engine examples, which are not Node programs.

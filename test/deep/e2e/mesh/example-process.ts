@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 
-const ROOT = new URL('../../../', import.meta.url)
+const ROOT = new URL('../../../../', import.meta.url)
 const USE_SOURCES = new URL('use-sources.ts', import.meta.url).href
 
 /** Runs an example in a child process and communicates with it over standard input and output. */

@@ -60,7 +60,7 @@ it('[DOC-20] the commands and code in docs/tutorial.md build a game that survive
   const waitForRegions = (count: number) =>
     eventually(`${count} regions are available`, async () => {
       const { regions } = JSON.parse(await (await fetch(`${serverUrl}/game/regions`)).text())
-      return regions.length === count || undefined
+      return regions.length === count
     })
 
   const startGamemesh = () =>
@@ -73,7 +73,7 @@ it('[DOC-20] the commands and code in docs/tutorial.md build a game that survive
   const connectingCode = nextBlock('main.js')
   writeFileSync(join(game, 'main.js'), `${connectingCode}\n`)
   cleanup.use(runInBackground(`${nextBlock('Terminal 2')} --port ${gamePort}`, game))
-  await eventually('Vite serves the page', async () => (await fetch(gameUrl)).ok || undefined)
+  await eventually('Vite serves the page', async () => (await fetch(gameUrl)).ok)
 
   const browser = cleanup.use(await openBrowser())
   const window = await browser.newContext()

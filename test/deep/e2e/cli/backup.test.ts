@@ -2,13 +2,13 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { execFileSync } from 'node:child_process'
 import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { callCli } from '../../support/cli.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { startSession } from '../backend/live-server.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { DATA_FILE } from '../../../../src/backend/storage/embedded/data-file.ts'
+import { callCli } from '../../../support/cli.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { startSession } from '../../../e2e/backend/live-server.ts'
+import { itNeeding } from '../../../support/needs.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
+const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
 /** The restore commands from the documentation, and the command that renews the secret afterward. */
 const [, RESTORE = 'false', RENEW] = /^(mv data .*\ncp .*)\n(.*)$/m.exec(OPERATIONS) ?? []
 

@@ -5,10 +5,10 @@ import { type AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page, Request } from 'playwright-core'
-import { eventually } from '../support/eventually.ts'
-import { freePorts } from '../support/ports.ts'
-import { GossiperNodes, isServing, update } from '../e2e/gossiper/gossiper-nodes.ts'
-import { openBrowser } from './browser.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePorts } from '../../support/ports.ts'
+import { GossiperNodes, isServing, update } from '../../e2e/gossiper/gossiper-nodes.ts'
+import { openBrowser } from '../../browser/browser.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { width: 360, height: 640 }
@@ -151,7 +151,7 @@ describe('a gossiper that is reachable from the network', () => {
     // A response that the page is not allowed to read counts as a failed request.
     page.on('requestfinished', count).on('requestfailed', count)
     await page.goto(`http://127.0.0.1:${(evil.address() as AddressInfo).port}/`)
-    await eventually('the browser has sent them', () => responses === 4 || undefined)
+    await eventually('the browser has sent them', () => responses === 4)
     expect(await players()).toEqual([])
 
     for (const javaScriptEnabled of [true, false]) {
@@ -161,10 +161,7 @@ describe('a gossiper that is reachable from the network', () => {
       await sameOriginPage.getByRole('textbox', { name: 'Player' }).fill(`own-${javaScriptEnabled}`)
       await sameOriginPage.getByRole('textbox', { name: 'Score' }).fill('1')
       await sameOriginPage.getByRole('button', { name: 'Update' }).click()
-      await eventually(
-        'it counts',
-        async () => (await players()).includes(`own-${javaScriptEnabled}`) || undefined,
-      )
+      await eventually('it counts', async () => (await players()).includes(`own-${javaScriptEnabled}`))
       await context.close()
     }
     await page.close()

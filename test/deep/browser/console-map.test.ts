@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { InProcessCluster } from '../support/cluster.ts'
-import { eventually } from '../support/eventually.ts'
-import { openBrowser } from './browser.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { openBrowser } from '../../browser/browser.ts'
 
 const LOCATIONS = {
   amsterdam: { latitude: 52.4, longitude: 4.9 },
@@ -102,8 +102,7 @@ describe('the map', () => {
       page.evaluate<number>(`new Promise(requestAnimationFrame)
         .then(() => new Promise(requestAnimationFrame))
         .then(() => { const drawn = circles; circles = 0; return drawn })`)
-    const landIsPainted = () =>
-      eventually('the land is painted', async () => (await takeCircles()) > 2_000 || undefined)
+    const landIsPainted = () => eventually('the land is painted', async () => (await takeCircles()) > 2_000)
     await page.goto(ownUrl)
     await page.locator('.map span:visible').waitFor()
     await landIsPainted()
@@ -195,7 +194,7 @@ describe('the footer', () => {
       return page.locator('footer a', { hasText: 'Play' }).allTextContents()
     }
     const urlWithQueues = await startCluster({
-      MATCH_QUEUES: join(import.meta.dirname, '../../examples/queues.json'),
+      MATCH_QUEUES: join(import.meta.dirname, '../../../examples/queues.json'),
     })
 
     expect(await gameLinks(url)).toEqual([])

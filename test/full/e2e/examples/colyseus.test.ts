@@ -13,7 +13,7 @@ import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
 import { readProjectFile } from '../../../tidy/project-files.ts'
 import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
-import { ExamplePrograms, type Program } from './example-programs.ts'
+import { ExamplePrograms, type Program } from '../../../deep/e2e/examples/example-programs.ts'
 
 const run = promisify(execFile)
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
@@ -125,10 +125,7 @@ it('[MATCH-66] a match continues with the same score after its Colyseus process 
   const [alice, bob] = [startPlayer('alice'), startPlayer('bob')]
   const first = await joinedWith([alice, bob], 0, 0)
   const path = `/game/matches/${first.match_id}`
-  await eventually(
-    'the idle room sends a heartbeat',
-    () => droppedPaths.includes(`${path}/heartbeat`) || undefined,
-  )
+  await eventually('the idle room sends a heartbeat', () => droppedPaths.includes(`${path}/heartbeat`))
   expect(await intrude(first.server)).toEqual(INTRUDER_ERRORS)
   click(alice, 4)
   click(bob, 7)

@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core'
-import type { Point } from '../../web/lab/stage/geometry.ts'
-import { placeNodes } from '../../web/lab/stage/layout.ts'
-import { nodePoint } from '../../web/lab/stage/links.ts'
+import type { Point } from '../../../web/lab/stage/geometry.ts'
+import { placeNodes } from '../../../web/lab/stage/layout.ts'
+import { nodePoint } from '../../../web/lab/stage/links.ts'
 
 export interface Visit {
   readonly page: Page

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { freePorts } from '../../support/ports.ts'
-import { GossiperNodes, isServing, stateOf, update } from './gossiper-nodes.ts'
+import { freePorts } from '../../../support/ports.ts'
+import { GossiperNodes, isServing, stateOf, update } from '../../../e2e/gossiper/gossiper-nodes.ts'
 
 const TEST_MS = 120_000
 
