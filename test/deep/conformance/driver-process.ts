@@ -2,8 +2,6 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { eventually } from '../../support/eventually.ts'
 
-/** Exceeds the 30 s for which a client retries a request. Only a failing scenario waits this long. */
-const WAIT_MS = 45_000
 const TRANSCRIPT_LINES = 40
 const TRANSCRIPT_COLUMNS = 200
 

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SupervisedDemo } from '../../../src/cli/up/demo.ts'
 import type { DemoState } from '../../../src/backend/console/state.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 
 const STUB_SERVER = join(import.meta.dirname, 'stub-server.js')
@@ -30,7 +31,7 @@ it('[CLI-7] the demo reports a player simulator process that fails to start, and
   } finally {
     process.execPath = execPath
   }
-  while (notices.length === 0) await sleep(10)
+  await eventually('a notice', () => notices[0])
   expect(notices[0]).toBe('cannot add demo players: spawn /missing/node ENOENT')
   await demo.stop()
 })
@@ -44,7 +45,7 @@ it('[CLI-8] the demo can kill a player simulator process that ignores SIGTERM', 
       () => true,
       () => false,
     )
-  while (!(await runs())) await sleep(20)
+  await eventually('the process runs', runs)
   const stopped = demo.stop()
   expect(await Promise.race([stopped.then(() => 'stopped'), sleep(200, 'waits')])).toBe('waits')
   demo.kill()

@@ -125,8 +125,9 @@ function respondWithClock(skewMs: number, delayMs: number): RequestListener {
 it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response for one', async () => {
   await using own = new InProcessCluster()
   await own.addServer()
-  using _slow = await addStandIn(own, 'eu', respondWithClock(0, 2_100))
-  using _behind = await addStandIn(own, 'us', respondWithClock(-3_600_000, 0))
+  using standIns = new DisposableStack()
+  standIns.use(await addStandIn(own, 'eu', respondWithClock(0, 2_100)))
+  standIns.use(await addStandIn(own, 'us', respondWithClock(-3_600_000, 0)))
 
   const { stdout } = await own.run(['doctor'])
   expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, it } from '@jest/globals'
 import { fileURLToPath } from 'node:url'
 import { SupervisedServer, launchServer } from '../../../src/cli/up/server-process.ts'
 import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 
 const SCRIPT = fileURLToPath(new URL('./stub-server.js', import.meta.url))
@@ -39,16 +40,14 @@ async function pidAt(url: string): Promise<number> {
 
 async function untilStopped(url: string): Promise<void> {
   const isRunning = () => pidAt(url).then(Boolean, () => false)
-  while (await isRunning()) await new Promise((resolve) => setTimeout(resolve, 20))
+  await eventually('the server stops', async () => !(await isRunning()))
 }
 
 async function untilNotice(notices: readonly string[], text: string, times = 1): Promise<void> {
-  const endsAtMs = performance.now() + 20_000
-  while (notices.filter((line) => line.includes(text)).length < times) {
-    if (performance.now() > endsAtMs)
-      throw new Error(`no notice contains "${text}", only ${JSON.stringify(notices)}`)
-    await new Promise((resolve) => setTimeout(resolve, 20))
-  }
+  await eventually(
+    `the notice "${text}"`,
+    () => notices.filter((line) => line.includes(text)).length >= times,
+  )
 }
 
 afterEach(async () => {

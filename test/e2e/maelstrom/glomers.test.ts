@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { readGlomersCommand } from '../../../src/cli/glomers/options.ts'
 import { runOnce } from '../../../src/cli/glomers/run.ts'
+import { eventually } from '../../support/eventually.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const COMMAND = join(import.meta.dirname, 'glomers', 'run-glomers.ts')
@@ -67,9 +68,9 @@ function isAlive(pid: number): boolean {
 
 const pidsIn = (log: string) => [...log.matchAll(/is process (\d+)/g)].map(([, pid]) => Number(pid))
 
-/** A killed process exists until its parent reaps it. The test timeout bounds this wait. */
+/** A killed process exists until its parent reaps it. */
 async function allExited(pids: readonly number[]): Promise<void> {
-  while (pids.some(isAlive)) await new Promise((resolve) => setTimeout(resolve, 10))
+  await eventually('the nodes exit', () => !pids.some(isAlive))
 }
 
 describe('a run with real processes', () => {

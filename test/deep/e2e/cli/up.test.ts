@@ -245,6 +245,8 @@ onLinux('gamemesh up', () => {
     running.push(gamemesh)
     await eventually('the servers run', () => gamemesh.written().stdout.includes('Ctrl-C'))
     expect(gamemesh.written().stderr).toContain('STORAGE is set, but')
+    gamemesh.signal('SIGINT')
+    expect((await gamemesh.finished).status).toBe(0)
   })
 
   it('[CLI-8] stops all servers if the supervisor is killed', async () => {

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { eventually } from '../../../support/eventually.ts'
 
 const ROOT = new URL('../../../../', import.meta.url)
 const USE_SOURCES = new URL('use-sources.ts', import.meta.url).href
@@ -50,12 +51,12 @@ export class ExampleProcess {
 
   /** Repeats a command until its output matches the pattern. */
   async pollUntil(line: string, pattern: RegExp): Promise<void> {
-    for (;;) {
+    await eventually(`${line} prints ${pattern}`, async () => {
       const from = this.#lines.length
       this.writeLine(line)
       const reply = await this.waitForLine(/^.*$/, from)
-      if (pattern.test(reply[0])) return
-    }
+      return pattern.test(reply[0])
+    })
   }
 
   signal(name: NodeJS.Signals): void {
