@@ -40,8 +40,8 @@ describe('the servers of "gamemesh up"', () => {
     const ports = (...args: Parameters<typeof loadConfigs>) => loadConfigs(...args).map(({ port }) => port)
     expect(ports({ PORT: '9000' })).toEqual([9000, 9001, 9002])
     expect(ports({ PORT: '9000' }, { port: 7000 })).toEqual([7000, 7001, 7002])
-    expect(localServers({ DATA_DIR: '/srv/a' }, {}).dataDir).toBe('/srv/a')
-    expect(localServers({ DATA_DIR: '/srv/a' }, { dataDir: '/srv/b' }).dataDir).toBe('/srv/b')
+    expect(localServers({ DATA_DIR: '/srv/a' }, {}).dataDir).toBe(resolve('/srv/a'))
+    expect(localServers({ DATA_DIR: '/srv/a' }, { dataDir: '/srv/b' }).dataDir).toBe(resolve('/srv/b'))
   })
 
   it.each(['0', 'abc', '65534', '-1'])(
@@ -102,7 +102,7 @@ describe('the servers of "gamemesh up"', () => {
     expect(text).toMatch(/^ {2}Open +http:\/\/localhost:8080 /m)
     expect(text).toContain('eu :8081, us :8082')
     expect(text).toMatch(/^ {2}curl -X POST http:\/\/localhost:8080\/game\/start .*"user_id":"alice"/m)
-    expect(text).toContain('/srv/data/logs')
+    expect(text).toContain(resolve('/srv/data/logs'))
     expect(text).toContain('Ctrl-C')
   })
 })

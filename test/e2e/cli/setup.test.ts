@@ -1,6 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { placeNode } from './place-node.ts'
@@ -65,10 +73,14 @@ describe('a checkout without its build tools', () => {
   /** Declares the tools as local packages, so that the real npm can install them offline. */
   beforeEach(() => {
     rmSync(join(root, 'node_modules'), { recursive: true })
-    put('tools/node/package.json', '{"version":"1.0.0","scripts":{"preinstall":"node install.mjs"}}')
+    put(
+      'tools/node/package.json',
+      '{"name":"node","version":"1.0.0","scripts":{"preinstall":"node install.mjs"}}',
+    )
     put('tools/node/install.mjs', `import { placeNode } from ${JSON.stringify(PLACE_NODE)}; placeNode('.')`)
-    put('tools/typescript/package.json', '{"version":"1.0.0"}')
+    put('tools/typescript/package.json', '{"name":"typescript","version":"1.0.0"}')
     put('tools/typescript/bin/tsc')
+    put('.npmrc', 'install-links=true\n')
 
     const dependencies = {
       devDependencies: { node: 'file:tools/node' },
@@ -77,10 +89,13 @@ describe('a checkout without its build tools', () => {
     }
     const packages = {
       '': dependencies,
-      'node_modules/node': { resolved: 'tools/node', link: true },
-      'node_modules/typescript': { resolved: 'tools/typescript', link: true },
-      'tools/node': { version: '1.0.0', dev: true, hasInstallScript: true },
-      'tools/typescript': { version: '1.0.0', optional: true },
+      'node_modules/node': {
+        version: '1.0.0',
+        resolved: 'file:tools/node',
+        dev: true,
+        hasInstallScript: true,
+      },
+      'node_modules/typescript': { version: '1.0.0', resolved: 'file:tools/typescript', optional: true },
     }
     const allowScripts = { 'file:tools/node': true }
     put('package.json', JSON.stringify({ type: 'module', ...dependencies, allowScripts }))
@@ -95,7 +110,7 @@ describe('a checkout without its build tools', () => {
   })
 
   it('[CLI-10] is set up if npm is configured to omit dependencies and ignore scripts', () => {
-    put('.npmrc', 'omit[]=dev\nomit[]=optional\nignore-scripts=true\n')
+    appendFileSync(join(root, '.npmrc'), 'omit[]=dev\nomit[]=optional\nignore-scripts=true\n')
 
     expect(setUp(INSTALL_TIMEOUT_MS)).toMatchObject({ status: 0 })
     expect(existsSync(join(root, 'dist/.built'))).toBe(true)
