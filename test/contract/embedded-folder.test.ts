@@ -220,23 +220,9 @@ describe('the embedded store and its data folder', () => {
   })
 
   it('[EMB-4] rejects a truncated data file', async () => {
-    const store = await openStore()
-    await Promise.all(
-      Array.from({ length: 4_000 }, (_, index) =>
-        store.start(
-          {
-            sessionId: randomUUID(),
-            userId: `u${index}`,
-            region: 'eu',
-            nowMs: index,
-            idFrom: 'here',
-            mayRepeat: false,
-          },
-          deadline(),
-        ),
-      ),
-    )
-    await store.close()
+    // Hundreds of pages must go missing, even on Apple silicon, where a page has 16 KiB.
+    const large = 'x'.repeat(8_000_000)
+    await withFolderValues(folder, silentLogger, (values) => values.replace('large', undefined, large))
     await truncate(join(folder, DATA_FILE), 100_000)
     expect(await rejection(openStore())).toMatch(/pages are missing\)\. Restore the folder from a backup/)
   })

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { afterEach, beforeEach, describe, expect } from '@jest/globals'
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,6 +15,7 @@ import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { snapshotFolder } from '../../../support/folder-snapshot.ts'
 import { freePorts } from '../../../support/ports.ts'
+import { itNeeding } from '../../../support/needs.ts'
 
 let folder: string
 let port: number
@@ -92,9 +93,9 @@ async function sendSampleRequest(gamemesh: Running): Promise<SessionBody> {
   return (await response.json()) as SessionBody
 }
 
-const onLinux = process.platform === 'linux' ? describe : describe.skip
+const it = itNeeding('Linux')
 
-onLinux('gamemesh up', () => {
+describe('gamemesh up', () => {
   it("[CLI-2, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, and keeps the session across a restart", async () => {
     const gamemesh = await upAndReady()
     const session = await sendSampleRequest(gamemesh)
@@ -174,17 +175,19 @@ onLinux('gamemesh up', () => {
     for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
   })
 
-  it.each(['0', 'abc'])('[CLI-2] rejects PORT=%s with status 2, as does "start"', async (badPort) => {
-    for (const command of ['up', 'start']) {
-      const rejected = await callCli([command], { folder, environment: { PORT: badPort } })
-      expect(rejected).toMatchObject({ status: 2, stdout: '' })
-      expect(rejected.stderr.trim().split('\n')).toEqual([
-        expect.stringMatching(
-          new RegExp(`^gamemesh: PORT: "${badPort}" is not a whole number from 1 to 65533`),
-        ),
-      ])
-    }
-  })
+  for (const badPort of ['0', 'abc']) {
+    it(`[CLI-2] rejects PORT=${badPort} with status 2, as does "start"`, async () => {
+      for (const command of ['up', 'start']) {
+        const rejected = await callCli([command], { folder, environment: { PORT: badPort } })
+        expect(rejected).toMatchObject({ status: 2, stdout: '' })
+        expect(rejected.stderr.trim().split('\n')).toEqual([
+          expect.stringMatching(
+            new RegExp(`^gamemesh: PORT: "${badPort}" is not a whole number from 1 to 65533`),
+          ),
+        ])
+      }
+    })
+  }
 
   it('[CFG-3] lists all configuration errors together', async () => {
     writeFileSync(join(folder, '.env'), 'LOG_LEVEL=loud\nthis is not an assignment\n')
