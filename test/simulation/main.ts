@@ -30,7 +30,16 @@ const PLANTED = {
   name: 'planted',
   description: 'Verifies that the simulations of the backend and the mesh detect deliberately planted bugs.',
   rejectsRepeats: true,
-  flags: { ...seedFlags(PLANTED_SEARCH_SEEDS), ...SECONDS_FLAG, ...JSON_FLAG },
+  flags: {
+    name: {
+      description: 'search only for the bugs whose name contains this string',
+      parse: String,
+      placeholder: 'STRING',
+    },
+    ...seedFlags(PLANTED_SEARCH_SEEDS),
+    ...SECONDS_FLAG,
+    ...JSON_FLAG,
+  },
 } satisfies Command
 
 const HELP = `npm run test:simulation -- [flags]

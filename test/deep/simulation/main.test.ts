@@ -1,25 +1,9 @@
-import { spawnSync } from 'node:child_process'
-import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-
-function simulate(...args: string[]) {
-  return spawnSync(process.execPath, [join(import.meta.dirname, '../../simulation/main.ts'), ...args], {
-    encoding: 'utf8',
-    maxBuffer: 64 * 1024 * 1024,
-  })
-}
-
-it.each([
-  ['300 seeds that cover every kind of fault', ['--seeds', '300', '--once']],
-  ['12 more seeds that each run twice to check determinism', ['--from', '301', '--seeds', '12']],
-])('[SIM-12] all guarantees hold under the faults of %s', (_seeds, args) => {
-  const { status, stdout, stderr } = simulate(...args, '--jobs', '2')
-  expect({ status, outcome: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, outcome: '' })
-})
+import { simulate } from './simulate.ts'
 
 describe('npm run test:simulation', () => {
   it('[SIMR-5] prints the same summary for any number of jobs', () => {
-    const args = ['--seeds', '3', '--seconds', '2', '--json']
+    const args = ['--seeds', '2', '--seconds', '2', '--once', '--json']
     const alone = simulate(...args)
     const shared = simulate(...args, '--jobs', '2')
     expect(alone.stderr).toBe('')
@@ -28,21 +12,28 @@ describe('npm run test:simulation', () => {
     expect(JSON.parse(alone.stdout)).toMatchObject({
       level: 'fleet',
       ok: true,
-      options: { from: 1, seeds: 3 },
-      result: { seeds: 3, failed: [] },
+      options: { from: 1, seeds: 2 },
+      result: { seeds: 2, failed: [] },
     })
   })
 
   it('shows the trace of one seed', () => {
-    const { stdout, stderr, status } = simulate('--seed', '3', '--seconds', '2', '--trace')
+    const { stdout, stderr, status } = simulate('--seed', '5', '--seconds', '2', '--trace')
     expect(status).toBe(0)
     expect(stdout).toContain('main starts')
-    expect(stderr).toMatch(/seed 3: trace [0-9a-f]{16}/)
+    expect(stderr).toMatch(/seed 5: trace [0-9a-f]{16}/)
+  })
+
+  it('prints the seed and the rule that expose a planted bug', () => {
+    const { stdout, status } = simulate('planted', '--name', 'sessions table', '--seconds', '3')
+    expect(stdout).toMatch(/: seed \d+: a row in the sessions table does not match its session\n/)
+    expect(status).toBe(0)
   })
 
   it('fails if the search misses a planted bug', () => {
-    const { stdout, status } = simulate('planted', '--seeds', '1', '--seconds', '1')
-    expect(stdout).toMatch(/: seed 1: [^]*: not found in 1 seeds\n/)
+    // This seed never fills a write queue.
+    const { stdout, status } = simulate('planted', '--name', 'write queue', '--seed', '9')
+    expect(stdout).toContain(': not found in 1 seeds; other violations: none')
     expect(status).toBe(1)
   })
 

@@ -12,6 +12,7 @@ import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
+import type { FleetRule } from './rules.ts'
 
 interface FleetOptions {
   readonly seed: number
@@ -219,7 +220,7 @@ class SessionFleet {
     return history.operations.slice(earlier)
   }
 
-  #addViolation(rule: string, detail: string): void {
+  #addViolation(rule: FleetRule, detail: string): void {
     this.#violations.push({ rule, detail })
   }
 

@@ -1,4 +1,4 @@
-import { START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
+import { parseStartBatch, START_BATCH_PATH } from '../../../src/backend/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../src/backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
@@ -10,14 +10,15 @@ import type {
 } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { ALL_REPLICAS } from '../fleet/database/sites.ts'
-import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import type { FleetPlan } from '../fleet/fleet-plan.ts'
+import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
-import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 import { SITE_BUGS } from './site-bugs.ts'
 
 const TRIGGER_SHARE = 0.1
@@ -29,61 +30,102 @@ const isTriggered = ({ runtime }: SabotagedServer) => runtime.random('bug').next
 
 /** Bugs in conditional writes and in the handling of their outcomes. */
 const DECISION_BUGS: readonly PlantedBug[] = [
-  decisionBug('an acknowledged start is not written', async (decision, tables, server) =>
-    isStart(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
-  ),
-  decisionBug('an acknowledged end is not written', async (decision, tables, server) =>
-    isEnd(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
-  ),
-  decisionBug("a start overwrites the user's slot unconditionally", async (decision, tables) => {
-    if (decision.slot.kind !== 'take') return tables.decide(decision)
-    const expectedSlot = await tables.readSlot(decision.to.session.userId, 'serial')
-    return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
-  }),
-  decisionBug('a write with an unknown outcome counts as applied', async (decision, tables) => {
-    const outcome = await tables.decide(decision)
-    return outcome.kind === 'unknown' ? APPLIED : outcome
-  }),
-  decisionBug('a retried start reactivates an ended session', async (decision, tables) => {
-    const outcome = await tables.decide(decision)
-    if (!isStart(decision) || outcome.kind !== 'rejected') return outcome
-    const { userId, sessionId } = decision.to.session
-    const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
-    const [row] = rows
-    if (!row || row.session.status === 'active') return outcome
-    const { startedAtMs, version } = row.session
-    const session = { ...decision.to.session, startedAtMs, version: version + 1 }
-    const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
-    const expectedSlot = await tables.readSlot(userId, 'serial')
-    return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })
-  }),
-  decisionBug('a repeated exit overwrites the first one', async (decision, tables) => {
-    const outcome = await tables.decide(decision)
-    if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'rejected') return outcome
-    const { userId, sessionId } = decision.to.session
-    const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
-    const [row] = rows
-    if (!row) return outcome
-    const ifVersion = row.session.version
-    const session = { ...decision.to.session, version: ifVersion + 1 }
-    return tables.decide({ to: { ...decision.to, session }, ifVersion, slot: { kind: 'keep' } })
-  }),
-  decisionBug("an ended session does not release the user's slot", (decision, tables) =>
-    tables.decide(decision.slot.kind === 'free' ? { ...decision, slot: { kind: 'keep' } } : decision),
-  ),
   {
-    ...decisionBug('a delayed start is applied after a newer session', (decision, tables, { database }) => {
-      const { slot, to } = decision
-      if (slot.kind !== 'take') return tables.decide(decision)
-      const { activeSessionId } = slot.expectedSlot
-      const expectedSlot = {
-        activeSessionId,
-        get lastSessionId() {
-          return database.user(to.session.userId).slot(ALL_REPLICAS, Infinity).lastSessionId
-        },
-      }
-      return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
-    }),
+    name: 'an acknowledged start is not written',
+    rule: 'an acknowledged session was lost',
+    plant: () =>
+      onDecision(async (decision, tables, server) =>
+        isStart(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
+      ),
+  },
+  {
+    name: 'an acknowledged end is not written',
+    rule: 'an ended session was reported as active',
+    plant: () =>
+      onDecision(async (decision, tables, server) =>
+        isEnd(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
+      ),
+  },
+  {
+    name: "a start overwrites the user's slot unconditionally",
+    rule: 'two sessions of one user were active at the same time',
+    plan: RACING_CLIENTS,
+    plant: () =>
+      onDecision(async (decision, tables) => {
+        if (decision.slot.kind !== 'take') return tables.decide(decision)
+        const expectedSlot = await tables.readSlot(decision.to.session.userId, 'serial')
+        return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
+      }),
+  },
+  {
+    name: 'a write with an unknown outcome counts as applied',
+    rule: 'an acknowledged session was lost',
+    plant: () =>
+      onDecision(async (decision, tables) => {
+        const outcome = await tables.decide(decision)
+        return outcome.kind === 'unknown' ? APPLIED : outcome
+      }),
+  },
+  {
+    name: 'a retried start reactivates an ended session',
+    rule: 'an ended session was reported as active',
+    plant: () =>
+      onDecision(async (decision, tables) => {
+        const outcome = await tables.decide(decision)
+        if (!isStart(decision) || outcome.kind !== 'rejected') return outcome
+        const { userId, sessionId } = decision.to.session
+        const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
+        const [row] = rows
+        if (!row || row.session.status === 'active') return outcome
+        const { startedAtMs, version } = row.session
+        const session = { ...decision.to.session, startedAtMs, version: version + 1 }
+        const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
+        const expectedSlot = await tables.readSlot(userId, 'serial')
+        return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })
+      }),
+  },
+  {
+    name: 'a repeated exit overwrites the first one',
+    rule: 'exited_at changed',
+    plan: RACING_CLIENTS,
+    plant: () =>
+      onDecision(async (decision, tables) => {
+        const outcome = await tables.decide(decision)
+        if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'rejected') return outcome
+        const { userId, sessionId } = decision.to.session
+        const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
+        const [row] = rows
+        if (row?.session.status !== 'exited') return outcome
+        const ifVersion = row.session.version
+        const session = { ...decision.to.session, version: ifVersion + 1 }
+        return tables.decide({ to: { ...decision.to, session }, ifVersion, slot: { kind: 'keep' } })
+      }),
+  },
+  {
+    name: "an ended session does not release the user's slot",
+    rule: "the user's slot does not point to the active session",
+    plant: () =>
+      onDecision((decision, tables) =>
+        tables.decide(decision.slot.kind === 'free' ? { ...decision, slot: { kind: 'keep' } } : decision),
+      ),
+  },
+  {
+    name: 'a delayed start is applied after a newer session',
+    // The start resumes the newer session, and its delayed write is applied once that session has ended.
+    rule: 'a start reported that it had no effect, but it created a session',
+    plant: () =>
+      onDecision((decision, tables, { database }) => {
+        const { slot, to } = decision
+        if (slot.kind !== 'take') return tables.decide(decision)
+        const { activeSessionId } = slot.expectedSlot
+        const expectedSlot = {
+          activeSessionId,
+          get lastSessionId() {
+            return database.user(to.session.userId).slot(ALL_REPLICAS, Infinity).lastSessionId
+          },
+        }
+        return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
+      }),
     plan: {
       sessionSettings: { policy: 'resume', ttlMs: 0 },
       clientsPerUser: 3,
@@ -92,10 +134,13 @@ const DECISION_BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    ...decisionBug('writes do not record their operation ID', (decision, tables) => {
-      const { startedBy: _, endedBy: __, ...to } = decision.to
-      return tables.decide({ ...decision, to })
-    }),
+    name: 'writes do not record their operation ID',
+    rule: 'a start without an idempotency key returned 200',
+    plant: () =>
+      onDecision((decision, tables) => {
+        const { startedBy: _, endedBy: __, ...to } = decision.to
+        return tables.decide({ ...decision, to })
+      }),
     plan: {
       sessionSettings: { policy: 'replace', ttlMs: 0 },
       database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied': 0.3 } },
@@ -104,16 +149,26 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       crashes: [],
     },
   },
-  decisionBug("an expired session's end time is the time of detection", (decision, tables, { runtime }) => {
-    const { session } = decision.to
-    if (session.status !== 'expired') return tables.decide(decision)
-    const noticed = { ...session, exitedAtMs: runtime.wallNowMs() }
-    return tables.decide({ ...decision, to: { ...decision.to, session: noticed } })
-  }),
-  decisionBug('a replaced session is not ended', (decision, tables) => {
-    const { sessionToEnd: _, ...alone } = decision
-    return tables.decide(alone)
-  }),
+  {
+    name: "an expired session's end time is the time of detection",
+    rule: 'a session did not expire exactly one TTL after its last activity',
+    plant: () =>
+      onDecision((decision, tables, { runtime }) => {
+        const { session } = decision.to
+        if (session.status !== 'expired') return tables.decide(decision)
+        const noticed = { ...session, exitedAtMs: runtime.wallNowMs() }
+        return tables.decide({ ...decision, to: { ...decision.to, session: noticed } })
+      }),
+  },
+  {
+    name: 'a replaced session is not ended',
+    rule: 'a user has two active sessions',
+    plant: () =>
+      onDecision((decision, tables) => {
+        const { sessionToEnd: _, ...alone } = decision
+        return tables.decide(alone)
+      }),
+  },
 ]
 
 const MICROSECONDS = 1_000
@@ -132,14 +187,23 @@ function writingOnly(tables: TablePort, keep: (row: PlainWrite) => boolean): Par
 
 /** Bugs in unconditional writes and in reads. */
 const TABLE_BUGS: readonly PlantedBug[] = [
-  tableBug('an acknowledged keep-alive is not written', (tables) =>
-    writingOnly(tables, ({ table }) => table !== 'session_keep_alives'),
-  ),
-  tableBug('expiry ignores keep-alives', () => ({ readKeepAlives: async () => new Map() })),
   {
-    ...tableBug('a last-moment keep-alive does not block the expiry', () => ({
-      markKept: async () => ({ kind: 'applied' }),
-    })),
+    name: 'an acknowledged keep-alive is not written',
+    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    plant: () => onTables((tables) => writingOnly(tables, (row) => !('seenAtMs' in row))),
+  },
+  {
+    name: 'expiry ignores keep-alives',
+    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    plant: () => onTables(() => ({ readKeepAlives: async () => new Map() })),
+  },
+  {
+    name: 'a last-moment keep-alive does not block the expiry',
+    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    plant: () =>
+      onTables(() => ({
+        markKept: async () => ({ kind: 'applied' }),
+      })),
     // Slow statements and skewed clocks make a keep-alive more likely to race with an expiry.
     plan: {
       sessionSettings: { policy: 'resume', ttlMs: 4_000 },
@@ -154,63 +218,132 @@ const TABLE_BUGS: readonly PlantedBug[] = [
       crashes: [],
     },
   },
-  tableBug('derived rows are not repaired', () => ({ readAuthorityPage: async () => ({ rows: [] }) })),
-  tableBug('ended sessions stay in the active list', (tables) =>
-    writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
-  ),
-  tableBug('the sessions table is not updated', (tables) =>
-    writingOnly(tables, (row) => !(row.table === 'sessions' && 'session' in row && row.session.version > 1)),
-  ),
-  tableBug('derived rows use clock timestamps instead of versions', (tables, { runtime }) => ({
-    write: (rows, timestampUs) => {
-      const isDerived = rows.some(({ table }) => table !== 'user_sessions' && table !== 'session_keep_alives')
-      return tables.write(rows, isDerived ? runtime.wallNowMs() * MICROSECONDS : timestampUs)
+  {
+    name: 'the repair sweep reads no sessions',
+    rule: 'a row in the sessions table does not match its session',
+    // Retention uses the same scan.
+    plan: { retentionMs: 0 },
+    plant: () => onTables(() => ({ readAuthorityPage: async () => ({ rows: [] }) })),
+  },
+  {
+    name: 'ended sessions stay in the active list',
+    rule: 'an active session list has missing or extra entries',
+    plant: () =>
+      onTables((tables) =>
+        writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
+      ),
+  },
+  {
+    name: 'the sessions table is not updated',
+    rule: 'a row in the sessions table does not match its session',
+    plant: () =>
+      onTables((tables) =>
+        writingOnly(
+          tables,
+          (row) => !(row.table === 'sessions' && 'session' in row && row.session.version > 1),
+        ),
+      ),
+  },
+  {
+    name: 'derived rows use clock timestamps instead of versions',
+    rule: 'a row in the sessions table does not match its session',
+    // Only a row from the far future outlasts the repairs.
+    plan: { ...RACING_CLIENTS, worldFaults: ['clock jump'], worldFaultEveryMs: 3_000 },
+    plant: () =>
+      onTables((tables, { runtime }) => ({
+        write: (rows, timestampUs) => {
+          const isDerived = rows.some((row) => 'session' in row)
+          return tables.write(rows, isDerived ? runtime.wallNowMs() * MICROSECONDS : timestampUs)
+        },
+      })),
+  },
+  {
+    name: 'an unconditional insert overrides conditional writes',
+    rule: 'an ended session is active again',
+    plant: () =>
+      onTables((tables) => ({
+        write: (rows, timestampUs) =>
+          tables.write(
+            rows,
+            rows.some(({ table }) => table === 'user_sessions') ? LATE_INSERT_US : timestampUs,
+          ),
+      })),
+  },
+  {
+    name: 'a stale read is returned without a serial read',
+    rule: 'an ended session was reported as active',
+    plan: {
+      ...RACING_CLIENTS,
+      consistency: 'LOCAL_QUORUM',
+      database: { ...HEALTHY_DATABASE, lag: { localMs: 10, remoteMs: 6_000 } },
     },
-  })),
-  tableBug('an unconditional insert overrides conditional writes', (tables) => ({
-    write: (rows, timestampUs) =>
-      tables.write(rows, rows.some(({ table }) => table === 'user_sessions') ? LATE_INSERT_US : timestampUs),
-  })),
-  tableBug('a stale read is returned without a serial read', (tables) => ({
-    readSlot: (userId) => tables.readSlot(userId, 'plain'),
-    readUserSessions: (userId, ids) => tables.readUserSessions(userId, ids, 'plain'),
-  })),
+    plant: () =>
+      onTables((tables) => ({
+        readSlot: (userId) => tables.readSlot(userId, 'plain'),
+        readUserSessions: (userId, ids) => tables.readUserSessions(userId, ids, 'plain'),
+      })),
+  },
 ]
 
 type Send = (request: OutgoingRequest, client: RegionClient) => Promise<IncomingResponse>
 
-/** Creates a bug in the code that sends batches of start requests from the main server. */
-function batchBug(name: string, sendBatch: Send): PlantedBug {
+/** Intercepts the batches of start requests that a main server sends. */
+function onBatch(sendBatch: Send): Sabotage {
   return {
-    name,
-    plant: () => ({
-      client: (client) =>
-        withMethods(client, {
-          send: (request) =>
-            request.url.endsWith(START_BATCH_PATH) ? sendBatch(request, client) : client.send(request),
-        }),
-    }),
+    client: (client) =>
+      withMethods(client, {
+        send: (request) =>
+          request.url.endsWith(START_BATCH_PATH) ? sendBatch(request, client) : client.send(request),
+      }),
   }
 }
 
+/**
+ * With this many clients, some starts share a batch. The main server discards another user's session, but it relays a
+ * rejection, so a swap is visible under the `reject` policy.
+ */
+const SHARED_BATCHES: Partial<FleetPlan> = {
+  ...RACING_CLIENTS,
+  sessionSettings: { policy: 'reject', ttlMs: 0 },
+  regionCount: 2,
+  clientCount: 30,
+}
+
 const BATCH_BUGS: readonly PlantedBug[] = [
-  batchBug('the responses in a batch are swapped', (request, client) =>
-    client.send({
-      ...request,
-      onChunk: (text) => request.onChunk?.(text.replace(/^\{"start":(\d+)/gm, (_, n) => `{"start":${n ^ 1}`)),
-    }),
-  ),
-  batchBug('the requests in a batch are swapped', (request, client) => {
-    const lines = (request.body ?? '').split('\n')
-    const [first, second] = [lines[1], lines[3]]
-    if (first !== undefined && second !== undefined) [lines[1], lines[3]] = [second, first]
-    return client.send({ ...request, body: lines.join('\n') })
-  }),
   {
-    ...batchBug('an interrupted batch counts as rejected', async (request, client) => {
-      await client.send({ ...request, onChunk: () => {} }).catch(() => {})
-      throw new RegionUnreachableError('the batch was rejected', { stateChanged: 'no' })
-    }),
+    name: 'the responses in a batch are swapped',
+    rule: 'a rejection refers to a session that the user never had',
+    plan: SHARED_BATCHES,
+    plant: () =>
+      onBatch((request, client) => {
+        if (parseStartBatch(Buffer.from(request.body ?? '')).length < 2) return client.send(request)
+
+        const swapFirstTwo = (text: string) =>
+          text.replace(/(?<=^\{"start":)[01]\b/gm, (index) => (index === '0' ? '1' : '0'))
+        return client.send({ ...request, onChunk: (text) => request.onChunk?.(swapFirstTwo(text)) })
+      }),
+  },
+  {
+    name: 'the requests in a batch are swapped',
+    rule: 'a rejection refers to a session that the user never had',
+    plan: SHARED_BATCHES,
+    plant: () =>
+      onBatch((request, client) => {
+        const lines = (request.body ?? '').split('\n')
+        const [first, second] = [lines[1], lines[3]]
+        if (first !== undefined && second !== undefined) [lines[1], lines[3]] = [second, first]
+        return client.send({ ...request, body: lines.join('\n') })
+      }),
+  },
+  {
+    name: 'an interrupted batch counts as rejected',
+    rule: 'a start reported that it had no effect, but it created a session',
+    plant: () =>
+      onBatch(async (request, client) => {
+        // The network interrupts too few batches, so every batch loses its responses.
+        await client.send({ ...request, onChunk: () => {} }).catch(() => {})
+        throw new RegionUnreachableError('the batch was rejected', { stateChanged: 'no' })
+      }),
     plan: {
       clientsPerUser: 1,
       clientCount: 18,
@@ -224,6 +357,7 @@ const BATCH_BUGS: readonly PlantedBug[] = [
 const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a repeated exit returns a new end time',
+    rule: 'exited_at changed',
     plant: () => ({
       store: (store) =>
         withMethods(store, {
@@ -236,16 +370,22 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a retried start creates a second session',
+    rule: 'a retry with the same idempotency key returned a different session',
+    plan: RACING_CLIENTS,
     plant: () => ({
       store: (store, { runtime }) =>
         withMethods(store, {
-          start: (command, deadline) =>
-            store.start({ ...command, sessionId: runtime.newId(), mayRepeat: false }, deadline),
+          start: async (command, deadline) => {
+            const result = await store.start(command, deadline)
+            if (result.outcome !== 'repeated') return result
+            return store.start({ ...command, sessionId: runtime.newId(), mayRepeat: false }, deadline)
+          },
         }),
     }),
   },
   {
     name: 'a repeated start returns 201',
+    rule: 'two starts returned 201 for the same session',
     plant: () => ({
       store: (store) =>
         withMethods(store, {
@@ -258,6 +398,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a rejection refers to an earlier session',
+    rule: 'a rejection refers to a session that had already ended',
     plant: () => {
       const first = new Map<string, ActiveSession>()
       return {
@@ -277,6 +418,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a forwarded start returns a cached response',
+    rule: 'two starts returned 201 for the same session',
     plant: () => {
       const responses = new Map<string, string>()
       return {
@@ -306,6 +448,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a server trusts its clock after a jump',
+    rule: 'a session was reported as expired too early',
     plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
   },
 ]

@@ -1,4 +1,5 @@
 import { fnv1a } from '../../../src/base/rng.ts'
+import type { MeshRule } from '../../../src/lab/simulator/cluster/checks.ts'
 import type { Engine } from '../../../src/mesh/engine/engine.ts'
 import type { Effect, Input } from '../../../src/mesh/engine/port.ts'
 import { decodeFrame, encodeFrame } from '../../../src/mesh/wire/frame.ts'
@@ -10,10 +11,14 @@ import {
   NEWEST_VERSION,
   type Piece,
 } from '../../../src/mesh/wire/messages.ts'
-import type { PlantedBug } from './planted-bug.ts'
 import type { EngineSabotage } from './sabotaged-mesh.ts'
 
-type EngineBug = PlantedBug<EngineSabotage>
+export interface EngineBug {
+  readonly name: string
+  /** The rule that the bug breaks. No other violation counts as detecting the bug. */
+  readonly rule: MeshRule
+  readonly plant: () => EngineSabotage
+}
 
 interface Rewrite {
   /** Rewrites an incoming message. Return undefined to drop it. */
@@ -23,9 +28,8 @@ interface Rewrite {
 }
 
 /** Imitates a bug by changing the messages that the engine receives and sends. */
-function messageBug(name: string, makeRewrite: () => Rewrite): EngineBug {
+function onMessages({ read, write }: Rewrite): EngineSabotage {
   const step = (engine: Engine): Engine['step'] => {
-    const { read, write } = makeRewrite()
     const realStep = engine.step.bind(engine)
     return (nowMs, input) => {
       const taken = read && input.kind === 'frame' ? rewriteInput(input, read, engine) : input
@@ -33,7 +37,7 @@ function messageBug(name: string, makeRewrite: () => Rewrite): EngineBug {
       return write ? effects.map((effect) => rewriteEffect(effect, write, engine)) : effects
     }
   }
-  return { name, plant: () => ({ step }) }
+  return { step }
 }
 
 function rewriteInput(
@@ -77,54 +81,89 @@ const isDeadOrLeft = ({ status }: { readonly status: MemberRow['status'] }) =>
 
 /** The mesh simulation must detect every one of these bugs. */
 export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
-  messageBug('a node does not refute suspicions', () => ({ read: withoutSelfAccusation })),
-  messageBug('a delta has a gap', () => ({
-    write: (message) =>
-      message.type === 'delta'
-        ? withEntries(message, (_, index, { length }) => length < 3 || index !== 1)
-        : message,
-  })),
-  messageBug('a tombstone is purged before every node has it', () => ({
-    write: (message) =>
-      message.type === 'delta' ? withEntries(message, ({ kind }) => kind !== 'tombstone') : message,
-  })),
-  messageBug('the digest hash ignores key changes', () => ({
-    write: (message, engine) =>
-      message.type === 'ping' ? { ...message, hash: hashOfNames(engine) } : message,
-    read: (message, engine) => {
-      if (message.type !== 'ping') return message
-      const stale = hashOfNames(engine)
-      const hashesMatch = message.hash.low === stale.low && message.hash.high === stale.high
-      return hashesMatch ? { ...message, hash: engine.status().hash } : message
-    },
-  })),
-  messageBug('digests omit dead and departed members', () => ({
-    write: (message) =>
-      message.type === 'ack' && message.digest
-        ? {
-            ...message,
-            digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isDeadOrLeft(row)) },
-          }
-        : message,
-    read: (message) =>
-      message.type === 'delta' || message.type === 'rumor'
-        ? { ...message, members: message.members.filter((row) => !isDeadOrLeft(row)) }
-        : message,
-  })),
-  messageBug('an indirect probe always reports success', () => ({
-    write: (message, engine) => {
-      if (message.type !== 'relay-ack' || message.reached) return message
-      const member = engine.members().find(({ name }) => name === message.target)
-      return { ...message, reached: true, incarnation: (member?.incarnation ?? 0) + 1 }
-    },
-  })),
-  messageBug('a refutation does not increment the incarnation', () => ({ write: withoutIncarnation })),
+  {
+    name: 'a node does not refute suspicions',
+    rule: 'every node sees exactly the live members',
+    plant: () => onMessages({ read: withoutSelfAccusation }),
+  },
+  {
+    name: 'a delta has a gap',
+    rule: "every node has each owner's keys",
+    plant: () =>
+      onMessages({
+        write: (message) =>
+          message.type === 'delta'
+            ? withEntries(message, (_, index, { length }) => length < 3 || index !== 1)
+            : message,
+      }),
+  },
+  {
+    name: 'a delta omits tombstones',
+    rule: "every node has each owner's keys",
+    plant: () =>
+      onMessages({
+        write: (message) =>
+          message.type === 'delta' ? withEntries(message, ({ kind }) => kind !== 'tombstone') : message,
+      }),
+  },
+  {
+    name: 'the digest hash ignores key changes',
+    rule: "every node has each owner's keys",
+    plant: () =>
+      onMessages({
+        write: (message, engine) =>
+          message.type === 'ping' ? { ...message, hash: hashOfNames(engine) } : message,
+        read: (message, engine) => {
+          if (message.type !== 'ping') return message
+          const stale = hashOfNames(engine)
+          const hashesMatch = message.hash.low === stale.low && message.hash.high === stale.high
+          return hashesMatch ? { ...message, hash: engine.status().hash } : message
+        },
+      }),
+  },
+  {
+    name: 'gossip omits dead and departed members',
+    rule: 'every node sees exactly the live members',
+    plant: () =>
+      onMessages({
+        write: (message) =>
+          message.type === 'ack' && message.digest
+            ? {
+                ...message,
+                digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isDeadOrLeft(row)) },
+              }
+            : message,
+        read: (message) =>
+          message.type === 'delta' || message.type === 'rumor'
+            ? { ...message, members: message.members.filter((row) => !isDeadOrLeft(row)) }
+            : message,
+      }),
+  },
+  {
+    name: 'an indirect probe always reports success',
+    rule: 'every node sees exactly the live members',
+    plant: () =>
+      onMessages({
+        write: (message, engine) => {
+          if (message.type !== 'relay-ack' || message.reached) return message
+          const member = engine.members().find(({ name }) => name === message.target)
+          return { ...message, reached: true, incarnation: (member?.incarnation ?? 0) + 1 }
+        },
+      }),
+  },
+  {
+    name: 'a refutation does not increment the incarnation',
+    rule: 'every node sees exactly the live members',
+    plant: () => onMessages({ write: withoutIncarnation }),
+  },
   {
     name: 'a restart reuses its generation',
+    rule: "every node has each owner's keys",
     plant: () => ({ generation: (before) => before }),
   },
   {
     name: 'the write queue is unbounded',
+    rule: 'queues stay within their limits',
     plant: () => ({ config: (config) => ({ ...config, maxWaitingWrites: Number.POSITIVE_INFINITY }) }),
   },
 ]

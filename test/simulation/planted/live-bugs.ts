@@ -1,7 +1,8 @@
 import type { ClientSocket } from '../../../src/platform/http/sockets.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer } from '../world/sim-http.ts'
-import { type PlantedBug, withMethods } from './planted-bug.ts'
+import { type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 
 const SLOW_SHARE = 0.2
 const SLOW_MS = 2_000
@@ -42,27 +43,32 @@ const DELAYED_SCORES: NonNullable<PlantedBug['plan']> = {
 export const LIVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a feed sends an older version after a newer one',
+    rule: 'a feed sent an older version after a newer one',
+    plan: RACING_CLIENTS,
     plant: () => ({
       http: (http, server) => withSockets(http, (socket) => withDelays(socket, server)),
     }),
   },
   {
     name: 'change events are lost and feeds do not poll',
+    rule: "a feed did not deliver the session's final state",
+    // Polls also renew the session, so this bug needs a plan without expiry.
+    plan: RACING_CLIENTS,
     plant: () => ({
       mesh: (openMesh) => async (events) => withMethods(await openMesh(events), { broadcast: () => {} }),
       store: (store) =>
         withMethods(store, {
-          async keepAlive(...args) {
-            const kept = await store.keepAlive(...args)
+          async keepAlive(sessionId, nowMs, deadline, owner, known) {
             // Only polls pass the session that they already know.
-            const isPoll = args[4] !== undefined
-            return isPoll ? undefined : kept
+            if (known) return { session: known }
+            return store.keepAlive(sessionId, nowMs, deadline, owner)
           },
         }),
     }),
   },
   {
     name: 'a late score replaces a newer one',
+    rule: 'an older score replaced a newer one',
     plan: DELAYED_SCORES,
     plant: () => ({
       players: (players) =>
@@ -75,7 +81,16 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a deleted score is sent again with a new stamp',
-    plan: DELAYED_SCORES,
+    rule: 'a deleted score came back',
+    // If a server crashes before it acknowledges a stored score, the client resends that score.
+    plan: {
+      ...DELAYED_SCORES,
+      consistency: 'QUORUM',
+      erasureIntervalMs: 0,
+      database: { ...HEALTHY_DATABASE, siteLatencyMs: 160 },
+      worldFaults: ['crash'],
+      worldFaultEveryMs: 700,
+    },
     plant: () => ({
       players: (players) =>
         withMethods(players, {

@@ -1,12 +1,13 @@
 import type { Match, Member } from '../../../src/backend/matches/match.ts'
 import type { QUEUE_MODES } from '../../../src/backend/matchmaking/queue.ts'
 import { addMember, findTeam } from '../../../src/backend/matches/roster.ts'
+import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
 import { failWrite, matchBug, MATCHES, onRequest, onWrite, RACES, withFields } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
-function lobbyBug(name: string, openSeats: (typeof QUEUE_MODES)[number], plant: () => Sabotage): PlantedBug {
-  return matchBug(name, plant, { ...RACES, matches: { ...MATCHES, openSeats } })
+function lobbyPlan(openSeats: (typeof QUEUE_MODES)[number]): Partial<FleetPlan> {
+  return { ...RACES, matches: { ...MATCHES, openSeats } }
 }
 
 /** After a conflict, seats the new member in the current row, and checks only `canSeat`. */
@@ -43,33 +44,58 @@ function seatAfterConflict(canSeat: (current: Match, member: Member, attempted: 
   }
 }
 
-/** Bugs in lobbies, backfill and rules. */
-export const LOBBY_BUGS: readonly PlantedBug[] = [
-  lobbyBug('a join does not count the seats again after a conflict', 'shared_state', () =>
-    seatAfterConflict((current, _member, attempted) => current.rosterVersion === attempted.rosterVersion),
-  ),
-  lobbyBug('a join ignores the roster version after a conflict', 'shared_state', () =>
-    seatAfterConflict((current, { team }) => findTeam(current, 1, team) !== undefined),
-  ),
-  lobbyBug('a pending claim on a lobby is never voided', 'game_server', () =>
-    onWrite<Match>('matches', ({ value }) =>
-      value.lobby && value.rosterVersion > 1 ? failWrite() : undefined,
-    ),
-  ),
-  lobbyBug('a retried move is applied again', 'rules', () =>
-    onRequest(/^POST .*\/moves$/, (request, http) =>
-      http.handle(withFields(request, { update_id: undefined })),
-    ),
-  ),
-  lobbyBug('a move is acknowledged although its outcome is unknown', 'rules', () =>
-    onRequest(/^POST .*\/moves$/, async (request, http) => {
-      const response = await http.handle(request)
-      return response.status === 503 ? { ...response, status: 204, body: '' } : response
-    }),
-  ),
-  lobbyBug('a match forgets that it has rules when it ends', 'rules', () =>
-    onWrite<Match>('matches', ({ value, send }) => {
-      return value.status === 'ended' ? send({ ...value, hasRules: false }) : undefined
-    }),
-  ),
+const BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a join does not count the seats again after a conflict',
+    rule: 'a match has more members than seats',
+    plant: () =>
+      seatAfterConflict((current, _member, attempted) => current.rosterVersion === attempted.rosterVersion),
+    plan: lobbyPlan('shared_state'),
+  },
+  {
+    name: 'a join ignores the roster version after a conflict',
+    rule: 'a ticket has two outcomes',
+    plant: () => seatAfterConflict((current, { team }) => findTeam(current, 1, team) !== undefined),
+    plan: lobbyPlan('shared_state'),
+  },
+  {
+    name: 'a pending claim on a lobby is never voided',
+    rule: 'a player is stuck after the faults ended',
+    plant: () =>
+      onWrite<Match>('matches', ({ value }) =>
+        value.lobby && value.rosterVersion > 1 ? failWrite() : undefined,
+      ),
+    plan: lobbyPlan('game_server'),
+  },
+  {
+    name: 'a retried move is applied again',
+    rule: 'an update was applied twice',
+    plant: () =>
+      onRequest(/^POST .*\/moves$/, (request, http) =>
+        http.handle(withFields(request, { update_id: undefined })),
+      ),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'a move is acknowledged although its outcome is unknown',
+    rule: 'an acknowledged update was lost',
+    plant: () =>
+      onRequest(/^POST .*\/moves$/, async (request, http) => {
+        const response = await http.handle(request)
+        return response.status === 503 ? { ...response, status: 204, body: '' } : response
+      }),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'a match forgets that it has rules when it ends',
+    rule: "a player received another player's secret",
+    plant: () =>
+      onWrite<Match>('matches', ({ value, send }) =>
+        value.status === 'ended' ? send({ ...value, hasRules: false }) : undefined,
+      ),
+    plan: lobbyPlan('rules'),
+  },
 ]
+
+/** Bugs in lobbies, backfill and rules. */
+export const LOBBY_BUGS = BUGS.map(matchBug)

@@ -57,8 +57,8 @@ interface Write<T> {
   readonly overwrite: () => Promise<boolean>
 }
 
-export function matchBug(name: string, plant: () => Sabotage, plan = RACES): PlantedBug {
-  return { name, plant, plan, needsMatches: true }
+export function matchBug(bug: PlantedBug): PlantedBug {
+  return { plan: RACES, ...bug, needsMatches: true }
 }
 
 /** Intercepts the writes to a table. `intercept` returns undefined to send a write unchanged. */
@@ -182,170 +182,240 @@ const PUT_STATE = /^PUT .*\/state$/
 const POST_END = /^POST .*\/end$/
 const PUT_TICKET = /^PUT .*\/ticket$/
 
-const TICKET_BUGS = [
-  matchBug('a claim ignores the ticket version', () => unconditional('tickets', isClaim)),
-  matchBug('a claim with an unknown outcome counts as applied', () =>
-    onWrite<Ticket>('tickets', (write) => (isClaim(write) ? write.send().catch(() => true) : undefined)),
-  ),
-  matchBug('the matcher overwrites a void match', () =>
-    unconditional<Match>('matches', ({ value, isInsert }) => isInsert && value.status !== 'void'),
-  ),
-  matchBug('a missing match counts as void', () =>
-    onWrite<Match>('matches', (write) => (voidsClaim(write) ? Promise.resolve(true) : undefined)),
-  ),
-  matchBug('a cancel does not void a placing match', () =>
-    onWrite<Match>('matches', ({ value, isInsert }) =>
-      !isInsert && value.status === 'void' && hasDeparture(value) ? Promise.resolve(true) : undefined,
-    ),
-  ),
-  matchBug('an abandoned claim is never voided', () =>
-    onWrite<Match>('matches', (write) => (voidsClaim(write) ? failWrite() : undefined)),
-  ),
-  matchBug('ticket numbers are ignored', () =>
-    onRequest(PUT_TICKET, (request, http) => http.handle(withFields(request, { number: undefined }))),
-  ),
-  matchBug('a new ticket replaces the ticket of a running match', () => {
-    const stores = new Map<string, MatchStore>()
-    return {
-      matches(store, { name }) {
-        stores.set(name, store)
-        return store
-      },
-      ...onRequest(PUT_TICKET, async (request, http, { name, runtime }) => {
-        const response = await http.handle(request)
-        const { code, ticket } = Object(tryParseJson(response.body))
-        const store = stores.get(name)
-        if (store && code === 'ticket_open' && ticket.match)
-          await withDeadline(runtime, 1_000, (deadline) => requeue(store, pathId(request), deadline)).catch(
-            () => {},
-          )
-        return response
+const TICKET_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a claim ignores the ticket version',
+    rule: 'a ticket has two outcomes',
+    plant: () => unconditional('tickets', isClaim),
+  },
+  {
+    name: 'a claim with an unknown outcome counts as applied',
+    rule: 'a matched ticket is waiting again',
+    plant: () =>
+      onWrite<Ticket>('tickets', (write) => (isClaim(write) ? write.send().catch(() => true) : undefined)),
+  },
+  {
+    name: 'the matcher overwrites a void match',
+    rule: 'a ticket has two outcomes',
+    plant: () =>
+      unconditional<Match>('matches', ({ value, isInsert }) => isInsert && value.status !== 'void'),
+  },
+  {
+    name: 'a missing match counts as void',
+    rule: 'a ticket has two outcomes',
+    plant: () =>
+      onWrite<Match>('matches', (write) => (voidsClaim(write) ? Promise.resolve(true) : undefined)),
+  },
+  {
+    name: 'a cancel does not void a placing match',
+    rule: 'a ticket has two outcomes',
+    plant: () =>
+      onWrite<Match>('matches', ({ value, isInsert }) =>
+        !isInsert && value.status === 'void' && hasDeparture(value) ? Promise.resolve(true) : undefined,
+      ),
+  },
+  {
+    name: 'an abandoned claim is never voided',
+    rule: 'a player is stuck after the faults ended',
+    plant: () => onWrite<Match>('matches', (write) => (voidsClaim(write) ? failWrite() : undefined)),
+  },
+  {
+    name: 'ticket numbers are ignored',
+    rule: 'a request changed the wrong ticket',
+    plant: () =>
+      onRequest(PUT_TICKET, (request, http) => http.handle(withFields(request, { number: undefined }))),
+  },
+  {
+    name: 'a new ticket replaces the ticket of a running match',
+    rule: 'a player is in two matches',
+    plant: () => {
+      const stores = new Map<string, MatchStore>()
+      return {
+        matches(store, { name }) {
+          stores.set(name, store)
+          return store
+        },
+        ...onRequest(PUT_TICKET, async (request, http, { name, runtime }) => {
+          const response = await http.handle(request)
+          const { code, ticket } = Object(tryParseJson(response.body))
+          const store = stores.get(name)
+          if (store && code === 'ticket_open' && ticket.match)
+            await withDeadline(runtime, 1_000, (deadline) => requeue(store, pathId(request), deadline)).catch(
+              () => {},
+            )
+          return response
+        }),
+      }
+    },
+  },
+  {
+    name: 'a party is split across teams',
+    rule: 'a party was split',
+    plant: () =>
+      onWrite<Match>('matches', ({ value, isInsert, send }) => {
+        const members = value.members.map((member, index) => ({ ...member, team: index % 2 }))
+        return isInsert ? send({ ...value, members }) : undefined
       }),
-    }
-  }),
-  matchBug('a party is split across teams', () =>
-    onWrite<Match>('matches', ({ value, isInsert, send }) => {
-      const members = value.members.map((member, index) => ({ ...member, team: index % 2 }))
-      return isInsert ? send({ ...value, members }) : undefined
-    }),
-  ),
+  },
 ]
 
-const EPOCH_BUGS = [
-  matchBug('a failed allocation is retried in the same epoch', () => ({
-    allocator: (allocator) => ({
-      allocate: (...args) => allocator.allocate(...args).catch(() => allocator.allocate(...args)),
+const EPOCH_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a failed allocation is retried in the same epoch',
+    rule: 'the allocator received an epoch twice',
+    plant: () => ({
+      allocator: (allocator) => ({
+        allocate: (...args) => allocator.allocate(...args).catch(() => allocator.allocate(...args)),
+      }),
     }),
-  })),
-  matchBug('a late allocator response overwrites the match', () =>
-    unconditional<Match>(
-      'matches',
-      ({ value }) =>
-        value.status === 'running' &&
-        value.hosting !== undefined &&
-        value.stateVersion === 0 &&
-        !hasDeparture(value),
-    ),
-  ),
-  matchBug('a new epoch gets the state from before the fence', () => {
-    const reads = new Map<string, Match[]>()
-    return {
-      matches: (store, { name }) =>
-        withMethods(store, {
-          async read(table, key, ...args) {
-            const row = await store.read(table, key, ...args)
-            if (row && table === 'matches')
-              reads.set(`${name} ${key}`, [...(reads.get(`${name} ${key}`) ?? []), JSON.parse(row.data)])
-            return row
+  },
+  {
+    name: 'a late allocator response overwrites the match',
+    rule: 'a ticket has two outcomes',
+    plant: () =>
+      unconditional<Match>(
+        'matches',
+        ({ value }) =>
+          value.status === 'running' &&
+          value.hosting !== undefined &&
+          value.stateVersion === 0 &&
+          !hasDeparture(value),
+      ),
+  },
+  {
+    name: 'a new epoch gets the state from before the fence',
+    rule: 'a new epoch missed an acknowledged save',
+    plant: () => {
+      const reads = new Map<string, Match[]>()
+      return {
+        matches: (store, { name }) =>
+          withMethods(store, {
+            async read(table, key, ...args) {
+              const row = await store.read(table, key, ...args)
+              if (row && table === 'matches')
+                reads.set(`${name} ${key}`, [...(reads.get(`${name} ${key}`) ?? []), JSON.parse(row.data)])
+              return row
+            },
+          }),
+        allocator: (allocator, { name }) => ({
+          allocate(url, request, deadline) {
+            // The most recent read belongs to the write that fenced the old epoch. Use the previous read instead, because
+            // it may have missed a save.
+            const before = reads.get(`${name} ${request.match_id}`)?.at(-2)
+            const state: unknown = before ? JSON.parse(before.stateJson) : request.state
+            return allocator.allocate(url, { ...request, state }, deadline)
           },
         }),
-      allocator: (allocator, { name }) => ({
-        allocate(url, request, deadline) {
-          // The most recent read belongs to the write that fenced the old epoch. Use the previous read instead, because
-          // it may have missed a save.
-          const before = reads.get(`${name} ${request.match_id}`)?.at(-2)
-          const state: unknown = before ? JSON.parse(before.stateJson) : request.state
-          return allocator.allocate(url, { ...request, state }, deadline)
-        },
+      }
+    },
+  },
+  {
+    name: 'an old epoch can save',
+    rule: 'a new epoch missed an acknowledged save',
+    plant: () => unfenced(PUT_STATE),
+  },
+  {
+    name: 'an old epoch can end the match',
+    rule: 'an old epoch ended a match',
+    plant: () => unfenced(POST_END),
+  },
+  {
+    name: 'a late save overwrites a newer state',
+    rule: 'an acknowledged update was lost',
+    plant: () =>
+      onRequest(PUT_STATE, async (request, http) => {
+        if (!request.headers['authorization']) return http.handle(request)
+        const { body } = await http.handle({
+          ...request,
+          method: 'GET',
+          target: request.target.replace('/state', ''),
+          body: undefined,
+        })
+        const { state_version: current } = Object(tryParseJson(body))
+        return http.handle(current === undefined ? request : withFields(request, { state_version: current }))
       }),
-    }
-  }),
-  matchBug('an old epoch can save', () => unfenced(PUT_STATE)),
-  matchBug('an old epoch can end the match', () => unfenced(POST_END)),
-  matchBug('a late save overwrites a newer state', () =>
-    onRequest(PUT_STATE, async (request, http) => {
-      if (!request.headers['authorization']) return http.handle(request)
-      const { body } = await http.handle({
-        ...request,
-        method: 'GET',
-        target: request.target.replace('/state', ''),
-        body: undefined,
-      })
-      const { state_version: current } = Object(tryParseJson(body))
-      return http.handle(current === undefined ? request : withFields(request, { state_version: current }))
-    }),
-  ),
-  matchBug(
-    'a match that loses its game server requeues its tickets',
-    () =>
+  },
+  {
+    name: 'a match that loses its game server requeues its tickets',
+    rule: 'a ticket has two outcomes',
+    plant: () =>
       onWrite<Match>('matches', ({ value, send }) => {
         if (value.status !== 'ended') return undefined
         const { startedAtMs: _startedAtMs, endReason, ...match } = value
         return endReason === 'server_lost' ? send({ ...match, status: 'void', isRejected: false }) : undefined
       }),
-    { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
-  ),
-  matchBug('an abandoned epoch is never replaced', () => {
-    const failed = new Set<string>()
-    const steps = new Map<string, string>()
-    return {
+    plan: { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
+  },
+  {
+    name: 'an abandoned epoch is never replaced',
+    rule: 'a player is stuck after the faults ended',
+    plant: () => {
+      const failed = new Set<string>()
+      const steps = new Map<string, string>()
+      return {
+        allocator: (allocator) => ({
+          allocate: (url, request, deadline) =>
+            allocator.allocate(url, request, deadline).catch((error: unknown) => {
+              failed.add(`${request.match_id} ${request.epoch}`)
+              throw error
+            }),
+        }),
+        ...onWrite<Match>('matches', ({ value: match }) => {
+          const { matchId, hosting } = match
+          const epochs = hosting?.epochs ?? []
+          if (match.status === 'placing') steps.set(matchId, match.wait.step)
+          // The time limit would otherwise end the abandoned epoch's match.
+          const isLost = match.status === 'ended' && match.endReason === 'server_lost'
+          const ended = match.status === 'placing' ? epochs.at(-2) : isLost ? epochs.at(-1) : undefined
+          const isAbandoned =
+            ended?.isAllocated === false &&
+            steps.get(matchId) === 'calling' &&
+            !failed.has(`${matchId} ${ended.number}`)
+          return isAbandoned ? failWrite() : undefined
+        }),
+      }
+    },
+  },
+  {
+    name: 'a game server gets the wrong join tokens',
+    rule: 'a game server rejected a join token',
+    plant: () => ({
+      allocator: (allocator) => ({
+        allocate(url, request, deadline) {
+          const teams = request.teams.map((team) =>
+            team.map((member) => ({ ...member, join_token: 'shared' })),
+          )
+          return allocator.allocate(url, { ...request, teams }, deadline)
+        },
+      }),
+    }),
+  },
+  {
+    name: 'the allocator gets the wrong region',
+    rule: 'a match did not start in the best available region',
+    plant: () => ({
       allocator: (allocator) => ({
         allocate: (url, request, deadline) =>
-          allocator.allocate(url, request, deadline).catch((error: unknown) => {
-            failed.add(`${request.match_id} ${request.epoch}`)
-            throw error
-          }),
+          allocator.allocate(
+            url,
+            { ...request, region: request.region === 'region0' ? 'region1' : 'region0' },
+            deadline,
+          ),
       }),
-      ...onWrite<Match>('matches', ({ value: match }) => {
-        const { matchId, hosting } = match
-        const epochs = hosting?.epochs ?? []
-        if (match.status === 'placing') steps.set(matchId, match.wait.step)
-        // The time limit would otherwise end the abandoned epoch's match.
-        const isLost = match.status === 'ended' && match.endReason === 'server_lost'
-        const ended = match.status === 'placing' ? epochs.at(-2) : isLost ? epochs.at(-1) : undefined
-        const isAbandoned =
-          ended?.isAllocated === false &&
-          steps.get(matchId) === 'calling' &&
-          !failed.has(`${matchId} ${ended.number}`)
-        return isAbandoned ? failWrite() : undefined
-      }),
-    }
-  }),
-  matchBug('a game server gets the wrong join tokens', () => ({
-    allocator: (allocator) => ({
-      allocate(url, request, deadline) {
-        const teams = request.teams.map((team) => team.map((member) => ({ ...member, join_token: 'shared' })))
-        return allocator.allocate(url, { ...request, teams }, deadline)
-      },
     }),
-  })),
-  matchBug('the allocator gets the wrong region', () => ({
-    allocator: (allocator) => ({
-      allocate: (url, request, deadline) =>
-        allocator.allocate(
-          url,
-          { ...request, region: request.region === 'region0' ? 'region1' : 'region0' },
-          deadline,
-        ),
-    }),
-  })),
+  },
 ]
 
-const HOSTING_BUGS = [
-  matchBug('reports ignore heartbeats', () => onEntry('match_heartbeats', () => undefined)),
-  matchBug(
-    'a lack of capacity counts as a failed allocation',
-    () => ({
+const HOSTING_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'reports ignore heartbeats',
+    rule: 'a report replaced a live game server',
+    plant: () => onEntry('match_heartbeats', () => undefined),
+  },
+  {
+    name: 'a lack of capacity counts as a failed allocation',
+    rule: 'a match stopped waiting for a game server too early',
+    plant: () => ({
       allocator: (allocator) => ({
         async allocate(...args) {
           const allocation = await allocator.allocate(...args)
@@ -354,26 +424,35 @@ const HOSTING_BUGS = [
         },
       }),
     }),
-    { ...RACES, matches: { ...MATCHES, shortage: { atMs: 6_000, forMs: HOUR_MS, share: 1 } } },
-  ),
-  matchBug('a result is acknowledged although the match ended without it', () =>
-    onRequest(POST_END, async (request, http) => {
-      const response = await http.handle(request)
-      return response.status === 409 ? { ...response, status: 204, body: '' } : response
-    }),
-  ),
+    plan: { ...RACES, matches: { ...MATCHES, shortage: { atMs: 6_000, forMs: HOUR_MS, share: 1 } } },
+  },
+  {
+    name: 'a result is acknowledged although the match ended without it',
+    rule: 'an acknowledged result was dropped',
+    plant: () =>
+      onRequest(POST_END, async (request, http) => {
+        const response = await http.handle(request)
+        return response.status === 409 ? { ...response, status: 204, body: '' } : response
+      }),
+  },
 ]
 
-const WEBHOOK_BUGS = [
-  matchBug('a match ends without a reminder', () => dropReminders((dueInMs) => dueInMs < 10_000)),
-  matchBug(
-    'a match starts without a reminder for its expiry',
-    () => dropReminders((dueInMs) => dueInMs > HOUR_MS),
-    AFTER_SHUTDOWN,
-  ),
-  matchBug(
-    'the sweep passes a failed delivery without a new reminder',
-    () => {
+const WEBHOOK_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a match ends without a reminder',
+    rule: 'a result was delivered late',
+    plant: () => dropReminders((dueInMs) => dueInMs < 10_000),
+  },
+  {
+    name: 'a match starts without a reminder for its expiry',
+    rule: 'a result was never delivered',
+    plant: () => dropReminders((dueInMs) => dueInMs > HOUR_MS),
+    plan: AFTER_SHUTDOWN,
+  },
+  {
+    name: 'the sweep passes a failed delivery without a new reminder',
+    rule: 'a result was never delivered',
+    plant: () => {
       const failed = new Set<string>()
       return {
         webhooks: (webhooks) => ({
@@ -386,43 +465,59 @@ const WEBHOOK_BUGS = [
         ...dropReminders((_dueInMs, matchId) => failed.has(matchId)),
       }
     },
-    AFTER_SHUTDOWN,
-  ),
-  matchBug('a repeated webhook has a new end time', () => ({
-    webhooks: (webhooks, { runtime }) => ({
-      send(url, id, body, deadline) {
-        const event = JSON.parse(body)
-        const data = { ...event.data, ended_at: new Date(runtime.wallNowMs()).toISOString() }
-        return webhooks.send(url, id, JSON.stringify({ ...event, data }), deadline)
-      },
+    plan: AFTER_SHUTDOWN,
+  },
+  {
+    name: 'a repeated webhook has a new end time',
+    rule: 'two webhooks of a match differ',
+    plant: () => ({
+      webhooks: (webhooks, { runtime }) => ({
+        send(url, id, body, deadline) {
+          const event = JSON.parse(body)
+          const data = { ...event.data, ended_at: new Date(runtime.wallNowMs()).toISOString() }
+          return webhooks.send(url, id, JSON.stringify({ ...event, data }), deadline)
+        },
+      }),
     }),
-  })),
+  },
 ]
 
-const UPDATE_BUGS = [
+const UPDATE_BUGS: readonly PlantedBug[] = [
   // Without `update_id`, a retry conflicts with its own first attempt, so the client calls the update function again.
-  matchBug('an update with an unknown outcome runs again', () =>
-    onRequest(PUT_STATE, (request, http) =>
-      http.handle(request.headers['authorization'] ? request : withFields(request, { update_id: undefined })),
-    ),
-  ),
-  matchBug('the match status is checked before the update ID', () =>
-    onRequest(PUT_STATE, async (request, http) => {
-      const response = await http.handle(request)
-      const { status, epoch } = Object(tryParseJson(response.body))
-      const code = epoch === undefined ? 'match_ended' : 'superseded'
-      return status === 'ended' ? { ...response, status: 409, body: JSON.stringify({ code }) } : response
-    }),
-  ),
-  matchBug('a leave is acknowledged although its write conflicted', () => {
-    const leavers = new Set<string>()
-    return onWrite<Match>('matches', ({ value, send }) => {
-      const key = `${value.matchId} ${departedUserIds(value).join()}`
-      if (!hasDeparture(value) || leavers.has(key)) return undefined
-      leavers.add(key)
-      return send().then(() => true)
-    })
-  }),
+  {
+    name: 'an update with an unknown outcome runs again',
+    rule: 'an update was applied twice',
+    plant: () =>
+      onRequest(PUT_STATE, (request, http) =>
+        http.handle(
+          request.headers['authorization'] ? request : withFields(request, { update_id: undefined }),
+        ),
+      ),
+  },
+  {
+    name: 'the match status is checked before the update ID',
+    rule: 'a rejected update was applied',
+    plant: () =>
+      onRequest(PUT_STATE, async (request, http) => {
+        const response = await http.handle(request)
+        const { status, epoch } = Object(tryParseJson(response.body))
+        const code = epoch === undefined ? 'match_ended' : 'superseded'
+        return status === 'ended' ? { ...response, status: 409, body: JSON.stringify({ code }) } : response
+      }),
+  },
+  {
+    name: 'a leave is acknowledged although its write conflicted',
+    rule: 'an acknowledged leave was lost',
+    plant: () => {
+      const leavers = new Set<string>()
+      return onWrite<Match>('matches', ({ value, send }) => {
+        const key = `${value.matchId} ${departedUserIds(value).join()}`
+        if (!hasDeparture(value) || leavers.has(key)) return undefined
+        leavers.add(key)
+        return send().then(() => true)
+      })
+    },
+  },
 ]
 
 /** Bugs in tickets, claims, epochs, heartbeats, webhooks and match state. */
@@ -432,4 +527,4 @@ export const MATCH_BUGS: readonly PlantedBug[] = [
   ...HOSTING_BUGS,
   ...WEBHOOK_BUGS,
   ...UPDATE_BUGS,
-]
+].map(matchBug)

@@ -1,9 +1,10 @@
 import type { Mesh } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import type { Decision } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
+import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
-import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 
 const ALONE_MS = 3_000
 
@@ -14,38 +15,59 @@ function parseHost(nameInRegistry: string): string {
 
 const isMove = ({ ifVersion, to }: Decision) => ifVersion !== undefined && to.session.status === 'active'
 
+/** Each crash leaves a move whose rows have not been written. */
+const CRASHES_AFTER_MOVES = Array.from({ length: 12 }, (_, index) => ({
+  atMs: index * 1_500,
+  point: 'after decide move',
+  passes: 0,
+}))
+
 /** Bugs in moves between regions. */
 export const MOVE_BUGS: readonly PlantedBug[] = [
-  decisionBug('a move reactivates an ended session', async (decision, tables) => {
-    const outcome = await tables.decide(decision)
-    if (!isMove(decision) || outcome.kind !== 'rejected') return outcome
-    const { userId, sessionId } = decision.to.session
-    const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
-    if (!row || row.session.status === 'active') return outcome
-    const ifVersion = row.session.version
-    const to = { ...decision.to, session: { ...decision.to.session, version: ifVersion + 1 } }
-    return tables.decide({ to, ifVersion, slot: { kind: 'keep' } })
-  }),
-  tableBug('a moved session leaves its old rows behind', (tables) => ({
-    write: (rows, timestampUs) => {
-      const isOfMove = rows.some(({ table }) => table === 'session_moves')
-      return tables.write(isOfMove ? rows.filter((row) => !('deleted' in row)) : rows, timestampUs)
-    },
-  })),
+  {
+    name: 'a move reactivates an ended session',
+    rule: 'an ended session was reported as active',
+    plant: () =>
+      onDecision(async (decision, tables) => {
+        const outcome = await tables.decide(decision)
+        if (!isMove(decision) || outcome.kind !== 'rejected') return outcome
+        const { userId, sessionId } = decision.to.session
+        const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
+        if (!row || row.session.status === 'active') return outcome
+        const ifVersion = row.session.version
+        const to = { ...decision.to, session: { ...decision.to.session, version: ifVersion + 1 } }
+        return tables.decide({ to, ifVersion, slot: { kind: 'keep' } })
+      }),
+  },
+  {
+    name: 'a moved session leaves its old rows behind',
+    rule: 'a row in sessions_by_region_and_user has no session',
+    plant: () =>
+      onTables((tables) => ({
+        write: (rows, timestampUs) => {
+          const isOfMove = rows.some(({ table }) => table === 'session_moves')
+          return tables.write(isOfMove ? rows.filter((row) => !('deleted' in row)) : rows, timestampUs)
+        },
+      })),
+  },
   {
     name: 'a start does not move the session out of a lost region',
+    rule: 'a start returned a session in a lost region',
+    plan: { ...RACING_CLIENTS, regionCount: 2, clientsPerUser: 1, clientCount: 18, loss: { atMs: 19_000 } },
     plant: () => ({
-      store: (store, { name }) =>
+      store: (store) =>
         withMethods(store, {
-          move: async (sessionId, command, deadline) =>
-            command.from !== undefined && command.to === name
-              ? undefined
-              : store.move(sessionId, command, deadline),
+          async move(sessionId, command, deadline, known) {
+            // An operator's move has no source region. Feeds and failovers pass the session that they know.
+            const isForStart = command.from !== undefined && !known
+            return isForStart ? undefined : store.move(sessionId, command, deadline, known)
+          },
         }),
     }),
   },
   {
     name: 'a newly started server ignores the other servers',
+    rule: 'a region with a lease was not found',
     plant: () => ({
       registry: (registry, { name: selfName, runtime }) => {
         const startedAtMs = runtime.monotonicNowMs()
@@ -64,6 +86,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a move does not check the source region',
+    rule: 'a session moved without a reason',
     // The bug appears only if a drain uses a stale session list. Outages are disabled, because an outage would be a
     // valid reason for the extra move.
     plan: {
@@ -84,7 +107,8 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a move does not wait for the previous move's rows",
-    plan: { consistency: 'QUORUM' },
+    rule: "a session's move history does not match its epoch or region",
+    plan: { ...RACING_CLIENTS, clientsPerUser: 1, crashes: CRASHES_AFTER_MOVES },
     plant: () => {
       /** The moves in flight, keyed by server and session. */
       const moving = new Set<string>()
@@ -101,12 +125,16 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
               }
             },
           }),
-        tables: (tables, { name }) =>
+        tables: (tables, { name, database }) =>
           withMethods(tables, {
             async readPublicRow(sessionId, level) {
               const row = await tables.readPublicRow(sessionId, level)
               const isWaiting = level === 'quorum' && moving.has(`${name} ${sessionId}`)
-              return row && isWaiting ? { ...row, version: Infinity } : row
+              if (!row || !isWaiting) return row
+
+              // An up-to-date row makes the move believe that the previous move's rows were written.
+              const current = database.user(row.userId).row(sessionId, ALL_REPLICAS, Infinity)
+              return { ...row, ...current?.session }
             },
           }),
       }
@@ -114,6 +142,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a mesh failure counts as an expired lease',
+    rule: 'a session moved without a reason',
     plan: { worldFaults: ['split'], worldFaultEveryMs: 6_000, crashes: [] },
     plant: () => {
       const meshes = new WeakMap<SabotagedServer, Mesh>()

@@ -3,21 +3,41 @@ import type {
   DecisionOutcome,
   TablePort,
 } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
+import type { FleetRule } from '../fleet/rules.ts'
 
 /**
  * A deliberate bug that tests the checkers. The bug wraps the system's dependencies, so production code is unchanged.
  */
-export interface PlantedBug<Planted = Sabotage> {
+export interface PlantedBug {
   readonly name: string
+  /** The rule that the bug breaks. No other violation counts as detecting the bug. */
+  readonly rule: FleetRule
   /** Called once per run, because some bugs are stateful. */
-  readonly plant: () => Planted
+  readonly plant: () => Sabotage
   /** Overrides parts of the seed's random plan, because some bugs appear only under specific faults. */
   readonly plan?: Partial<FleetPlan>
   /** True if only the seeds that test matchmaking can find the bug. */
   readonly needsMatches?: boolean
+}
+
+/** Each user's clients race with each other over a slow database. No fault keeps their requests from succeeding. */
+export const RACING_CLIENTS: Partial<FleetPlan> = {
+  sessionSettings: { policy: 'resume', ttlMs: 0 },
+  consistency: 'QUORUM',
+  retentionMs: 0,
+  erasureIntervalMs: 0,
+  clientsPerUser: 3,
+  clientCount: 12,
+  database: { ...HEALTHY_DATABASE, siteLatencyMs: 40 },
+  links: GOOD_LINKS,
+  requests: {},
+  worldFaults: [],
+  crashes: [],
 }
 
 /** Returns a proxy of `inner` with some methods replaced. */
@@ -34,17 +54,13 @@ export function withMethods<T extends object>(inner: T, methods: Partial<T>): T 
 
 type Decide = (decision: Decision, tables: TablePort, server: SabotagedServer) => Promise<DecisionOutcome>
 
-/** Creates a bug in how conditional writes are sent. */
-export function decisionBug(name: string, decide: Decide): PlantedBug {
-  return tableBug(name, (tables, server) => ({ decide: (decision) => decide(decision, tables, server) }))
+/** Intercepts the conditional writes. */
+export function onDecision(decide: Decide): Sabotage {
+  return onTables((tables, server) => ({ decide: (decision) => decide(decision, tables, server) }))
 }
 
-export function tableBug(
-  name: string,
+export function onTables(
   createMethods: (tables: SimTables, server: SabotagedServer) => Partial<TablePort>,
-): PlantedBug {
-  return {
-    name,
-    plant: () => ({ tables: (inner, server) => withMethods(inner, createMethods(inner, server)) }),
-  }
+): Sabotage {
+  return { tables: (inner, server) => withMethods(inner, createMethods(inner, server)) }
 }

@@ -1,32 +1,44 @@
 import { describe, expect, it } from '@jest/globals'
-import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
-import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
 import { PLANTED_BUGS } from './backend-bugs.ts'
+import { findBug } from './find-bug.ts'
+import { type PlantedBug, RACING_CLIENTS } from './planted-bug.ts'
 import { PLANTED_SEEDS } from './planted-seeds.ts'
 
-const SECONDS = 20
-const SEED = 1
-/** Most requests succeed, so a single run detects the bugs below with any seed. */
-const FEW_FAULTS = { database: HEALTHY_DATABASE, requests: {}, worldFaults: [], crashes: [] }
-/** A sample of the planted bugs. `planted.deep.test.ts` checks all of them. */
-const FOUND = [
-  'an acknowledged end is not written',
-  'the sessions table is not updated',
-  'a repeated exit returns a new end time',
-]
+const SECONDS = 3
 
-describe('the history checker', () => {
-  it('[SIM-13] has a pinned seed for each planted bug', () => {
+/** Searches one seed for a bug that any seed exposes. The deep tests search for every bug. */
+function search(changes: Partial<PlantedBug>) {
+  const bug = PLANTED_BUGS.find(({ name }) => name === 'the sessions table is not updated')
+  if (!bug) throw new Error('the bug does not exist')
+
+  const plan = { ...RACING_CLIENTS, clientCount: 3 }
+  return findBug({ ...bug, plan, ...changes }, SECONDS, { from: 5, seeds: 1 })
+}
+
+describe('the search for a planted bug', () => {
+  it('[SIM-13] has a pinned seed for each bug', () => {
     expect(Object.keys(PLANTED_SEEDS).toSorted()).toEqual(PLANTED_BUGS.map(({ name }) => name).toSorted())
     expect(PLANTED_BUGS.length).toBeGreaterThanOrEqual(12)
   })
 
-  it('[SIM-13] detects planted bugs, and passes the same seeds without them', async () => {
-    const run = { seconds: SECONDS, twice: false, plan: FEW_FAULTS }
-    expect((await checkFleetSeed(SEED, run)).violations).toEqual([])
-    for (const { name, plant } of PLANTED_BUGS.filter((bug) => FOUND.includes(bug.name))) {
-      const { violations } = await checkFleetSeed(SEED, { ...run, sabotage: plant })
-      expect({ name, isFound: violations.length > 0 }).toEqual({ name, isFound: true })
+  it("[SIM-13] accepts a violation of the bug's rule", async () => {
+    expect(await search({})).toHaveProperty('seed')
+  })
+
+  it('[SIM-13] finds no violation without the bug', async () => {
+    expect(await search({ plant: () => ({}) })).toEqual({ otherRules: [] })
+  })
+
+  it('[SIM-13] does not accept a violation of another rule', async () => {
+    expect(await search({ rule: 'a saved score was lost' })).toEqual({
+      otherRules: expect.arrayContaining(['a row in the sessions table does not match its session']),
+    })
+  })
+
+  it('[SIM-13] does not accept a crash', async () => {
+    const plant = () => {
+      throw new Error('broken')
     }
+    expect(await search({ plant })).toEqual({ otherRules: ['the simulation crashed'] })
   })
 })

@@ -5,9 +5,9 @@ import type {
 } from '../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
-import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
-import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+import { onTables, type PlantedBug, withMethods } from './planted-bug.ts'
 
 /**
  * This plan has slow replication and frequent partitions. Other faults are disabled so that they cannot mask the bug.
@@ -25,11 +25,12 @@ const DISTANT_SITES: Partial<FleetPlan> = {
   crashes: [],
 }
 
+/** Excludes deletions, whose batches also have rows of other tables. */
 const writesTo = (name: PlainWrite['table'], rows: readonly PlainWrite[]) =>
-  rows.some(({ table }) => table === name)
+  rows.every((row) => row.table === name && 'sessionId' in row)
 
-function localWriteBug(name: string, table: PlainWrite['table']): PlantedBug {
-  return tableBug(name, (tables) => ({
+function writeLocally(table: PlainWrite['table']): Sabotage {
+  return onTables((tables) => ({
     write: (rows, timestampUs) =>
       writesTo(table, rows)
         ? tables.writeAt('LOCAL_QUORUM', rows, timestampUs)
@@ -38,15 +39,21 @@ function localWriteBug(name: string, table: PlainWrite['table']): PlantedBug {
 }
 
 const BUGS: readonly PlantedBug[] = [
-  tableBug('user_sessions is read at QUORUM instead of SERIAL', (tables) => {
-    const weaken = (level: ReadLevel) => (level === 'serial' ? 'quorum' : level)
-    return {
-      readSlot: (userId, level) => tables.readSlot(userId, weaken(level)),
-      readUserSessions: (userId, ids, level) => tables.readUserSessions(userId, ids, weaken(level)),
-    }
-  }),
+  {
+    name: 'user_sessions is read at QUORUM instead of SERIAL',
+    rule: 'an ended session was reported as active',
+    plant: () =>
+      onTables((tables) => {
+        const weaken = (level: ReadLevel) => (level === 'serial' ? 'quorum' : level)
+        return {
+          readSlot: (userId, level) => tables.readSlot(userId, weaken(level)),
+          readUserSessions: (userId, ids, level) => tables.readUserSessions(userId, ids, weaken(level)),
+        }
+      }),
+  },
   {
     name: 'a lookup trusts the local sessions row',
+    rule: 'an ended session was reported as active',
     plant: () => {
       const tablesByServer = new WeakMap<SabotagedServer, TablePort>()
       return {
@@ -64,27 +71,53 @@ const BUGS: readonly PlantedBug[] = [
       }
     },
   },
-  tableBug('a lookup that misses locally skips the other sites', (tables) => ({
-    readPublicRow: (sessionId) => tables.readPublicRow(sessionId, 'plain'),
-    readOwner: async () => undefined,
-  })),
-  tableBug('the owner row is not written', (tables) => ({
-    write: async (rows, timestampUs) =>
-      writesTo('session_owners', rows) ? undefined : tables.write(rows, timestampUs),
-  })),
-  localWriteBug('the owner row is written only locally', 'session_owners'),
-  localWriteBug('a keep-alive is written only locally', 'session_keep_alives'),
-  tableBug('an expiry reads only the local keep-alives', (tables) => ({
-    readKeepAlives: (sessionIds) => tables.readKeepAlives(sessionIds, 'plain'),
-  })),
   {
-    ...tableBug('the repair sweep does not check the session list tables', () => ({
-      readListRows: async ({ status, version }) => ({
-        isInUserList: true,
-        isInActiveList: status === 'active',
-        regionRowVersion: version,
-      }),
-    })),
+    name: 'a lookup that misses locally skips the other sites',
+    rule: 'an acknowledged session was not found',
+    plant: () =>
+      onTables((tables) => ({
+        readPublicRow: (sessionId) => tables.readPublicRow(sessionId, 'plain'),
+        readOwner: async () => undefined,
+      })),
+  },
+  {
+    name: 'the owner row is not written',
+    rule: 'an acknowledged session was not found',
+    plant: () =>
+      onTables((tables) => ({
+        write: async (rows, timestampUs) =>
+          writesTo('session_owners', rows) ? undefined : tables.write(rows, timestampUs),
+      })),
+  },
+  {
+    name: 'the owner row is written only locally',
+    rule: 'an acknowledged session was not found',
+    plant: () => writeLocally('session_owners'),
+  },
+  {
+    name: 'a keep-alive is written only locally',
+    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    plant: () => writeLocally('session_keep_alives'),
+  },
+  {
+    name: 'an expiry reads only the local keep-alives',
+    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    plant: () =>
+      onTables((tables) => ({
+        readKeepAlives: (sessionIds) => tables.readKeepAlives(sessionIds, 'plain'),
+      })),
+  },
+  {
+    name: 'the repair sweep does not check the session list tables',
+    rule: 'a row in sessions_by_region_and_user does not match its session',
+    plant: () =>
+      onTables(() => ({
+        readListRows: async ({ status, version }) => ({
+          isInUserList: true,
+          isInActiveList: status === 'active',
+          regionRowVersion: version,
+        }),
+      })),
     plan: { loss: { atMs: 15_000, site: 'dc1' }, worldFaults: [] },
   },
 ]

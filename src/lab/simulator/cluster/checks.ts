@@ -2,6 +2,21 @@ import type { MeshEvent } from '../../../mesh/engine/port.ts'
 import type { Violation } from '../world/trace.ts'
 import type { SimNode } from './sim-node.ts'
 
+/** The invariants that the mesh must maintain under random faults. */
+export type MeshRule =
+  | 'all hashes are equal'
+  | 'every node sees exactly the live members'
+  | "every node has each owner's keys"
+  | 'values never regress'
+  | 'queues stay within their limits'
+  | 'valid frames are decoded'
+  | 'no member is displaced'
+  | 'no member is rejected'
+  | 'a rejection of an earlier generation is ignored'
+  | 'no broadcast is lost'
+  | 'no broadcast is delivered twice'
+  | 'every delivered broadcast was sent'
+
 /**
  * Whether all nodes have converged on the correct state. The check is cheap, because one hash covers all members and
  * keys.
@@ -20,13 +35,14 @@ export function isSettled(live: readonly SimNode[]): boolean {
 /**
  * Returns violations if the nodes' state hashes differ, or if a node's member list differs from the set of live nodes.
  */
-export function unsettledMembers(live: readonly SimNode[]): Violation[] {
+export function unsettledMembers(live: readonly SimNode[]): Violation<MeshRule>[] {
   const hashes = new Set(live.map(({ engine }) => `${engine.status().hash.low} ${engine.status().hash.high}`))
-  const violations = hashes.size > 1 ? [{ rule: 'all hashes are equal', detail: `${hashes.size}` }] : []
+  const violations: Violation<MeshRule>[] =
+    hashes.size > 1 ? [{ rule: 'all hashes are equal', detail: `${hashes.size}` }] : []
   return [...violations, ...live.flatMap((node) => memberViolations(node, live))]
 }
 
-function memberViolations({ name, engine }: SimNode, live: readonly SimNode[]): Violation[] {
+function memberViolations({ name, engine }: SimNode, live: readonly SimNode[]): Violation<MeshRule>[] {
   const rule = 'every node sees exactly the live members'
   const seen = engine
     .members()

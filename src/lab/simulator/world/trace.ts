@@ -64,8 +64,8 @@ export function addCounts(...all: readonly Counts[]): Counts {
 }
 
 /** A violated invariant. `rule` is one of a fixed set of strings. */
-export interface Violation {
-  readonly rule: string
+export interface Violation<Rule extends string = string> {
+  readonly rule: Rule
   readonly detail: string
 }
 

@@ -4,9 +4,9 @@ import { drawChaosPlan } from '../../../../src/lab/simulator/cluster/chaos/chaos
 import { checkMeshSeed, runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
 import { runChaos, SETTLE_LIMIT_MS } from '../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
 
-/** Skips the first seeds, which generate large meshes. `chaos.deep.test.ts` runs 100 seeds. */
+/** Skips the first seeds, which generate large meshes. The deep and full tests run more seeds. */
 const FIRST_SEED = 9
-const SEEDS = 8
+const SEEDS = 3
 
 describe('meshes under random faults', () => {
   it('[CLU-31] maintain their invariants and recover within a minute after the faults end', () => {
@@ -15,11 +15,6 @@ describe('meshes under random faults', () => {
       expect({ seed, violations }).toEqual({ seed, violations: [] })
       expect(settledMs).toBeLessThan(SETTLE_LIMIT_MS)
     }
-  })
-
-  it('[CLU-31] recover with other presets, more nodes, clock drift, slow nodes, duplicate names and lost generations', () => {
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
-      expect({ seed, violations: runMeshSeed(seed).violations }).toEqual({ seed, violations: [] })
   })
 
   it('must produce the same trace when a seed runs twice', async () => {

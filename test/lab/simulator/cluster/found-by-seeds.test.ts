@@ -5,31 +5,6 @@ import type { Effect, MeshEvent } from '../../../../src/mesh/engine/port.ts'
 import { Engine } from '../../../../src/mesh/engine/engine.ts'
 import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
 import { type Message, NEWEST_VERSION } from '../../../../src/mesh/wire/messages.ts'
-import { runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import { runChaos } from '../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
-
-/** Seeds that exposed a bug, each with a description of the bug. */
-const FOUND: ReadonlyArray<readonly [seed: number, what: string]> = [
-  [4, 'a broadcast sent after a join was treated as history, because its delta began before the join'],
-  [
-    45,
-    'a delayed join from an earlier generation was rejected, and the next generation accepted the rejection',
-  ],
-  [70, 'a leaving node rejoined when a member did not recognize it'],
-  [
-    73,
-    'a delayed join from an earlier generation was rejected, and the next generation accepted the rejection',
-  ],
-  [491, 'two nodes that considered each other dead exchanged messages forever'],
-  [1105, 'phi never suspected a member that had never sent a message'],
-]
-
-/** Seeds that exposed a bug with the extended plans that campaigns use. */
-const FOUND_BY_CAMPAIGN: ReadonlyArray<readonly [seed: number, what: string]> = [
-  [120, 'a rejection of an earlier generation was accepted when it arrived twice'],
-  [181, 'a rejection of an earlier generation was accepted when it arrived twice'],
-  [750, 'a rejection of an earlier generation was accepted when the network duplicated it'],
-]
 
 const GENERATION = 6
 
@@ -58,10 +33,6 @@ function extractEvents(effects: readonly Effect[]): MeshEvent[] {
 }
 
 describe('regressions found by seeds', () => {
-  it.each(FOUND_BY_CAMPAIGN)('[CLU-31] seed %i: %s', (seed) => {
-    expect(runMeshSeed(seed).violations).toEqual([])
-  })
-
   it('a node ignores a rejection of an earlier generation, no matter how often it is repeated', () => {
     const engine = joiningEngine()
     for (const nowMs of [1, 2, 3]) expect(extractEvents(reject(engine, nowMs, GENERATION - 1))).toEqual([])
@@ -76,9 +47,5 @@ describe('regressions found by seeds', () => {
     engine.step(retryAtMs + presetConfig('local').joinPauseMs, { kind: 'wake' })
     const [event] = extractEvents(reject(engine, retryAtMs + 200, GENERATION))
     expect(event).toMatchObject({ kind: 'join-rejected', knownGeneration: GENERATION })
-  })
-
-  it.each(FOUND)('[CLU-31] seed %i: %s', (seed) => {
-    expect(runChaos(seed).violations).toEqual([])
   })
 })

@@ -85,8 +85,8 @@ describe('Bloom filter deduplication', () => {
   })
 
   it('loses some broadcasts without anti-entropy', () => {
-    expect(
-      runEpidemic({ ...many, bloomFalsePositives: 0.3, antiEntropyMs: 0, durationMs: 15_000 }).converged,
-    ).toBe(false)
+    const fewer = { ...many, messages: 50, bloomIds: 10, bloomFalsePositives: 0.3, durationMs: 5_000 }
+    expect(runEpidemic(fewer).converged).toBe(true)
+    expect(runEpidemic({ ...fewer, antiEntropyMs: 0 }).converged).toBe(false)
   })
 })

@@ -1,4 +1,5 @@
 import type { Session, SessionStatus } from '../../../../src/backend/sessions/session.ts'
+import type { FleetRule } from '../rules.ts'
 
 /** A session as it appears in a response. */
 export interface ObservedSession {
@@ -76,7 +77,7 @@ export function endTime(session: Session): number | undefined {
   return session.status === 'active' ? undefined : session.exitedAtMs
 }
 
-export type Findings = Iterable<readonly [rule: string, detail: string]>
+export type Findings = Iterable<readonly [rule: FleetRule, detail: string]>
 
 /** The timing errors and staleness that the checker allows in responses. */
 export interface Tolerance {

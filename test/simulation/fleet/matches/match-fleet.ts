@@ -8,6 +8,7 @@ import { MatchClient, type MatchRun } from './match-client.ts'
 import { MatchHistory, rowId } from './match-history.ts'
 import { type PlayerProfile, SimPlayer } from './sim-player.ts'
 import { SimStudio } from './sim-studio.ts'
+import type { FleetRule } from '../rules.ts'
 
 /** The time that all servers need to restart and discover the available regions after fault injection stops. */
 const CONVERGE_MS = 15_000
@@ -130,7 +131,7 @@ export class MatchFleet {
         (match) =>
           hasStarted(match) && queues.get(match.queue)?.webhook && !receiver.hasAccepted(match.matchId),
       )
-    const expectNone = async (rule: string, list: () => Match[]) => {
+    const expectNone = async (rule: FleetRule, list: () => Match[]) => {
       await this.#runFor(timeoutMs, () => list().length === 0)
       if (history.violations.length === 0) for (const { matchId } of list()) history.fail(rule, matchId)
     }

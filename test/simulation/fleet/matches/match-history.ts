@@ -12,6 +12,7 @@ import type { FleetWorld } from '../fleet-world.ts'
 import { HostingHistory } from './hosting-history.ts'
 import { RosterHistory } from './roster-history.ts'
 import { findSecretOwners, type GameView } from './sim-rules.ts'
+import type { FleetRule } from '../rules.ts'
 
 /**
  * The situations that a long simulation campaign must cover. The campaign fails unless each one occurs at least once.
@@ -183,7 +184,7 @@ export class MatchHistory {
     this.situations.add(situation)
   }
 
-  fail(rule: string, detail: string): void {
+  fail(rule: FleetRule, detail: string): void {
     this.#world.trace.add('checker', `${rule}: ${detail}`)
     this.violations.push({ rule, detail })
   }
@@ -331,7 +332,7 @@ export class MatchHistory {
   }
 
   /** Checks that the value of `subject` never changes. Reports a violation of `rule` if it does. */
-  checkConstant(rule: string, subject: string, value: unknown): void {
+  checkConstant(rule: FleetRule, subject: string, value: unknown): void {
     const [key, json] = [`${rule} ${subject}`, JSON.stringify(value)]
     const known = this.#firstSeen.get(key) ?? json
     if (known !== json) this.fail(rule, `${subject}: ${known}, then ${json}`)

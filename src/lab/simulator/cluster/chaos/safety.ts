@@ -1,13 +1,13 @@
 import type { MeshEvent } from '../../../../mesh/engine/port.ts'
 import type { Violation } from '../../world/trace.ts'
-import { unsettledMembers } from '../checks.ts'
+import { type MeshRule, unsettledMembers } from '../checks.ts'
 import type { SimNode } from '../sim-node.ts'
 import type { ChaosPlan } from './chaos-plan.ts'
 import { LIMITED_BROADCAST, type Programs, parseStamp } from './programs.ts'
 
 /** Checks the invariants that must hold at all times, even during faults. */
 export class Safety {
-  readonly violations: Violation[] = []
+  readonly violations: Violation<MeshRule>[] = []
   readonly #programs: Programs
   readonly #corrupts: boolean
   readonly #maxWaiting: number
@@ -62,7 +62,7 @@ export class Safety {
     stamps.set(where, stamp)
   }
 
-  #violated(rule: string, detail: string): void {
+  #violated(rule: MeshRule, detail: string): void {
     this.violations.push({ rule, detail })
   }
 }
@@ -71,11 +71,15 @@ export class Safety {
  * Checks the mesh after the faults have ended. All nodes must agree on the membership and have an exact copy of each
  * member's keys.
  */
-export function unsettled(live: readonly SimNode[], programs: Programs): Violation[] {
+export function unsettled(live: readonly SimNode[], programs: Programs): Violation<MeshRule>[] {
   return [...unsettledMembers(live), ...live.flatMap((node) => keyViolations(node, live, programs))]
 }
 
-function keyViolations({ name, engine }: SimNode, live: readonly SimNode[], programs: Programs): Violation[] {
+function keyViolations(
+  { name, engine }: SimNode,
+  live: readonly SimNode[],
+  programs: Programs,
+): Violation<MeshRule>[] {
   const rule = "every node has each owner's keys"
   return live.flatMap((owner) => {
     const stored = new Map([...engine.entries(owner.name)].map(({ key, bytes }) => [key, parseStamp(bytes)]))

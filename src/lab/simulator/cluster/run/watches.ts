@@ -1,6 +1,6 @@
 import type { MemberChange, MeshEvent } from '../../../../mesh/engine/port.ts'
 import type { Violation } from '../../world/trace.ts'
-import { Connections } from '../checks.ts'
+import { Connections, type MeshRule } from '../checks.ts'
 import type { SimNode } from '../sim-node.ts'
 
 export type Spread = ReturnType<typeof summarizeSpread>
@@ -32,7 +32,7 @@ const encoder = new TextEncoder()
 /** Checks that broadcasts are delivered exactly once, and measures their latency. */
 export class BroadcastWatch {
   readonly #sent = new Map<string, Sent>()
-  readonly #violations: Violation[] = []
+  readonly #violations: Violation<MeshRule>[] = []
   readonly #connections = new Connections()
   #duplicateCount = 0
 
@@ -63,12 +63,12 @@ export class BroadcastWatch {
     sent.lastMs = nowMs
   }
 
-  violations(): readonly Violation[] {
+  violations(): readonly Violation<MeshRule>[] {
     return [...this.#violations, ...this.#missed()]
   }
 
   /** Finds lost broadcasts. A loss counts only if the origin and the recipient are both still alive. */
-  #missed(): Violation[] {
+  #missed(): Violation<MeshRule>[] {
     return [...this.#sent].flatMap(([id, { origin, expected, received }]) =>
       [...expected]
         .filter((node) => origin.isAlive && node.isAlive && !received.has(node))
@@ -92,7 +92,7 @@ export class BroadcastWatch {
     }
   }
 
-  #violated(rule: string, detail: string): void {
+  #violated(rule: MeshRule, detail: string): void {
     this.#violations.push({ rule, detail })
   }
 }

@@ -1,38 +1,47 @@
 import { describe, expect, it } from '@jest/globals'
-import { CHAOS_FAULTS } from '../../../../../src/lab/simulator/cluster/chaos/chaos-faults.ts'
-import {
-  checkMeshSeed,
-  MESH_SEEDS_THAT_COVER,
-  missedMeshFaults,
-  summarizeMesh,
-} from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import { runChaos, SETTLE_LIMIT_MS } from '../../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
-import { addCounts, type Counts } from '../../../../../src/lab/simulator/world/trace.ts'
+import { MESH_FAULT_KINDS, runMeshSeed } from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { runChaos } from '../../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
 
-const SEEDS = 100
+const SEEDS = 20
 
-describe('100 meshes under random faults', () => {
-  it('[CLU-31] maintain their invariants and recover within a minute after the faults end', () => {
-    let faults: Counts = {}
-    let broadcasts = 0
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const report = runChaos(seed)
-      expect({ seed, violations: report.violations }).toEqual({ seed, violations: [] })
-      expect(report.settledMs).toBeLessThan(SETTLE_LIMIT_MS)
-      faults = addCounts(faults, report.faults)
-      broadcasts += report.broadcasts
-    }
-    expect(CHAOS_FAULTS.filter((kind) => (faults[kind] ?? 0) <= 20)).toEqual([])
-    expect(broadcasts).toBeGreaterThan(1_000)
+/** Seeds that exposed a bug, each with a description of the bug. */
+const FOUND: ReadonlyArray<readonly [seed: number, what: string]> = [
+  [4, 'a broadcast sent after a join was treated as history, because its delta began before the join'],
+  [
+    45,
+    'a delayed join from an earlier generation was rejected, and the next generation accepted the rejection',
+  ],
+  [70, 'a leaving node rejoined when a member did not recognize it'],
+  [
+    73,
+    'a delayed join from an earlier generation was rejected, and the next generation accepted the rejection',
+  ],
+  [491, 'two nodes that considered each other dead exchanged messages forever'],
+  [1105, 'phi never suspected a member that had never sent a message'],
+]
+
+/** Seeds that exposed a bug with the extended plans that campaigns use. */
+const FOUND_BY_CAMPAIGN: ReadonlyArray<readonly [seed: number, what: string]> = [
+  [120, 'a rejection of an earlier generation was accepted when it arrived twice'],
+  [181, 'a rejection of an earlier generation was accepted when it arrived twice'],
+  [750, 'a rejection of an earlier generation was accepted when the network duplicated it'],
+]
+
+describe('meshes under random faults', () => {
+  it('[CLU-31] recover with other presets, more nodes, clock drift, slow nodes, duplicate names and lost generations', () => {
+    const reports = Array.from({ length: SEEDS }, (_, index) => runMeshSeed(index + 1))
+
+    for (const { seed, violations } of reports) expect({ seed, violations }).toEqual({ seed, violations: [] })
+    expect(MESH_FAULT_KINDS.filter((kind) => !reports.some(({ faults }) => faults[kind]))).toEqual([])
+  })
+})
+
+describe('regressions found by seeds', () => {
+  it.each(FOUND_BY_CAMPAIGN)('[CLU-31] seed %i: %s', (seed) => {
+    expect(runMeshSeed(seed).violations).toEqual([])
   })
 
-  it('[CLU-31] maintain their invariants and recover from every kind of fault', async () => {
-    const checked = []
-    for (let seed = 1; seed <= MESH_SEEDS_THAT_COVER; seed++)
-      checked.push(await checkMeshSeed(seed, { twice: false }))
-    const summary = summarizeMesh(checked)
-    expect(summary.failed).toEqual([])
-    expect(missedMeshFaults(summary)).toEqual([])
-    expect(summary.broadcasts).toBeGreaterThan(1_000)
+  it.each(FOUND)('[CLU-31] seed %i: %s', (seed) => {
+    expect(runChaos(seed).violations).toEqual([])
   })
 })

@@ -2,9 +2,9 @@
 export const PLANTED_ENGINE_SEEDS: Readonly<Record<string, number>> = {
   'a node does not refute suspicions': 5,
   'a delta has a gap': 5,
-  'a tombstone is purged before every node has it': 23,
+  'a delta omits tombstones': 23,
   'the digest hash ignores key changes': 5,
-  'digests omit dead and departed members': 84,
+  'gossip omits dead and departed members': 84,
   'an indirect probe always reports success': 28,
   'a refutation does not increment the incarnation': 14,
   'a restart reuses its generation': 5,

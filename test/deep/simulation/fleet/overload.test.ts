@@ -1,12 +1,12 @@
 import { expect, it } from '@jest/globals'
-import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
-import { HEALTHY_DATABASE } from './database/faults.ts'
-import { lapsedRegions } from './database/sim-registry.ts'
-import { FleetClient } from './fleet-client.ts'
-import { randomPlan } from './fleet-plan.ts'
-import { createServers } from './fleet-server.ts'
-import { FleetWorld } from './fleet-world.ts'
-import type { Operation } from './history/history.ts'
+import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+import { HEALTHY_DATABASE } from '../../../simulation/fleet/database/faults.ts'
+import { lapsedRegions } from '../../../simulation/fleet/database/sim-registry.ts'
+import { FleetClient } from '../../../simulation/fleet/fleet-client.ts'
+import { randomPlan } from '../../../simulation/fleet/fleet-plan.ts'
+import { createServers } from '../../../simulation/fleet/fleet-server.ts'
+import { FleetWorld } from '../../../simulation/fleet/fleet-world.ts'
+import type { Operation } from '../../../simulation/fleet/history/history.ts'
 
 const STATEMENTS_PER_SECOND = 100
 /** A lookup takes two statements. */
