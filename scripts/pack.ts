@@ -11,6 +11,7 @@ import { formatMessage } from 'publint/utils'
 import { shellQuote } from '../src/cli/terminal.ts'
 
 interface Manifest {
+  readonly engines?: { readonly node: string }
   readonly exports: Readonly<Record<string, { readonly types: string; readonly default: string }>>
 }
 
