@@ -12,7 +12,7 @@ export interface CliResult {
 export interface CliOptions {
   /** The working directory, which keeps the command from loading the repository's `.env`. */
   readonly folder?: string
-  /** The complete environment, apart from PATH and the compile cache folder. */
+  /** The complete environment, apart from PATH, TEMP and the compile cache folder. */
   readonly environment?: Readonly<Record<string, string>>
 }
 
@@ -32,8 +32,9 @@ export function callCli(args: readonly string[], options: CliOptions = {}): Prom
 
 async function runCaptured(args: readonly string[], options: CliOptions): Promise<CliResult> {
   using restore = new DisposableStack()
-  const { PATH, NODE_COMPILE_CACHE } = process.env
-  restore.use(replace(process, 'env', { PATH, NODE_COMPILE_CACHE, ...options.environment }))
+  // On Windows, `tmpdir` reads TEMP.
+  const { PATH, TEMP, NODE_COMPILE_CACHE } = process.env
+  restore.use(replace(process, 'env', { PATH, TEMP, NODE_COMPILE_CACHE, ...options.environment }))
   restore.use(replace(process, 'argv', [process.execPath, 'gamemesh', ...args]))
   restore.adopt(process.cwd(), (folder) => process.chdir(folder))
   process.chdir(options.folder ?? tmpdir())
