@@ -3,7 +3,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { type Validity, worst } from '../../lab/maelstrom/bench/checkers/verdict.ts'
 import { limitReports, formatLimits, formatTarget } from '../../lab/maelstrom/bench/presets/metrics.ts'
 import { type Preset, type PresetSolution, PRESETS } from '../../lab/maelstrom/bench/presets/presets.ts'
-import { type AllRow, allTable, rowOutcome } from '../../lab/maelstrom/bench/report/all-table.ts'
+import { type AllRow, allTable } from '../../lab/maelstrom/bench/report/all-table.ts'
 import { formatRun, formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
 import { isHelpRequested, flagLines, runCommand } from '../flags.ts'
 import { BrokenPipeError, writeAll } from '../line-sink.ts'
@@ -111,7 +111,9 @@ async function runAll({ runs, json }: AllCommand, stop: AbortSignal): Promise<Va
   }
   progress.end()
   show(json ? `${JSON.stringify(rows, null, 2)}\n` : allTable(rows))
-  return stop.aborted ? false : worst(rows.map(rowOutcome))
+  return stop.aborted
+    ? false
+    : worst(rows.map(({ result }) => (typeof result === 'string' ? false : result.valid)))
 }
 
 function folderName({ name }: Preset, { variant, withoutPartitions }: PresetSolution): string {
@@ -132,7 +134,6 @@ Usage:
 
 ${FLAG_GROUPS.map(([title, flags]) => `${title}:\n${flagLines(flags)}\n`).join('\n')}
 Exit status: 0 valid, 1 invalid or aborted, 2 inconclusive (the run was too short) or invalid usage.
-"all" also exits with 1 if a variant misses its target. The targets assume the standard settings.
 
 Examples:
   gamemesh glomers 3b --bin ./my-node.py      test your own program in challenge 3b

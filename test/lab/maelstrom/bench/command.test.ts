@@ -7,7 +7,7 @@ import { readGlomersCommand } from '../../../../src/cli/glomers/options.ts'
 import { removeOldFolders, temporaryFolder } from '../../../../src/cli/glomers/run.ts'
 import { limitReports } from '../../../../src/lab/maelstrom/bench/presets/metrics.ts'
 import { findPreset, PRESETS } from '../../../../src/lab/maelstrom/bench/presets/presets.ts'
-import { allTable, rowOutcome } from '../../../../src/lab/maelstrom/bench/report/all-table.ts'
+import { allTable } from '../../../../src/lab/maelstrom/bench/report/all-table.ts'
 import { runPage } from '../../../../src/lab/maelstrom/bench/report/run-page.ts'
 import { formatRun } from '../../../../src/lab/maelstrom/bench/report/run-text.ts'
 import { storeRun } from '../../../../src/lab/maelstrom/bench/report/store-run.ts'
@@ -146,16 +146,6 @@ describe('the challenges', () => {
     expect(reached).toMatch(/ 595 ms max +yes /)
     expect(unmeasured).toMatch(/ 150 ms visible +- /)
     expect(broken).toMatch(/ERROR +it broke/)
-  })
-
-  it('fail "glomers all" if a valid run misses its target', () => {
-    const { result } = runSmall('broadcast', broadcastNode())
-    const preset = findPreset('3d')
-    const outcome = (limit: number) =>
-      preset && rowOutcome({ preset, solution: { variant: 'x', target: { 'msgs-per-op': limit } }, result })
-
-    expect(outcome(3)).toBe(true)
-    expect(outcome(1)).toBe(false)
   })
 })
 

@@ -1,4 +1,4 @@
-import type { Quantiles, Validity } from '../checkers/verdict.ts'
+import type { Quantiles } from '../checkers/verdict.ts'
 import {
   type Bounds,
   limitReports,
@@ -45,15 +45,6 @@ export function allTable(rows: readonly AllRow[]): string {
       .trimEnd(),
   )
   return `${[...lines, ...rows.flatMap(reasonLines)].join('\n')}\n`
-}
-
-/** A row fails if its run was aborted, is invalid or misses its target. */
-export function rowOutcome({ solution, result }: AllRow): Validity {
-  if (typeof result === 'string') return false
-  if (result.valid !== true) return result.valid
-
-  const misses = missedTargets(solution.target, result) ?? []
-  return misses.length === 0
 }
 
 function reasonLines({ preset, solution, result }: AllRow): string[] {
