@@ -124,6 +124,7 @@ function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
 
 function RemoveButtons({ cluster: clusterState }: { readonly cluster: Cluster }) {
   return unavailableRegions(clusterState)
+    .filter(({ isThirdParty }) => !isThirdParty)
     .slice(0, MAX_REMOVE_BUTTONS)
     .map(({ region }) => <RemoveButton key={region} region={region} />)
 }

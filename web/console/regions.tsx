@@ -128,7 +128,7 @@ function RegionTable({ regions }: { readonly regions: readonly ConsoleRegion[] }
                   </span>,
                   <div key="actions" class="buttons">
                     {!region.isMain && <DrainButton region={region} />}
-                    {!region.isMain && region.status === 'unavailable' && (
+                    {!region.isMain && !region.isThirdParty && region.status === 'unavailable' && (
                       <RemoveButton region={region.region} />
                     )}
                   </div>,

@@ -2,15 +2,14 @@ import { OperatingError } from '../../base/errors.ts'
 import { runGuarded, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { Mesh, MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { RegionHealth } from '../regions/failover/region-health.ts'
+import type { RegionClient } from '../regions/ports.ts'
 import { sessionsByServer, totalCapacity } from '../regions/region-load.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import type { SessionStore } from '../sessions/ports.ts'
+import { HttpProber } from './http-prober.ts'
 import type { ConsoleRegion, ConsoleServer } from './state.ts'
 
 const PING_INTERVAL_MS = 500
-const PROBE_INTERVAL_MS = 2_000
-/** Anyone can register a server in an open cluster, so the number of probes needs a limit. */
-const MAX_PROBED_SERVERS = 32
 const COUNT_INTERVAL_MS = 1_000
 /** After counting sessions, wait at least this many times as long as the count took. This protects a slow store. */
 const COUNT_BACKOFF_FACTOR = 4
@@ -21,8 +20,7 @@ const DESCRIPTOR_TIMEOUT_MS = 10_000
 export interface ClusterObserverDeps {
   readonly servers: { list(): readonly RegionInstance[] }
   readonly mesh: Pick<Mesh, 'members' | 'ping'>
-  /** Resolves with whether an HTTP server responds at the URL. */
-  readonly probe: (baseUrl: string) => Promise<boolean>
+  readonly client: Pick<RegionClient, 'send'>
   readonly regionHealth: Pick<RegionHealth, 'expected' | 'removed'>
   readonly store: Pick<SessionStore, 'countActive'>
   readonly runtime: Runtime
@@ -40,12 +38,8 @@ export class ClusterObserver {
   readonly #silent = new Set<string>()
   /** When each member's next ping is due. The value is infinite while a ping is in flight. */
   readonly #nextPingAtMs = new Map<string, number>()
-  /**
-   * The URLs that did not respond to their last two probes. `reset` keeps them, because closing a console would
-   * otherwise log a recovery.
-   */
-  #unreachableUrls = new Set<string>()
-  #nextProbeAtMs = 0
+  /** `reset` keeps its results, so that an unreachable server is not reported as recovered. */
+  readonly #prober: HttpProber
   /** The number of active sessions in each unavailable region, according to the store. */
   #strandedSessions = new Map<string, number>()
   #nextCountAtMs = 0
@@ -55,6 +49,7 @@ export class ClusterObserver {
 
   constructor(deps: ClusterObserverDeps) {
     this.#deps = deps
+    this.#prober = new HttpProber(deps.client, deps.runtime)
     this.#createdAtMs = deps.runtime.monotonicNowMs()
   }
 
@@ -86,7 +81,7 @@ export class ClusterObserver {
       }
     for (const name of peers)
       if (nowMs >= (this.#nextPingAtMs.get(name) ?? 0)) runGuarded(runtime, () => this.#ping(name))
-    if (nowMs >= this.#nextProbeAtMs) runGuarded(runtime, () => this.#probeServersOutsideMesh())
+    this.#prober.poll(() => this.#urlsOutsideMesh())
     if (nowMs >= Math.max(this.#nextCountAtMs, this.#countsExpireAtMs) && this.#unavailableSinceMs.size > 0)
       runGuarded(runtime, () => this.#countStrandedSessions())
   }
@@ -131,10 +126,7 @@ export class ClusterObserver {
     const regions = [...new Set([...instances.keys(), ...expected, ...mainRegions])]
       .sort()
       .map((region) => {
-        // An unauthenticated registration must not hide the outage of a real region.
-        const trusted = (instances.get(region) ?? []).filter(
-          ({ isAuthenticated }) => isAuthenticated || !expected.has(region),
-        )
+        const trusted = (instances.get(region) ?? []).filter((server) => isTrusted(server, expected))
         return mainRegions.includes(region)
           ? this.#summarizeMain(region, members.get(region) ?? [])
           : this.#summarize(region, trusted, members.get(region) ?? [])
@@ -201,7 +193,7 @@ export class ClusterObserver {
     if (server.liveness !== 'available') return false
 
     const candidates = findMembers(server, members)
-    if (candidates.length === 0) return !this.#unreachableUrls.has(server.baseUrl)
+    if (candidates.length === 0) return !this.#prober.isUnreachable(server.baseUrl)
     return candidates.some((member) => this.#isResponsive(member))
   }
 
@@ -221,23 +213,15 @@ export class ClusterObserver {
     }
   }
 
-  async #probeServersOutsideMesh(): Promise<void> {
-    const { servers, mesh, probe, runtime } = this.#deps
+  #urlsOutsideMesh(): string[] {
+    const { servers, mesh, regionHealth } = this.#deps
     const members = mesh.members()
-    const urls = servers
+    const expected = new Set(regionHealth.expected)
+    return servers
       .list()
-      .filter((server) => server.liveness === 'available' && findMembers(server, members).length === 0)
-      .sort((a, b) => Number(b.isAuthenticated) - Number(a.isAuthenticated))
-      .slice(0, MAX_PROBED_SERVERS)
+      .filter((server) => server.liveness === 'available' && isTrusted(server, expected))
+      .filter((server) => findMembers(server, members).length === 0)
       .map(({ baseUrl }) => baseUrl)
-
-    this.#nextProbeAtMs = Infinity
-    try {
-      const responded = await Promise.all(urls.map(async (url) => (await probe(url)) || probe(url)))
-      this.#unreachableUrls = new Set(urls.filter((_, index) => !responded[index]))
-    } finally {
-      this.#nextProbeAtMs = runtime.monotonicNowMs() + PROBE_INTERVAL_MS
-    }
   }
 
   async #countStrandedSessions(): Promise<void> {
@@ -276,6 +260,11 @@ function findMembers(
   // Several servers can share an instance name, so match by URL. The match can fail if a loopback URL was rewritten.
   const exact = namesakes.filter(({ descriptor }) => descriptor?.baseUrl === baseUrl)
   return exact.length > 0 ? exact : namesakes
+}
+
+/** An unauthenticated registration must not hide the outage of a real region. */
+function isTrusted({ region, isAuthenticated }: RegionInstance, expected: ReadonlySet<string>): boolean {
+  return isAuthenticated || !expected.has(region)
 }
 
 function isLive({ status }: MeshMember): boolean {

@@ -1,7 +1,6 @@
 import { ClusterObserver } from '../console/cluster-observer.ts'
 import { ClusterStats } from '../console/cluster-stats.ts'
 import { ConsoleFeeds } from '../console/console-feeds.ts'
-import { probeHttp } from '../console/http-probe.ts'
 import { SessionAudit } from '../console/session-audit.ts'
 import { SessionSample } from '../console/session-sample.ts'
 import { StoreMonitor } from '../console/store-monitor.ts'
@@ -49,14 +48,7 @@ export function composeConsole(
       activeSessions: () => activeCount.current.activeSessions,
       runtime,
     })
-  const observer = new ClusterObserver({
-    servers,
-    mesh: discovery,
-    probe: (baseUrl) => probeHttp(client, runtime, baseUrl),
-    regionHealth,
-    store,
-    runtime,
-  })
+  const observer = new ClusterObserver({ servers, mesh: discovery, client, regionHealth, store, runtime })
   const queues = [...matchmaking.queues.keys()]
   const feeds = new ConsoleFeeds({
     stats,

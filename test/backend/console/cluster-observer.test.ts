@@ -8,19 +8,30 @@ import { RegionNames } from '../../../src/backend/regions/region-names.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { fleet, mainAndEu, Servers } from '../../support/shared-store-servers.ts'
+import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
+import type { RegionClient } from '../../../src/backend/regions/ports.ts'
 import { Client } from '../live/feeds-fixture.ts'
+
+const NOT_FOUND = { status: 404, headers: {}, body: '' }
 
 type Server = ReturnType<Servers['start']>
 
 /** Opens a console page on the server. The store has 105 sessions in every region. */
 function openConsole(
   { servers, discovery, regionHealth, runtime }: Server,
-  probe = async (_url: string) => true,
+  send: RegionClient['send'] = async () => NOT_FOUND,
 ) {
   const store = { countActive: async () => 105 }
   const feeds = new ConsoleFeeds({
     identity: { role: 'main', region: 'main', version: '1', queues: [] },
-    observer: new ClusterObserver({ servers, mesh: discovery, probe, regionHealth, store, runtime }),
+    observer: new ClusterObserver({
+      servers,
+      mesh: discovery,
+      client: { send },
+      regionHealth,
+      store,
+      runtime,
+    }),
     isDiscovering: () => discovery.isDiscovering,
     queryViews: async () => [],
     runtime,
@@ -162,7 +173,10 @@ describe('a server outside the mesh', () => {
   it('[CON-57] is unavailable until it responds at its URL', async () => {
     const { world, main, eu } = await mainAndEu()
     let isListening = false
-    const page = openConsole(main, async () => isListening)
+    const page = openConsole(main, async () => {
+      if (isListening) return NOT_FOUND
+      throw new RegionUnreachableError('connection refused', { stateChanged: 'no' })
+    })
 
     main.servers.register({ ...eu.registration('http://asia'), region: 'asia', intervalMs: 30_000 })
     await world.play(3_000)
@@ -176,22 +190,19 @@ describe('a server outside the mesh', () => {
     expect(page.headline()).toBe('2 regions.')
   })
 
-  it('[CON-57] is probed first if it is authenticated, and a flood of registrations causes few probes', async () => {
+  it('[CON-57] is probed at most twice a minute while probes time out, however many servers register', async () => {
     const { world, main, eu } = await mainAndEu()
-    const register = (region: string, isAuthenticated: boolean) =>
-      main.servers.register({ ...eu.registration(`http://${region}`), region, isAuthenticated })
-    for (let index = 0; index < 100; index++) register(`fake-${index}`, false)
-    register('real', true)
+    for (let index = 0; index < 100; index++)
+      main.servers.register({ ...eu.registration(`http://slow-${index}`), region: `slow-${index}` })
 
     const probed: string[] = []
-    openConsole(main, async (url) => {
+    openConsole(main, ({ url, signal }) => {
       probed.push(url)
-      return true
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
     })
-    await world.play(1_500)
+    await world.play(60_000)
 
-    expect(probed).toHaveLength(32)
-    expect(probed[0]).toBe('http://real')
+    expect(probed).toEqual(['http://slow-0/health', 'http://slow-1/health'])
   })
 })
 

@@ -12,7 +12,7 @@ function createObserver(servers: readonly RegionInstance[], runtime: Runtime) {
   return new ClusterObserver({
     servers: { list: () => servers },
     mesh: { members: () => [], ping: async () => true },
-    probe: async () => true,
+    client: { send: async () => ({ status: 200, headers: {}, body: '' }) },
     regionHealth: { expected: ['eu', 'us'], removed: [] },
     store: { countActive: async () => 3 },
     runtime,

@@ -168,6 +168,7 @@ describe("the overview's tiles", () => {
     const tiles = await page.locator('.stats').textContent()
     expect(tiles).toContain('Available regions1 of 2')
     expect(tiles).toContain('Servers in the mesh1 of 1')
+    expect(await page.getByRole('button', { name: /^Remove/ }).count()).toBe(0)
     await page.close()
   })
 
