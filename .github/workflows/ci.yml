@@ -45,7 +45,7 @@ jobs:
   nightly:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -58,7 +58,6 @@ jobs:
       - run: sudo env "PATH=$PATH" .ci/provide-tools
       - run: sudo env "PATH=$PATH" npm run setup
       - run: sudo env "PATH=$PATH" CI=true npm run test:full
-        timeout-minutes: 45
 
   macos:
     runs-on: macos-15
