@@ -22,8 +22,11 @@ namespace Gamemesh.Internal
             ServerJson = json["server"].Text;
             JoinToken = json["join_token"].AsString();
             IsPlayerRemoved = json["removed"].IsTrue;
-            Left = json["left"].AsStrings();
-            Teams = json["teams"].Items.Select(team => team.AsStrings()).ToArray();
+            Left = json["left"].AsStrings().ToList().AsReadOnly();
+            Teams = json["teams"].Items
+                .Select(team => team.AsStrings().ToList().AsReadOnly())
+                .ToList()
+                .AsReadOnly();
             State = new MatchState(json);
             Status = ParseStatus(json["status"].AsString());
             EndReason = ParseEndReason(json["end_reason"].AsString());
