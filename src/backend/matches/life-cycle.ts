@@ -25,8 +25,7 @@ import {
   type Wait,
 } from './match.ts'
 
-// Every change of a match's status is in this file, and each function's type says which statuses it connects.
-// docs/architecture.md has the diagram.
+// Every change of a match's status is in this file. docs/architecture.md has the diagram.
 
 export function draftMatch(
   matchId: string,
@@ -99,7 +98,7 @@ export function startWithRules(
   }
 }
 
-export function awaitFirstServer(
+export function placeOnFirstServer(
   match: MatchDraft | LobbyMatch,
   config: MatchConfig,
   hosting: Hosting,
@@ -115,7 +114,7 @@ export function awaitFirstServer(
   }
 }
 
-export function awaitReplacementServer(match: HostedMatch, hosting: Hosting, wait: Wait): PlacingMatch {
+export function placeOnReplacementServer(match: HostedMatch, hosting: Hosting, wait: Wait): PlacingMatch {
   return {
     ...keptFields(match),
     status: 'placing',

@@ -1,7 +1,7 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { MatchStore, MatchTable, VersionedRow } from './ports.ts'
 
-/** A match or a ticket. It keeps the version at which it was read, however often it changes before the write. */
+/** A match or a ticket. Only a write raises its version. */
 export interface Versioned {
   readonly version: number
 }

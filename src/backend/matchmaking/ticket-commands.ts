@@ -84,7 +84,7 @@ export function targetsCurrentTicket(current: TicketState | undefined, { number 
   return number === undefined || number === current?.ticket.number
 }
 
-/** A ticket must be closed if its match's row says so, or if it is unclaimed and has timed out. */
+/** A ticket must be closed if its void match records a rejection or cancellation, or if it is unclaimed and has timed out. */
 export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus | undefined {
   const { ticket, match } = state
   if (match?.status === 'void') {

@@ -16,7 +16,7 @@ export class TicketRows {
     this.#listener = listener
   }
 
-  /** Reads a ticket and its match. First closes the ticket if that is due. */
+  /** Reads a ticket and its match. First closes the ticket if it has timed out, or was rejected or canceled. */
   async read(attempt: Attempt, userId: string): Promise<TicketState | undefined> {
     const ticket = await this.readRow(attempt, userId)
     if (!ticket) return undefined

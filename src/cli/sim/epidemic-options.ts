@@ -71,7 +71,7 @@ export const EPIDEMIC = {
     ...SEED_FLAGS,
     ...JOB_FLAGS,
     ...EPIDEMIC_BASICS,
-    preset: choice('fanout 3, fanout 8, or synchronous push rounds without loss', [
+    preset: choice('classic: fanout 3; blockchain: fanout 8; textbook: synchronous push rounds', [
       'classic',
       'blockchain',
       'textbook',

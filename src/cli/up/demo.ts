@@ -84,7 +84,7 @@ export class SupervisedDemo {
     child.on('message', (state: PlayersState) => this.#report(state))
     // The process failed to start, or exited before it received a message.
     child.on('error', (error) => this.#deps.printNotice(`cannot add demo players: ${error.message}`))
-    child.once('close', () => {
+    void untilEnded(child).then(() => {
       this.#players = undefined
       this.#report(NO_DEMO)
     })

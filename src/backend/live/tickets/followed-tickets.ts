@@ -105,7 +105,7 @@ export class FollowedTickets implements TicketLeases {
 
   #follow(userId: string): FollowedPlayer {
     const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (this.#byUser.size === 0) this.#poller.notifiedFromMs = nowMs + SECOND_POLL_MS
+    if (this.#byUser.size === 0) this.#poller.expectChangeEventsFrom(nowMs + SECOND_POLL_MS)
 
     const player = this.#byUser.get(userId) ?? new FollowedPlayer(userId, this.#deps)
     this.#byUser.set(userId, player)

@@ -29,7 +29,7 @@ export interface TicketPollerDeps {
  */
 export class TicketPoller {
   /** The time from which other servers send their change events to this server. */
-  notifiedFromMs = 0
+  #notifiedFromMs = 0
   readonly #deps: TicketPollerDeps
   readonly #players: ReadonlyMap<string, FollowedPlayer>
   readonly #stopped: AbortSignal
@@ -39,6 +39,10 @@ export class TicketPoller {
     this.#deps = deps
     this.#players = players
     this.#stopped = stopped
+  }
+
+  expectChangeEventsFrom(atMs: number): void {
+    this.#notifiedFromMs = atMs
   }
 
   /** Starts a poll, unless one is in flight for the player. */
@@ -88,8 +92,8 @@ export class TicketPoller {
     // Discard the result if an HTTP request delivered a newer state during the read.
     if (player.state !== previous && isBefore(positionOf(state), player.position)) return undefined
 
-    // Until change events arrive, an early poll does not replace the scheduled one.
-    if (schedule.isDue(startedAtMs) || startedAtMs >= this.notifiedFromMs) schedule.postpone(startedAtMs)
+    // While peers may not be sending change events yet, keep the scheduled poll.
+    if (schedule.isDue(startedAtMs) || startedAtMs >= this.#notifiedFromMs) schedule.postpone(startedAtMs)
     player.update(state)
     return state
   }

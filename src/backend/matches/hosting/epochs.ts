@@ -1,6 +1,6 @@
 import {
-  awaitFirstServer,
-  awaitReplacementServer,
+  placeOnFirstServer,
+  placeOnReplacementServer,
   cancelStart,
   closeMatch,
   runOnGameServer,
@@ -67,7 +67,7 @@ export function beginHosting(
 ): PlacingMatch {
   const earlier = match.hosting ?? { secret, epochs: [] }
   const hosting = addEpoch(earlier, chooseRegion(match, match.regions), nowMs)
-  return awaitFirstServer(match, config, hosting, NEW_WAIT, nowMs)
+  return placeOnFirstServer(match, config, hosting, NEW_WAIT, nowMs)
 }
 
 /** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
@@ -77,7 +77,7 @@ export function failOver(match: HostedMatch, available: readonly string[], nowMs
   if (serversUsed > MAX_FAILOVERS) return closeMatch(match, 'server_lost', nowMs)
 
   const hosting = addEpoch(match.hosting, chooseRegion(match, available), nowMs)
-  return awaitReplacementServer(match, hosting, NEW_WAIT)
+  return placeOnReplacementServer(match, hosting, NEW_WAIT)
 }
 
 /**
