@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
 import { assert } from '../../../../src/base/errors.ts'
-import { stableLatencies } from '../../../../src/lab/maelstrom/bench/presets/metrics.ts'
+import { missedTargets, stableLatencies } from '../../../../src/lab/maelstrom/bench/presets/metrics.ts'
 import { findPreset, presetOptions } from '../../../../src/lab/maelstrom/bench/presets/presets.ts'
 import type { FinishedRun } from '../../../../src/lab/maelstrom/bench/report/evaluate-run.ts'
 import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
@@ -208,5 +208,6 @@ describe('the default broadcast variant', () => {
     const { result } = runSmall('broadcast', await variant.load(), options)
     expect(result.valid).toBe(true)
     expect(stableLatencies(result)?.['1']).toBeLessThan(520)
+    expect(missedTargets(preset.solutions[0].target, result)).toEqual([])
   })
 })
