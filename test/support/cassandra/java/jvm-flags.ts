@@ -77,6 +77,9 @@ const QUICK_START = [
 
 /** Use only the fast JIT compiler, because test nodes do not run long enough to benefit from full optimization. */
 const FAST_JIT = ['-XX:TieredStopAtLevel=1']
+/** Together, these two save a quarter of the CPU time of a startup. Only `nodetool` needs the MBeans. */
+const NO_VERIFIER = ['-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote']
+const NO_MBEANS = ['-Dorg.apache.cassandra.disable_mbean_registration=true']
 /** Flushing to disk takes most of a schema change's time, and a node that is never killed can skip it. */
 const NEVER_KILLED = ['-Dcassandra.unsafesystem=true', '-Dcassandra.test.flush_local_schema_changes=false']
 
@@ -88,13 +91,14 @@ export function cassandraArguments(
 ): string[] {
   return [
     ...FAST_JIT,
+    ...NO_VERIFIER,
     ...(neverKilled ? NEVER_KILLED : []),
     `-javaagent:${join(jars, AGENT_JAR)}`,
     ...MEMORY,
     ...PLATFORM,
     ...MODULE_ACCESS,
     ...QUICK_START,
-    ...(nodetool ? [`-Dcassandra.jmx.local.port=${jmxPort}`] : []),
+    ...(nodetool ? [`-Dcassandra.jmx.local.port=${jmxPort}`] : NO_MBEANS),
     `-Dcassandra.config=${pathToFileURL(files.yaml).href}`,
     `-Dcassandra-rackdc.properties=${pathToFileURL(files.rackdc).href}`,
     `-Dlogback.configurationFile=${files.logback}`,
