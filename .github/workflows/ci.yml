@@ -120,7 +120,7 @@ jobs:
           # Naming the command makes a missing engine a failure instead of a skipped test.
           GAMEMESH_TEST_COMPOSE: docker compose
       # If Docker is running, the tests start Cassandra through testcontainers.
-      - run: npm test -- test/cassandra/schema
+      - run: npm test -- test/cassandra/cli
 
   audit:
     runs-on: ubuntu-24.04

@@ -10,6 +10,10 @@ import type { Harm, Servers, Victim } from './servers.ts'
 /** The fraction of rounds that disrupt a second server while the first is still down. */
 const SECOND_VICTIM_RATE = 0.3
 const MAX_HARM_MS = 400
+/** Leaves CPU time for the servers that are starting. */
+const SERVER_START_PAUSE_MS = 20
+/** Cassandra takes long to start, and the calls that fail meanwhile must be retried on every server. */
+const STORE_START_PAUSE_MS = 1_000
 
 export interface Campaign {
   readonly seed: number
@@ -109,11 +113,12 @@ async function playAndHarm(
       await victim.harm()
     }
     await pause(between(random, 50, maxHarmMs))
+    players.pauseMs = STORE_START_PAUSE_MS
     for (const victim of victims) await victim.recover()
     // Restart killed servers last, because a starting server waits until it can reach its store and the other servers.
-    players.areSlow = true
+    players.pauseMs = SERVER_START_PAUSE_MS
     await servers.recover(SERVER_NAMES)
-    players.areSlow = false
+    players.pauseMs = 0
     await pause(between(random, 100, 300))
   } finally {
     over.abort()

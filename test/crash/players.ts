@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type RandomStream, integerBelow } from '../../src/base/rng.ts'
 import type { Client } from './client.ts'
 import { REGIONAL_NAMES, type ServerName } from './server-names.ts'
@@ -37,8 +38,8 @@ export class Players {
   readonly #places: Places
   readonly #players: Player[] = []
   #newest = 0
-  /** When true, clients pause after every call to leave CPU time for servers that are starting. */
-  areSlow = false
+  /** How long clients pause after every call. */
+  pauseMs = 0
 
   constructor(client: Client, random: RandomStream, places: Places = EVERYWHERE) {
     this.#client = client
@@ -66,7 +67,8 @@ export class Players {
     while (!until.aborted) {
       const player = this.#anyPlayer()
       const answered = await this.#turn(player)
-      if (!answered || this.areSlow) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
+      if (this.pauseMs > 0) await sleep(this.pauseMs)
+      else if (!answered) await sleep(PAUSE_MS)
     }
   }
 

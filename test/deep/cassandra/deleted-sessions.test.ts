@@ -1,14 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import { boundedMap } from '../../../src/backend/storage/cassandra/connection/call.ts'
 import { times } from '../../contract/rules/parallel.ts'
-import {
-  delayStatements,
-  type Intercept,
-  newStart,
-  useInterceptedServers,
-} from '../../cassandra/intercepted-servers.ts'
+import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
 import { runtime } from '../../cassandra/keyspaces.ts'
-import { writeDuplicateStart } from '../../cassandra/stray-rows.ts'
+import { writeDuplicateStart } from './stray-rows.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const DAY_MS = 86_400_000

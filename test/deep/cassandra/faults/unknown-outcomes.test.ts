@@ -1,11 +1,137 @@
-import { expect, it } from '@jest/globals'
-import { FAULT_NAMES } from '../../../support/cassandra/statement-faults.ts'
-import { unknownOutcomes } from '../../../cassandra/faults/unknown-outcomes.ts'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { seededStream } from '../../../../src/base/rng.ts'
+import {
+  type Session,
+  SESSION_POLICIES,
+  type SessionPolicy,
+} from '../../../../src/backend/sessions/session.ts'
+import { connect } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '../../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
+import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
+import { FAULT_NAMES, StatementFaults } from './statement-faults.ts'
+import { noStoreEvents } from '../../../support/no-events.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../cassandra/keyspaces.ts'
+import { expectConsistentHistory } from './final-state.ts'
+import type { Entry } from './history.ts'
+import { play } from './players.ts'
 
-const { faults, totals } = unknownOutcomes(40)
+const USERS = 40
+const FAULT_RATE = 0.2
+const TTL_MS = 15_000
+const DEADLINE_MS = 20_000
+const CONCURRENCY = 10
+const CALLS_PER_PLAYER = 12
+/** The short deadlines expire in the middle of a call. */
+const DEADLINES_MS = [80, 500, 5_000, 5_000]
+const REGIONS = ['eu', 'us']
 
-it('[CAS-20] the campaign covers every kind of statement failure', () => {
-  expect([...faults.keys()].sort()).toEqual([...FAULT_NAMES].sort())
-  expect(totals.failures).toBeGreaterThan(0)
-  expect(totals.failures).toBeLessThan(totals.entries / 2)
+let keyspace: TestKeyspace
+
+beforeAll(async () => {
+  keyspace = await testKeyspace()
+  await (await keyspace.open()).close()
 })
+afterAll(() => keyspace.drop())
+
+it('[CAS-20] when statements fail, every response stays valid under every policy, and a retry resolves each unknown outcome', async () => {
+  const results = []
+  for (const policy of SESSION_POLICIES) results.push(await playAndVerify(policy))
+
+  // One policy alone does not meet every kind of fault.
+  expect(new Set(results.flatMap(({ faultNames }) => faultNames))).toEqual(new Set(FAULT_NAMES))
+  const entries = results.flatMap((result) => result.entries)
+  const failures = entries.filter(({ result }) => result.kind === 'failed')
+  expect(failures.length).toBeGreaterThan(0)
+  expect(failures.length).toBeLessThan(entries.length / 2)
+})
+
+async function openStore(policy: SessionPolicy, faults: StatementFaults, index = 0) {
+  const sessionSettings = { policy, ttlMs: TTL_MS }
+  // One server uses each write path.
+  const options = {
+    ...keyspace.options,
+    sessionSettings,
+    consistency: index ? 'LOCAL_QUORUM' : 'QUORUM',
+  } as const
+  const connection = faults.on(await connect(options, runtime, silentLogger))
+  const tables = new DriverTables(connection, keyspace.name, consistencyLevels(options))
+  return new SessionRepository({
+    tables,
+    sessionSettings,
+    runtime,
+    events: noStoreEvents,
+    log: silentLogger,
+  })
+}
+
+async function playAndVerify(policy: SessionPolicy) {
+  const faults = [1, 2].map((index) => new StatementFaults(seededStream(index, 'faults'), FAULT_RATE))
+  const stores = await Promise.all(faults.map((each, index) => openStore(policy, each, index)))
+  const users = Array.from({ length: USERS }, (_, index) => `${policy}-${index + 1}`)
+  const histories = new Map<string, Entry[]>()
+  try {
+    for (let at = 0; at < users.length; at += CONCURRENCY) {
+      await Promise.all(
+        users.slice(at, at + CONCURRENCY).map(async (userId) => {
+          const random = seededStream(at, userId)
+          const startedMs = Math.floor(runtime.wallNowMs())
+          const history: Entry[] = []
+          histories.set(userId, history)
+          const deadlinesMs = DEADLINES_MS
+          const game = { stores, runtime, random, userId, regions: REGIONS, startedMs, deadlinesMs }
+          await play(game, history, (calls) => calls < CALLS_PER_PLAYER)
+        }),
+      )
+    }
+  } finally {
+    for (const each of faults) await each.heal()
+    await Promise.all(stores.map((store) => store.close()))
+  }
+
+  const after = await openStore(policy, new StatementFaults(seededStream(3, 'none'), 0))
+  try {
+    for (const [userId, history] of histories) {
+      const sessions = await expectConsistentHistory(after, userId, history, policy !== 'allow')
+      await expectDerivedRows(after, userId, sessions)
+    }
+  } finally {
+    await after.close()
+  }
+
+  return {
+    faultNames: faults.flatMap(({ counts }) => [...counts.keys()]),
+    entries: [...histories.values()].flat(),
+  }
+}
+
+async function expectDerivedRows(
+  store: SessionRepository,
+  userId: string,
+  sessions: ReadonlyMap<string, Session>,
+): Promise<void> {
+  const wanted = [...sessions.values()].map(({ sessionId, region, status }) => ({
+    sessionId,
+    region,
+    status,
+  }))
+  const bySession = (rows: readonly Record<string, unknown>[]) =>
+    rows.map((row) => ({ sessionId: row['session_id'], region: row['region'], status: row['status'] }))
+  const sorted = (rows: readonly object[]) => rows.map((row) => JSON.stringify(row)).sort()
+  const publicRows = await keyspace.cql(`SELECT * FROM KS.sessions WHERE user_id = '${userId}'`)
+  expect(sorted(bySession(publicRows))).toEqual(sorted(wanted))
+  const production = await Promise.all(
+    REGIONS.map((region) =>
+      keyspace.cql('SELECT * FROM KS.sessions_by_region_and_user WHERE region = ? AND user_id = ?', [
+        region,
+        userId,
+      ]),
+    ),
+  )
+  expect(sorted(bySession(production.flat()))).toEqual(sorted(wanted))
+  const listed = await inTime(DEADLINE_MS, (deadline) =>
+    store.listByUser({ userId, nowMs: 0, limit: 200 }, deadline),
+  )
+  expect(listed.sessions.map(({ sessionId }) => sessionId).sort()).toEqual([...sessions.keys()].sort())
+}

@@ -4,8 +4,6 @@ import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
 
 /** Long enough for two consecutive statement timeouts of 5 s each. */
 export const DEADLINE_MS = 10_000
-/** Short timeouts for tests with unresponsive nodes. */
-export const FAULT_TIMEOUTS = { timeoutMs: 1_500, connectTimeoutMs: 60_000 }
 const CONCURRENCY = 20
 
 export function start(

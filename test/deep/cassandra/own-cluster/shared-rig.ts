@@ -1,4 +1,3 @@
-// One rig and one keyspace for all tests in the file that imports this, because starting them takes half a minute.
 import type cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
@@ -10,27 +9,45 @@ import {
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { SITES } from '../../../support/sites/addresses.ts'
+import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../../support/sites/network.ts'
 import { Rig } from '../../../support/sites/rig.ts'
 import { runtime } from '../../../cassandra/keyspaces.ts'
-import { operator } from '../../../cassandra/operator.ts'
+import { operator } from '../../../support/cassandra/operator.ts'
 import { find, start } from './play.ts'
 
 /** The same settings as the rig's servers have. */
 export const SETTINGS = { policy: 'resume', ttlMs: 3_600_000 } as const
+/** Only one rig runs at a time, so a file may have to wait for all the tests of another file. */
+const START_TIMEOUT_MS = 15 * 60_000
 
 export let rig: Rig
 export let admin: cassandra.Client
 
-beforeAll(async () => {
-  rig = await Rig.start()
-  admin = await operator(defaultOptions().contactPoints)
-  await (await open({})).close()
-})
+/**
+ * Starts one rig and one keyspace for the calling file, because starting them takes half a minute. Each group of tests
+ * must leave the rig healed, without delays and without servers.
+ */
+export function useRig(): void {
+  beforeAll(async () => {
+    rig = await Rig.start()
+    admin = await operator(defaultOptions().contactPoints)
+    await (await open({})).close()
+  }, START_TIMEOUT_MS)
 
-afterAll(async () => {
-  await admin?.shutdown()
-  await rig?.stop()
-})
+  afterAll(async () => {
+    await admin?.shutdown()
+    await rig?.stop()
+  })
+}
+
+export function useRealisticDelays(): void {
+  beforeAll(() => {
+    rig.network.roundTrips = REALISTIC_ROUND_TRIPS
+  })
+  afterAll(() => {
+    rig.network.roundTrips = uniformRoundTrips(0)
+  })
+}
 
 export function open(overrides: Partial<CassandraOptions>, log = silentLogger): Promise<SessionStore> {
   return openCassandraSessionStore({ ...defaultOptions(), ...overrides }, runtime, noStoreEvents, log)

@@ -11,14 +11,7 @@ import { type ResultReceiver, startResultReceiver } from './undelivered-results.
 const TARGET_RECOVERY_MS = 6_000
 const MAX_RECOVERY_MS = 9_500
 
-const SCENARIOS: readonly (readonly [string, Scenario])[] = [
-  ["main's site is cut off", { fault: 'cutOff', lost: 'eu', nearest: 'us' }],
-  ['us is frozen', { fault: 'freeze', lost: 'us', nearest: 'eu' }],
-  ['asia is cut off', { fault: 'cutOff', lost: 'asia', nearest: 'us' }],
-  ["main's site is killed", { fault: 'kill', lost: 'eu', nearest: 'us' }],
-]
-
-export function siteLossTests(): void {
+export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario>>): void {
   let receiver: ResultReceiver
   beforeAll(async () => {
     receiver = await startResultReceiver()
@@ -29,7 +22,7 @@ export function siteLossTests(): void {
     await rig.stopServers()
   })
 
-  describe.each(SCENARIOS)('when %s', (title, scenario) => {
+  describe.each(Object.entries(scenariosByTitle))('when %s', (title, scenario) => {
     const { lost, nearest } = scenario
     // The outbox takes half a minute to retry, so only one scenario waits for it.
     const hasResults = scenario.fault === 'kill'

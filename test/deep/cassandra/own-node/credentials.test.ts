@@ -15,7 +15,7 @@ import { freePorts } from '../../../support/ports.ts'
 import type { CassandraCluster } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
 import { inTime } from '../../../cassandra/keyspaces.ts'
-import { FIRST_USER, operator } from '../../../cassandra/operator.ts'
+import { FIRST_USER, operator } from '../../../support/cassandra/operator.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 

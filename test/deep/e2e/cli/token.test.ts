@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { testRevocation } from '../../../e2e/cli/token-revocation.ts'
+import { testRevocation } from './token-revocation.ts'
 import { callCli } from '../../../support/cli.ts'
 
 const DAY_MS = 86_400_000

@@ -9,8 +9,8 @@ import express from 'express'
 import { z } from 'zod'
 import { ROOT } from '../../../tidy/project-files.ts'
 
-const SERVER_CERT = join(ROOT, 'test/cassandra/tls/cert.pem')
-const SERVER_KEY = join(ROOT, 'test/cassandra/tls/key.pem')
+const SERVER_CERT = join(ROOT, 'test/deep/cassandra/tls/cert.pem')
+const SERVER_KEY = join(ROOT, 'test/deep/cassandra/tls/key.pem')
 const CLIENT_CERTIFICATES = join(ROOT, 'test/contract/mesh-transport/certificates')
 
 const metadataKey = z.string().regex(/^([a-z\d.-]{1,253}\/)?[a-z\d]([\w.-]{0,61}[a-z\d])?$/i)

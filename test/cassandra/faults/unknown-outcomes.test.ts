@@ -1,3 +1,0 @@
-import { unknownOutcomes } from './unknown-outcomes.ts'
-
-unknownOutcomes(4)

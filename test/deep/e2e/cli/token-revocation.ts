@@ -1,0 +1,67 @@
+import { once } from 'node:events'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { WebSocket } from 'ws'
+import { InProcessCluster } from '../../../support/cluster.ts'
+import { FeedClient, startSession } from '../../../e2e/backend/live-server.ts'
+
+const PLAYER_KEY = 'the secret of the login service 01'
+const MAX_REVOCATION_MS = 15_000
+
+const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
+
+/** Tests revocation with real commands and two real servers that share the store. */
+export function testRevocation(storeVariables: () => Record<string, string>): void {
+  let cluster: InProcessCluster
+
+  beforeEach(() => {
+    cluster = new InProcessCluster({ ...storeVariables(), PLAYER_KEY })
+  })
+
+  afterEach(() => cluster.close())
+
+  async function token(...args: string[]): Promise<string> {
+    const result = await cluster.run(['token', ...args])
+    expect(result).toMatchObject({ status: 0, stderr: '' })
+    return result.stdout.trim()
+  }
+
+  it('[ACC-30, ACC-32] a revocation reaches both servers and closes their sockets within 15 s', async () => {
+    const { url: main } = await cluster.addServer()
+    const { url: eu } = await cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main })
+    const statuses = (bearerToken: string) =>
+      Promise.all(
+        [main, eu].map(
+          async (url) => (await fetch(`${url}/game/players`, { headers: bearer(bearerToken) })).status,
+        ),
+      )
+    const [gameServer, operator, other] = await Promise.all([
+      token('arena', '--role', 'game-server', '--expires', '30d'),
+      token('ann'),
+      token('lobby', '--role', 'game-server'),
+    ])
+    const sessionId = await startSession(main, 'alice', bearer(gameServer))
+    const headerFeed = new FeedClient(main, sessionId, { headers: bearer(gameServer) })
+    const otherFeed = new FeedClient(eu, sessionId, { headers: bearer(other) })
+    const messageFeed = new FeedClient(eu, sessionId)
+    messageFeed.socket.on('open', () => messageFeed.sendJson({ type: 'token', token: gameServer }))
+    const consoleSocket = new WebSocket(`${eu.replace('http', 'ws')}/api/console`, {
+      headers: bearer(operator),
+    })
+    const consoleClosed = once(consoleSocket, 'close')
+    await once(consoleSocket, 'message')
+    await Promise.all([headerFeed, messageFeed, otherFeed].map((feed) => feed.next('session')))
+
+    await Promise.all([token('--revoke', 'arena'), token('--revoke', 'ann')])
+    const revokedAtMs = performance.now()
+    for (const { ended } of [headerFeed, messageFeed]) expect(await ended).toMatch(/^4401 .*revoked/)
+    expect((await consoleClosed)[0]).toBe(4401)
+    expect(performance.now() - revokedAtMs).toBeLessThan(MAX_REVOCATION_MS)
+
+    expect(await statuses(await token('arena', '--role', 'game-server'))).toEqual([200, 200])
+    expect(await statuses(gameServer)).toEqual([401, 401])
+    expect(await statuses(operator)).toEqual([401, 401])
+    expect(await statuses(other)).toEqual([200, 200])
+    expect(otherFeed.socket.readyState).toBe(WebSocket.OPEN)
+    otherFeed.socket.close()
+  })
+}

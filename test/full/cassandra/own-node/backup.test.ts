@@ -1,0 +1,129 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { v4 } from 'uuid'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterSecret, type HasClusterValues } from '../../../../src/backend/regions/cluster-secret.ts'
+import { generateSecret } from '../../../../src/backend/startup/open-access.ts'
+import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
+import {
+  updateCassandraSettings,
+  openCassandraSessionStore,
+} from '../../../../src/backend/storage/cassandra/open-session-store.ts'
+import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
+import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
+import { matchStoreClient, row } from '../../../contract/match-store-contract.ts'
+import type { CassandraCluster } from '../../../support/cassandra/cluster.ts'
+import { ownCassandra } from '../../../support/cassandra/own.ts'
+import { noStoreEvents } from '../../../support/no-events.ts'
+import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
+import { operator } from '../../../support/cassandra/operator.ts'
+
+const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+const DEADLINE_MS = 30_000
+
+/** Returns the documented commands that contain this text. */
+function documented(text: string): string {
+  const blocks = [...OPERATIONS.matchAll(/^```\n([^`]*)^```/gm)].map(([, block = '']) => block)
+  const [found] = blocks.filter((block) => block.includes(text))
+  if (found === undefined) throw new Error(`docs/operations.md has no command with ${text}`)
+  return found
+}
+
+let cluster: CassandraCluster
+
+beforeAll(async () => {
+  cluster = await ownCassandra({ nodetool: true, neverKilled: true })
+})
+
+afterAll(() => cluster?.stop())
+
+function optionsFor(keyspace: string): CassandraOptions {
+  const levels = { consistency: 'QUORUM', serialConsistency: 'SERIAL' } as const
+  return {
+    contactPoints: cluster.hosts,
+    keyspace,
+    ...levels,
+    timeoutMs: 20_000,
+    sessionSettings: DEFAULT_SESSION_SETTINGS,
+  }
+}
+
+async function withStore<T>(keyspace: string, use: (store: OpenedStore) => Promise<T>): Promise<T> {
+  const store = await openCassandraSessionStore(optionsFor(keyspace), runtime, noStoreEvents, silentLogger)
+  try {
+    return await use(store)
+  } finally {
+    await store.close()
+  }
+}
+
+function start(store: SessionStore, userId: string) {
+  const command = { sessionId: v4(), userId, region: 'eu', idFrom: 'here', mayRepeat: false } as const
+  return inTime(DEADLINE_MS, (deadline) => store.start({ ...command, nowMs: runtime.wallNowMs() }, deadline))
+}
+
+/** Reads the credentials as a server would at startup. */
+async function readCredentials({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
+  return new ClusterCredentials(
+    await ClusterSecret.open(clusterValues, generateSecret(), runtime, silentLogger),
+  )
+}
+
+it('[OPS-4] the documented commands back up sessions, scores and matches, and restore them into a new keyspace with a new secret', async () => {
+  const { shell } = cluster
+  if (!shell) throw new Error('this Cassandra has no shell')
+  const { kept, token } = await withStore('game_backend', async (store) => {
+    const serverCredential = (await readCredentials(store)).issue('operator', 'ann')
+    const { session } = await start(store, 'user123')
+    const { session: ended } = await start(store, 'user789')
+    await inTime(DEADLINE_MS, (deadline) => store.exit(ended.sessionId, runtime.wallNowMs(), deadline))
+    const now = BigInt(runtime.wallNowMs()) * 1_000_000n
+    const score = { score: 7n, metadata: { text: '{"level":3}' } }
+    await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
+    await inTime(DEADLINE_MS, (deadline) =>
+      store.players.writeProtectedMetadata('user123', '{"coins":5}', now, deadline),
+    )
+    const matches = matchStoreClient(store.matches, { runtime })
+    await matches.write('tickets', 'user123', undefined, row(1))
+    await matches.write('matches', 'match', undefined, row(2))
+    await shell(documented('nodetool snapshot'))
+    await start(store, 'user456')
+    expect((await readCredentials(store)).verify(serverCredential)).toBeDefined()
+    return { kept: session, token: serverCredential }
+  })
+
+  expect(documented('game_restored ./bin')).toBe(
+    'CASSANDRA_KEYSPACE=game_restored ./bin/gamemesh.js settings --apply\n',
+  )
+  await updateCassandraSettings(optionsFor('game_restored'), DEFAULT_SESSION_SETTINGS, runtime, silentLogger)
+  await shell(documented('nodetool import'))
+
+  await withStore('game_restored', async (store) => {
+    expect((await readCredentials(store)).verify(token)).toBeUndefined()
+    expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
+    expect((await start(store, 'user456')).outcome).toBe('created')
+    expect((await start(store, 'user789')).outcome).toBe('created')
+    const query = { userId: 'user789', nowMs: runtime.wallNowMs(), limit: 10 }
+    const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listByUser(query, deadline))
+    expect(sessions.map(({ status }) => status)).toEqual(['active', 'exited'])
+    const best = await inTime(DEADLINE_MS, (deadline) => store.players.best(10, deadline))
+    expect(best).toMatchObject([{ id: 'user123', state: { score: 7n, metadata: '{"level":3}' } }])
+    const protectedMetadata = await inTime(DEADLINE_MS, (deadline) =>
+      store.players.readProtectedMetadata('user123', deadline),
+    )
+    expect(protectedMetadata).toBe('{"coins":5}')
+    const matches = matchStoreClient(store.matches, { runtime })
+    expect(await matches.read('tickets', 'user123')).toEqual(row(1))
+    expect(await matches.read('matches', 'match')).toEqual(row(2))
+  })
+  // Run the documented query, which works only if the index was restored too.
+  const admin = await operator(cluster.hosts)
+  const { rows } = await admin.execute(
+    "SELECT session_id FROM game_restored.sessions WHERE user_id = 'user123'",
+  )
+  await admin.shutdown()
+  expect(rows.map((found): unknown => found['session_id'])).toEqual([kept.sessionId])
+})
