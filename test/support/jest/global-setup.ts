@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { TEST_FOLDER } from '../cassandra/own.ts'
@@ -23,6 +23,9 @@ export default function globalSetup(): string {
   execFileSync(process.execPath, [join(ROOT, 'scripts/setup.js')], { stdio: 'inherit' })
   // The compile cache halves the startup time of the many processes that tests spawn.
   process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/gamemesh/compiled')
+  // Error messages contain real paths, but the temporary folder is behind a symlink on macOS, and can have a short name
+  // on Windows.
+  process.env[process.platform === 'win32' ? 'TEMP' : 'TMPDIR'] = realpathSync.native(tmpdir())
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-jest-'))
   runFolder = folder
   setEnv(TEST_FOLDER, folder)
