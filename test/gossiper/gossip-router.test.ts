@@ -9,6 +9,7 @@ import { MAX_GOSSIP_BYTES } from '../../src/gossiper/peer-client.ts'
 import { FRAMES_TYPE, FROM_HEADER } from '../../src/platform/http/headers.ts'
 import type { HttpServer, TlsIdentity } from '../../src/platform/http/listen.ts'
 import { certificate, gossiperFixture, toProblem } from './fixture.ts'
+import { itNeeding } from '../support/needs.ts'
 
 const PLAYER = '{"a":{"score":1,"timestamp":5}}'
 const HOST = '127.0.0.1'
@@ -161,23 +162,27 @@ describe('limits on bodies', () => {
   const firstResponse = (socket: Socket) =>
     new Promise<string>((resolve) => void socket.once('data', resolve))
 
-  it('rejects a body when concurrent uploads exceed the memory budget, and then frees the memory', async () => {
-    const { port } = await serve()
-    const uploads = Array.from({ length: MAX_UPLOADS + 1 }, () => startUpload(port))
-    const closed = uploads.map((socket) => new Promise((resolve) => void socket.once('close', resolve)))
-    const rejection = await Promise.race(uploads.map(firstResponse))
-    expect(rejection).toMatch(/^HTTP\/1.1 429 [^]*retry-after: 1\r\n[^]*"code":"too_busy"/i)
-    // Wait for the server to close each connection. Until then, it may still be reading the abandoned upload.
-    for (const socket of uploads) socket.end()
-    await Promise.all(closed)
-    await request(`http://${HOST}:${port}`).get('/state').expect(200)
+  // The server closes a connection during its upload, and other systems may then discard the response.
+  itNeeding('Linux')(
+    'rejects a body when concurrent uploads exceed the memory budget, and then frees the memory',
+    async () => {
+      const { port } = await serve()
+      const uploads = Array.from({ length: MAX_UPLOADS + 1 }, () => startUpload(port))
+      const closed = uploads.map((socket) => new Promise((resolve) => void socket.once('close', resolve)))
+      const rejection = await Promise.race(uploads.map(firstResponse))
+      expect(rejection).toMatch(/^HTTP\/1.1 429 [^]*retry-after: 1\r\n[^]*"code":"too_busy"/i)
+      // Wait for the server to close each connection. Until then, it may still be reading the abandoned upload.
+      for (const socket of uploads) socket.end()
+      await Promise.all(closed)
+      await request(`http://${HOST}:${port}`).get('/state').expect(200)
 
-    // These uploads fit in the budget only if the earlier uploads released all of their bytes.
-    const retries = Array.from({ length: MAX_UPLOADS }, () => startUpload(port))
-    const responses = Promise.all(retries.map(firstResponse))
-    await Promise.all(retries.map((socket) => new Promise((resolve) => void socket.write('', resolve))))
-    for (const socket of retries) socket.write(' ')
-    expect((await responses).map((response) => response.split(' ')[1])).toEqual(retries.map(() => '200'))
-    for (const socket of retries) socket.destroy()
-  })
+      // These uploads fit in the budget only if the earlier uploads released all of their bytes.
+      const retries = Array.from({ length: MAX_UPLOADS }, () => startUpload(port))
+      const responses = Promise.all(retries.map(firstResponse))
+      await Promise.all(retries.map((socket) => new Promise((resolve) => void socket.write('', resolve))))
+      for (const socket of retries) socket.write(' ')
+      expect((await responses).map((response) => response.split(' ')[1])).toEqual(retries.map(() => '200'))
+      for (const socket of retries) socket.destroy()
+    },
+  )
 })

@@ -118,7 +118,8 @@ describe('rejected requests', () => {
     ['patch', '/metadata', '[]', 400, 'invalid_request'],
   ])('case %# gets a problem document', async (method, path, json, status, code) => {
     const { api, errors } = meshFixture()
-    const response = await api[method](path).type('json').send(json)
+    // Closing a connection with an unread body resets it, and Windows then discards the response.
+    const response = await api[method](path).set('connection', 'keep-alive').type('json').send(json)
     expect(response).toMatchObject({ status, type: 'application/problem+json', body: { status, code } })
     expect(errors).toEqual([])
   })

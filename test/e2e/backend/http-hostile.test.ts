@@ -6,6 +6,7 @@ import { MAX_DISCARDED_BYTES } from '../../../src/platform/http/prepare-request.
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
 import { parseResponses, Wire, type WireResponse } from '../http-wire.ts'
+import { itNeeding } from '../../support/needs.ts'
 
 /** Short timeouts keep the tests of slow clients fast. */
 const BOUNDS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50, stalledMs: 2_000 }
@@ -210,7 +211,6 @@ describe('an invalid request', () => {
   it.each([
     ['slightly too long', 'Content-Length', 16],
     ['much too long', 'Content-Length', 500_000],
-    ['too long to drain', 'Content-Length', 3_000_000],
     ['chunked and slightly too long', 'Transfer-Encoding', 16],
     ['chunked and much too long', 'Transfer-Encoding', 500_000],
   ])('[HTTP-34] a body that is %s gets 413', async (_what, header, excess) => {
@@ -219,6 +219,12 @@ describe('an invalid request', () => {
       header === 'Content-Length'
         ? start(`Content-Length: ${padding.length}\r\n`, padding)
         : start('Transfer-Encoding: chunked\r\n', `${padding.length.toString(16)}\r\n${padding}\r\n0\r\n\r\n`)
+    expectProblem((await wire().write(request).responses())[0], 413, 'payload_too_large')
+  })
+
+  // The server resets this connection, and other systems may then discard the response before the client reads it.
+  itNeeding('Linux')('[HTTP-34] a body that is too long to drain gets 413', async () => {
+    const request = startWithLength('a'.repeat(MAX_BODY_BYTES + 3_000_000))
     expectProblem((await wire().write(request).responses())[0], 413, 'payload_too_large')
   })
 
