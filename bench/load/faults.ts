@@ -83,8 +83,7 @@ export function regionLoss(fault: 'killed' | 'frozen', load: number): Scenario {
       ) -
         startMs) /
       1_000
-    const firstSaveMs = (player: Player) =>
-      population.scores.find((score) => score.player === player && score.sentAtMs > startMs)?.savedAtMs
+    const firstSaveMs = (player: Player) => population.firstSaveMs(player, startMs)
     const movedMs = (player: Player) => player.movedAtMs
     const disconnected = others.filter(({ disconnects }) => disconnects > 0).length
     return {
@@ -140,7 +139,7 @@ async function measureSteadyLoad({ proxy }: Deployment): Promise<number> {
 }
 
 /** Sets the capacity so that the steady load uses the given share of it. */
-async function limitCapacity({ proxy }: Deployment, steady: number, share: number): Promise<number> {
+export async function limitCapacity({ proxy }: Deployment, steady: number, share: number): Promise<number> {
   proxy.capacity = steady / share
   console.error(`  ${steady.toFixed(0)} of ${proxy.capacity.toFixed(0)} statements per second are in use`)
   await sleep(LEAD_IN_MS)

@@ -92,6 +92,12 @@ export class Population implements Disposable {
     return this.#socketsBySession.get(session.id)
   }
 
+  /** Returns when the first score that the player sent after `afterMs` was saved, or Infinity. */
+  firstSaveMs(player: Player, afterMs: number): number {
+    const first = this.scores.find((score) => score.player === player && score.sentAtMs > afterMs)
+    return first?.savedAtMs ?? Infinity
+  }
+
   /** Stops playing and disconnects every player. */
   stop(): void {
     this.scorePacer[Symbol.dispose]()
@@ -118,8 +124,7 @@ export class Population implements Disposable {
 
   async #connect(index: number): Promise<Player> {
     const home = index % 2 === 0 ? 'eu' : 'us'
-    const session = await (await connect(this.#urls)).start(`player-${index}`, { region: home })
-    if (session.region !== home) throw new Error(`a player from ${home} was placed in ${session.region}`)
+    const session = await this.#startSession(`player-${index}`, home)
     const player: Player = {
       home,
       session,
@@ -139,6 +144,18 @@ export class Population implements Disposable {
     session.on('moved', () => (player.movedAtMs ??= performance.now()))
     session.on('ended', () => (player.hasEnded = true))
     return player
+  }
+
+  /** Retries, because on a busy machine a start can time out or fall back to another region. */
+  #startSession(userId: string, region: string): Promise<GameSession> {
+    return eventually(`${userId} has a session in ${region}`, async () => {
+      const client = await connect(this.#urls)
+      const session = await client.start(userId, { region })
+      if (session.region === region) return session
+
+      await session.exit()
+      return undefined
+    })
   }
 
   #saveScore(player: Player): void {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import { measureStatements, startDeployment } from '../../../bench/load/deployment.ts'
-import { promptShare } from '../../../bench/load/recovery.ts'
+import { isKeepingUp } from '../../../bench/load/recovery.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const PLAYERS = 100
@@ -24,10 +24,9 @@ describe('a cluster whose store has a fixed capacity', () => {
     await sleep(STALL_MS)
     proxy.capacity = capacity
 
-    await eventually('90% of scores are saved within 1 s again', async () => {
-      const toMs = performance.now() - 1_000
-      return promptShare(population.scores, toMs - 3_000, toMs) >= 0.9
-    })
+    await eventually('90% of scores are saved within 1 s again', () =>
+      isKeepingUp(population.scores, performance.now()),
+    )
     expect((population.socketsOpened - socketsBefore) / PLAYERS).toBeLessThanOrEqual(4)
     population.stop()
     expect(await population.countLosses()).toBe(0)

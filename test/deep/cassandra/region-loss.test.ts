@@ -1,0 +1,43 @@
+// A short version of the benchmark's `kill-75` scenario. It waits for each outcome instead of timing it.
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from '@jest/globals'
+import { measureStatements, startDeployment } from '../../../bench/load/deployment.ts'
+import { limitCapacity } from '../../../bench/load/faults.ts'
+import { SCORE_INTERVAL_MS } from '../../../bench/load/population.ts'
+import { isKeepingUp } from '../../../bench/load/recovery.ts'
+import { eventually } from '../../support/eventually.ts'
+
+/** Few enough that the proxy is the bottleneck, and not the CPU of a busy machine. */
+const PLAYERS = 100
+
+it('[LOAD-22] a cluster at 75% load recovers from a killed region, without disconnecting other players or losing a write', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-region-loss-'))
+  await using deployment = await startDeployment(directory.path, { size: PLAYERS, inMatches: 0.1 })
+  const { proxy, population, eu } = deployment
+  const stranded = population.players.filter(({ home }) => home === 'eu')
+  const others = population.players.filter(({ home }) => home === 'us')
+
+  const steadyLoad = await measureStatements(proxy, SCORE_INTERVAL_MS / 1_000)
+  await limitCapacity(deployment, steadyLoad, 0.75)
+
+  const countDisconnects = () => others.reduce((sum, { disconnects }) => sum + disconnects, 0)
+  const disconnectsBefore = countDisconnects()
+  await eu.kill()
+  const killedAtMs = performance.now()
+
+  await eventually("eu's players have moved to us", () =>
+    stranded.every(({ session }) => session.region === 'us'),
+  )
+  await eventually("eu's players have saved a new score", () =>
+    stranded.every((player) => population.firstSaveMs(player, killedAtMs) < Infinity),
+  )
+  await eventually('90% of scores are saved within 1 s again', () =>
+    isKeepingUp(population.scores, performance.now()),
+  )
+  expect(countDisconnects()).toBe(disconnectsBefore)
+
+  population.stop()
+  expect(await population.countLosses()).toBe(0)
+})
