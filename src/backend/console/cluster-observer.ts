@@ -221,6 +221,7 @@ export class ClusterObserver {
       .list()
       .filter((server) => server.liveness === 'available' && isTrusted(server, expected))
       .filter((server) => findMembers(server, members).length === 0)
+      .sort((a, b) => Number(b.isAuthenticated) - Number(a.isAuthenticated))
       .map(({ baseUrl }) => baseUrl)
   }
 

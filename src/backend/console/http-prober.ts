@@ -18,8 +18,8 @@ export class HttpProber {
   readonly #client: Pick<RegionClient, 'send'>
   readonly #runtime: Runtime
   #unreachable = new Set<string>()
-  /** The URLs that the current round has not probed yet. */
-  #remaining: string[] = []
+  /** The URLs that the current round has probed. */
+  #probed = new Set<string>()
   #nextAtMs = 0
 
   constructor(client: Pick<RegionClient, 'send'>, runtime: Runtime) {
@@ -31,17 +31,17 @@ export class HttpProber {
     return this.#unreachable.has(baseUrl)
   }
 
-  /** Sends the next probe if it is due. Calls `listUrls` at the start of each round. */
+  /** Sends the next probe if it is due. A round goes through the listed URLs in order. */
   poll(listUrls: () => string[]): void {
     const nowMs = this.#runtime.monotonicNowMs()
     if (nowMs < this.#nextAtMs) return
 
-    if (this.#remaining.length === 0) {
-      this.#remaining = [...new Set(listUrls())]
-      this.#unreachable = new Set(this.#remaining.filter((url) => this.isUnreachable(url)))
-    }
+    const urls = listUrls()
+    this.#unreachable = new Set(urls.filter((url) => this.#unreachable.has(url)))
+    this.#probed = new Set(urls.filter((url) => this.#probed.has(url)))
+    if (urls.every((url) => this.#probed.has(url))) this.#probed.clear()
 
-    const baseUrl = this.#remaining.shift()
+    const baseUrl = urls.find((url) => !this.#probed.has(url))
     if (baseUrl === undefined) this.#nextAtMs = nowMs + MIN_PAUSE_MS
     else runGuarded(this.#runtime, () => this.#probe(baseUrl))
   }
@@ -50,6 +50,7 @@ export class HttpProber {
     const url = `${baseUrl}/health`
     const startedAtMs = this.#runtime.monotonicNowMs()
     this.#nextAtMs = Infinity
+    this.#probed.add(baseUrl)
 
     try {
       await withDeadline(this.#runtime, TIMEOUT_MS, ({ signal }) =>

@@ -203,6 +203,12 @@ describe('a server outside the mesh', () => {
     await world.play(60_000)
 
     expect(probed).toEqual(['http://slow-0/health', 'http://slow-1/health'])
+
+    // Expired registrations must not delay the probe of a new server.
+    await world.play(40_000)
+    main.servers.register({ ...eu.registration('http://new'), region: 'new' })
+    await world.play(1_500)
+    expect(probed.at(-1)).toBe('http://new/health')
   })
 })
 
