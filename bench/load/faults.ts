@@ -133,7 +133,7 @@ export const longStall: Scenario = async (directory) => {
   }
 }
 
-async function measureSteadyLoad({ proxy }: Deployment): Promise<number> {
+export async function measureSteadyLoad({ proxy }: Deployment): Promise<number> {
   await sleep(WARM_UP_MS)
   return measureStatements(proxy, STEADY_SECONDS)
 }

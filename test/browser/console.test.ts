@@ -22,7 +22,7 @@ afterEach(() => expect(takeBrowserErrors()).toEqual([]))
 
 const open = (path = '') => openConsole(browser, `${cluster.url}/${path}`)
 
-/** Of these users, as another server tells it. */
+/** Queries us, so that the count does not come from the console's own server. */
 async function countActiveSessions(region: string): Promise<number> {
   const response = await fetch(
     `http://127.0.0.1:${cluster.port + 2}/game/sessions?region=${region}&status=active&limit=200`,
@@ -31,7 +31,7 @@ async function countActiveSessions(region: string): Promise<number> {
 }
 
 describe('the overview', () => {
-  it('[CON-6, CON-8] shows players continuing after a region is killed from the keyboard, and its page links to other servers', async () => {
+  it('[CON-6, CON-8] shows players continuing after a region is killed, while the console of that region links to other servers', async () => {
     const page = await open()
     await waitForHeadline(page, /^3 servers, no players yet\.$/)
     const press = async (name: RegExp) => {

@@ -5,10 +5,10 @@ const MAX_POLL_MS = 100
 /** The timeout is generous because only a failing test reaches it. */
 const TIMEOUT_MS = 120_000
 
-type Result<T> = T | undefined | false
+type Result<T> = T | undefined | null | false
 
 /**
- * Polls until `check` returns something other than `undefined` or `false`, and returns that value. A check that throws
+ * Polls until `check` returns something other than `undefined`, `null` or `false`, and returns that value. A check that throws
  * is retried too, so it can use `expect`. The last error becomes the cause of the timeout.
  */
 export async function eventually<T>(what: string, check: () => Result<T> | Promise<Result<T>>): Promise<T> {
@@ -19,7 +19,7 @@ export async function eventually<T>(what: string, check: () => Result<T> | Promi
   while (performance.now() < deadlineMs) {
     try {
       const result = await check()
-      if (result !== undefined && result !== false) return result
+      if (result !== undefined && result !== null && result !== false) return result
     } catch (error) {
       cause = error
     }

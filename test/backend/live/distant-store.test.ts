@@ -5,7 +5,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { createFeeds } from './feeds-fixture.ts'
 
 describe('live feeds with a high-latency store', () => {
-  it('[LIVE-4] keep 2,000 sessions with a 12 s TTL alive when each renewal takes 660 ms', async () => {
+  it('[LIVE-4, LOSS-6] keep 2,000 sessions with a 12 s TTL alive when each renewal takes 660 ms', async () => {
     const sessionSettings = { ...DEFAULT_SESSION_SETTINGS, ttlMs: 12_000 }
     const { store, runtime, connect, advance, withTimeout } = await createFeeds({}, sessionSettings)
     const keepAlive = store.keepAlive.bind(store)

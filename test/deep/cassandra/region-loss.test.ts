@@ -3,9 +3,8 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { measureStatements, startDeployment } from '../../../bench/load/deployment.ts'
-import { limitCapacity } from '../../../bench/load/faults.ts'
-import { SCORE_INTERVAL_MS } from '../../../bench/load/population.ts'
+import { startDeployment } from '../../../bench/load/deployment.ts'
+import { limitCapacity, measureSteadyLoad } from '../../../bench/load/faults.ts'
 import { isKeepingUp } from '../../../bench/load/recovery.ts'
 import { eventually } from '../../support/eventually.ts'
 
@@ -19,7 +18,7 @@ it('[LOAD-22] a cluster at 75% load recovers from a killed region, without disco
   const stranded = population.players.filter(({ home }) => home === 'eu')
   const others = population.players.filter(({ home }) => home === 'us')
 
-  const steadyLoad = await measureStatements(proxy, SCORE_INTERVAL_MS / 1_000)
+  const steadyLoad = await measureSteadyLoad(deployment)
   await limitCapacity(deployment, steadyLoad, 0.75)
 
   const countDisconnects = () => others.reduce((sum, { disconnects }) => sum + disconnects, 0)
@@ -39,5 +38,6 @@ it('[LOAD-22] a cluster at 75% load recovers from a killed region, without disco
   expect(countDisconnects()).toBe(disconnectsBefore)
 
   population.stop()
+  proxy.capacity = Infinity
   expect(await population.countLosses()).toBe(0)
 })

@@ -1,5 +1,5 @@
 import { describe, expect } from '@jest/globals'
-import { exchanges, prematureResponses } from '../../contract/support/flush-order.ts'
+import { exchanges, prematureResponses } from './support/flush-order.ts'
 import {
   SEQUENTIAL_STARTS,
   CONCURRENT_STARTS,
@@ -7,7 +7,7 @@ import {
   VERY_SLOW_FLUSH_MS,
   visibilityDelayMs,
   watchFlushes,
-} from '../../contract/support/watched-flushes.ts'
+} from './support/watched-flushes.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const it = itNeeding('strace')

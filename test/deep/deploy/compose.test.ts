@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
 import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { connect } from '../../../src/client/index.ts'
-import { ComposeStack, IMAGE } from '../../deploy/compose-stack.ts'
+import { ComposeStack, IMAGE } from './compose-stack.ts'
 import { PLAYER_KEY } from '../../deploy/server-environment.ts'
 import { eventually } from '../../support/eventually.ts'
 

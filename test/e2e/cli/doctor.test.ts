@@ -71,20 +71,23 @@ it('[CLI-21] doctor notes that the session TTL and retention are off, and still 
 })
 
 it('[CLI-21] doctor fails while a region has no server, until the region is drained or removed', async () => {
+  await using own = new InProcessCluster()
+  await own.addLocalServers()
+
   // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
-  const options = { dataDir: cluster.dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
+  const options = { dataDir: own.dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
   await store.serverRegistry.put(toLeasedRow('asia'))
   await store.serverRegistry.put(toLeasedRow('oceania'))
   await store.close()
-  const dead = await run('doctor')
+  const dead = await own.run(['doctor'])
   expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)
   expect(dead.status).toBe(1)
 
   const [, command = ''] = /remove it: \S+ (.+ oceania)/.exec(dead.stdout) ?? []
-  expect((await run('regions', 'drain', 'asia')).status).toBe(0)
-  expect((await run(...command.split(' '))).status).toBe(0)
-  const drained = await run('doctor')
+  expect((await own.run(['regions', 'drain', 'asia'])).status).toBe(0)
+  expect((await own.run(command.split(' '))).status).toBe(0)
+  const drained = await own.run(['doctor'])
   expect(drained.stdout).toMatch(/^note +region asia is drained/m)
   expect(drained.stdout).not.toMatch(/region (asia|oceania) is unavailable/)
 })

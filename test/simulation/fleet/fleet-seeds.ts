@@ -75,7 +75,7 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
   }
 }
 
-/** Few random plans reach these situations, so `fleet.test.ts` covers them with plans of their own. */
+/** Few random plans reach these situations, so the deep fleet tests cover them with plans of their own. */
 const TESTED_SEPARATELY = new Set([
   'failover after a wait for capacity',
   'lobby reopened after a failed allocation',

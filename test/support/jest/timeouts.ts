@@ -2,8 +2,8 @@
 // of `it` or of a hook overrides the default.
 import { addEventHandler } from 'jest-circus'
 
-/** Longer than the limit of `eventually`, whose error says more about what went wrong. */
-const DEFAULT_TIMEOUT_MS = 300_000
+/** Generous, so that a busy machine never reaches it, and the more specific error of a helper's own limit comes first. */
+const DEFAULT_TIMEOUT_MS = 600_000
 
 // Keeps the real functions, because some tests replace the timers.
 const { setTimeout, clearTimeout } = globalThis

@@ -9,7 +9,7 @@ const USERS_PER_ROUND = 60
 const SEED_OF_ALL_HARMS = 7
 /** On a busy machine, a kill can miss the window between response and commit, so the test tries several seeds. */
 const SEEDS_OF_KILLS = [4, 5, 6, 7, 8, 9, 10, 11]
-const UNSAFE = new URL('../../../contract/support/unsafe-lmdb.ts', import.meta.url).href
+const UNSAFE = new URL('../../contract/support/unsafe-lmdb.ts', import.meta.url).href
 
 let servers: Servers
 

@@ -1,4 +1,4 @@
-// Drains a region with 2,000 sessions while its players keep playing. Uses real servers on the embedded store.
+// Drains a region with 2,000 sessions. Uses real servers on the embedded store.
 import { expect, it } from '@jest/globals'
 import { InProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -65,6 +65,7 @@ it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate
   process.stderr.write(
     `${SESSIONS} sessions moved in ${Math.round(tookMs)} ms: ${rate.toFixed(1)} a second\n`,
   )
-  // This check does not depend on machine speed. Exceeding the configured rate is a bug on any machine.
-  expect(rate).toBeLessThan(PER_SECOND * 1.1)
+  // Exceeding the configured rate is a bug on any machine. The first second's moves are sent at once.
+  const minMs = (SESSIONS / PER_SECOND - 1) * 1_000
+  expect(tookMs).toBeGreaterThan(minMs * 0.9)
 })

@@ -5,7 +5,7 @@ import { findEngineBug } from '../../../simulation/planted/find-bug.ts'
 import { PLANTED_ENGINE_SEEDS } from './planted-engine-seeds.ts'
 
 /** Any change to the engine changes what each seed does, so the test also searches this many nearby seeds. */
-const SEEDS_NEAR_BY = 120
+const SEARCHED_SEEDS = 120
 
 describe('a planted engine bug', () => {
   it('[SIM-13] has a pinned seed', () => {
@@ -18,7 +18,7 @@ describe('a planted engine bug', () => {
   it.each(PLANTED_ENGINE_BUGS.map((bug) => [bug.name, bug] as const))(
     '[SIM-13] violates its rule in a seed that passes without the bug: %s',
     async (name, bug) => {
-      const range = { from: PLANTED_ENGINE_SEEDS[name] ?? 1, seeds: SEEDS_NEAR_BY }
+      const range = { from: PLANTED_ENGINE_SEEDS[name] ?? 1, seeds: SEARCHED_SEEDS }
       const search = await findEngineBug(bug, range)
       expect(search).toHaveProperty('seed')
       expect(runMeshSeed(search.seed ?? 1).violations).toEqual([])

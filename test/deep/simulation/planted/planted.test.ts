@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { checkFleetSeed } from '../../../simulation/fleet/fleet-seeds.ts'
 import { findBug } from '../../../simulation/planted/find-bug.ts'
 import { PLANTED_BUGS } from '../../../simulation/planted/backend-bugs.ts'
 import type { PlantedBug } from '../../../simulation/planted/planted-bug.ts'
@@ -12,8 +13,15 @@ const SECONDS = 20
 const SEARCHED_SEEDS = 120
 
 async function expectDetected(bug: PlantedBug): Promise<void> {
-  const search = await findBug(bug, SECONDS, { from: PLANTED_SEEDS[bug.name] ?? 1, seeds: SEARCHED_SEEDS })
+  const pinnedSeed = PLANTED_SEEDS[bug.name] ?? 1
+  const search = await findBug(bug, SECONDS, { from: pinnedSeed, seeds: SEARCHED_SEEDS })
   expect(search).toHaveProperty('seed')
+
+  // The seed must pass without the bug. `test/full` checks that for the pinned seeds.
+  const { seed = pinnedSeed } = search
+  if (seed === pinnedSeed) return
+  const { violations } = await checkFleetSeed(seed, { seconds: SECONDS, twice: false, plan: bug.plan })
+  expect(violations).toEqual([])
 }
 
 describe('[SIM-13] the session checkers', () => {
