@@ -42,6 +42,8 @@ describe.each([
 ])('the memory that %s uses', (_name, read) => {
   setFlagsFromString('--expose-gc')
   const collectGarbage: () => void = runInNewContext('gc')
+  // A changed flag would invalidate the compile cache for the worker's remaining files.
+  setFlagsFromString('--no-expose-gc')
 
   function heapBytes(): number {
     collectGarbage()

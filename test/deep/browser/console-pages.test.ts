@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../../e2e/backend/live-server.ts'
 import { openBrowser } from '../../browser/browser.ts'
-import { openConsole, takeBrowserErrors, waitForHeadline } from '../../browser/console-page.ts'
+import { openConsole, takeBrowserErrors, waitForHeadline } from './console-page.ts'
 
 const AXE = readFileSync(new URL('../../../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8')
 

@@ -48,7 +48,7 @@ export function createConfig(tiers, rootDir = root) {
   return {
     rootDir,
     // More workers than cores, because many tests spend time waiting for servers.
-    maxWorkers: availableParallelism() + (tiers.includes('deep') ? 1 : 2),
+    maxWorkers: availableParallelism() + 1,
     globalTeardown: `${SUPPORT}/global-teardown.ts`,
     testSequencer: `${SUPPORT}/sequencer.js`,
     reporters: [

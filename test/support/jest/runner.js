@@ -2,20 +2,38 @@
 import { createRunner } from 'jest-light-runner'
 
 /** Runs test files in ordinary Node processes, which strip types themselves and load each module only once. */
-export default class Runner extends createRunner({ runtime: 'child_process' }) {
-  #isInBand
+const LightRunner = createRunner({ runtime: 'child_process' })
 
-  constructor(globalConfig, ...rest) {
-    super(globalConfig, ...rest)
-    this.#isInBand = globalConfig.maxWorkers === 1
+/** Divides the test files among pools of workers. */
+export default class Runner {
+  #config
+
+  constructor(globalConfig) {
+    this.#config = globalConfig
   }
 
   async runTests(tests, watcher, onStart, onResult, onFailure) {
     const report = (test, result) => onResult(test, markIfSkipped(result))
-    // With `--runInBand`, the base class crashes unless it gets one project at a time.
-    const batches = this.#isInBand ? Map.groupBy(tests, (test) => test.context).values() : [tests]
-    for (const batch of batches) await super.runTests(batch, watcher, onStart, report, onFailure)
+    const run = (files, maxWorkers) =>
+      new LightRunner({ ...this.#config, maxWorkers }).runTests(files, watcher, onStart, report, onFailure)
+
+    const workers = this.#config.maxWorkers
+    if (workers === 1) {
+      // With `--runInBand`, the light runner crashes unless it gets one project at a time.
+      for (const files of Map.groupBy(tests, (test) => test.context).values()) await run(files, 1)
+      return
+    }
+
+    // The unit tests use the CPU while the others wait for servers. They get fewer workers, because each worker
+    // compiles the same code again.
+    const unitTests = tests.filter(isUnitTest)
+    const otherTests = tests.filter((test) => !isUnitTest(test))
+    await Promise.all([run(unitTests, Math.max(2, workers - 1)), run(otherTests, workers)])
   }
+}
+
+function isUnitTest(test) {
+  return test.context.config.displayName.name === 'unit'
 }
 
 /** Without this mark, Jest prints PASS for a file in which no test ran. */

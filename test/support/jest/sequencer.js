@@ -1,9 +1,15 @@
 // JavaScript, because this package's type declarations do not match its ES module.
 import DefaultSequencer from '@jest/test-sequencer'
+import { relative, sep } from 'node:path'
 
-const SLOW_FOLDERS = /[\\/]test[\\/]((deep|full)[\\/])?(browser|cassandra|conformance|contract|e2e|fuzz)[\\/]/
+/** The folders that have slow files, slowest last. */
+const SLOW_FOLDERS = ['contract', 'e2e', 'browser', 'conformance', 'packages', 'fuzz', 'cassandra', 'full']
 
-const isLikelySlow = ({ path, duration }) => duration === undefined && SLOW_FOLDERS.test(path)
+function estimatedSlowness({ path, duration, context }) {
+  if (duration !== undefined) return -1
+  const folders = relative(context.config.rootDir, path).split(sep)
+  return SLOW_FOLDERS.findLastIndex((folder) => folders.includes(folder))
+}
 
 /**
  * Jest starts the slowest files first. A fresh clone has no timings, so Jest goes by file size, and a short file that runs for a
@@ -11,6 +17,6 @@ const isLikelySlow = ({ path, duration }) => duration === undefined && SLOW_FOLD
  */
 export default class Sequencer extends DefaultSequencer {
   sort(tests) {
-    return super.sort(tests).toSorted((a, b) => Number(isLikelySlow(b)) - Number(isLikelySlow(a)))
+    return super.sort(tests).toSorted((a, b) => estimatedSlowness(b) - estimatedSlowness(a))
   }
 }

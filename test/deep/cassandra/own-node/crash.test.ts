@@ -63,4 +63,5 @@ it('[CRS-1, CRS-2] every response stays valid when servers are killed, and Cassa
   })
   for (const { acknowledged } of rounds) expect(acknowledged).toBeGreaterThan(USERS_PER_ROUND)
   expect(rounds.flatMap(({ harmed }) => harmed)).toContain('cassandra')
+  expect(rounds.at(-1)?.unanswered).not.toEqual([])
 })

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { REGIONAL_NAMES } from '../../../crash/server-names.ts'
-import { FaultyRegions } from '../../../e2e/backend/faulty-regions.ts'
-import { type Behavior, JSON_TYPE, rawResponse, proxy, proxyTo } from '../../../e2e/backend/stub-region.ts'
+import { FaultyRegions } from './faulty-regions.ts'
+import { type Behavior, JSON_TYPE, rawResponse, proxy, proxyTo } from './stub-region.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 let users = 0

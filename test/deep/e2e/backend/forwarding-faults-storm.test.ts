@@ -7,15 +7,8 @@ import { checkHistory } from '../../../crash/checker.ts'
 import { Client } from '../../../crash/client.ts'
 import { Players } from '../../../crash/players.ts'
 import { Servers } from '../../../crash/servers.ts'
-import { FaultyRegions } from '../../../e2e/backend/faulty-regions.ts'
-import {
-  type Behavior,
-  JSON_TYPE,
-  rawResponse,
-  respondWith,
-  proxy,
-  proxyTo,
-} from '../../../e2e/backend/stub-region.ts'
+import { FaultyRegions } from './faulty-regions.ts'
+import { type Behavior, JSON_TYPE, rawResponse, respondWith, proxy, proxyTo } from './stub-region.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const SEED = 20

@@ -1,5 +1,5 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const browserErrors: string[] = []
 

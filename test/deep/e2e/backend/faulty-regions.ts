@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals'
-import type { Servers } from '../../crash/servers.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
+import type { Servers } from '../../../crash/servers.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
 import { type Behavior, StubRegion } from './stub-region.ts'
 
 /** Long enough that a stub region, which registers only once, stays available for a whole test. */
