@@ -7,10 +7,15 @@ import { Generations } from '../../src/mesh/sdk/generations.ts'
 import { PlayerJournal } from '../../src/gossiper/player-journal.ts'
 
 let folder = ''
+let restoreSystem: (() => void) | undefined
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'gossiper-journal-'))
 })
-afterEach(() => rm(folder, { recursive: true, force: true }))
+afterEach(async () => {
+  restoreSystem?.()
+  restoreSystem = undefined
+  await rm(folder, { recursive: true, force: true })
+})
 
 function source(players: Map<string, number>) {
   return {
@@ -94,8 +99,7 @@ describe("a gossiper's journal", () => {
   it.each(['this system', 'Windows'])(
     '[GSP-8] compacts the file when most lines are obsolete, on %s',
     async (system) => {
-      using cleanup = new DisposableStack()
-      if (system === 'Windows') cleanup.defer(simulateWindows())
+      if (system === 'Windows') restoreSystem = simulateWindows()
       const players = new Map([['a', 0]])
       const { journal } = await PlayerJournal.open(folder, source(players))
       await writeFile(file(), '')

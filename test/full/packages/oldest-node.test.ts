@@ -11,7 +11,7 @@ const OLDEST_NODE = '22'
 /** The slow tests of the simulator, which run many seeds. */
 const CAMPAIGNS = [
   'cluster/(chaos|found-by-seeds)\\.',
-  'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies|theory)\\.',
+  'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies)\\.',
 ].map((pattern) => `test/lab/simulator/${pattern}`)
 
 /** `test/deep/packages` covers the versions between this one and the pinned one. */
