@@ -127,7 +127,7 @@ async function exchange(url: string, headers: Record<string, string>, messages: 
     socket.terminate()
   }
   // Excludes 1011, which reports an exception, and 4429, which would stop inputs from reaching the parser.
-  assert.match(close, /^440[0134] \S/)
+  assert.match(close, /^440[0134] +\S/)
   return false
 }
 
