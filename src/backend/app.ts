@@ -52,8 +52,7 @@ export type AppDeps = MiddlewareDeps &
 
 export function createApp(deps: AppDeps): Express {
   const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
-  const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewState, feeds } =
-    deps
+  const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewer, feeds } = deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo } = deps
   const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
@@ -67,10 +66,8 @@ export function createApp(deps: AppDeps): Express {
   app.use(sessionsRouter({ sessions, regionNames }, middleware))
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
-  app.use(ticketsRouter({ queues, tickets, lobbies, viewState }, middleware))
-  app.use(
-    matchesRouter({ matches, tickets, lobbies, viewState, tokenKey: deps.tokenKey, runtime }, middleware),
-  )
+  app.use(ticketsRouter({ queues, tickets, lobbies, viewer }, middleware))
+  app.use(matchesRouter({ matches, tickets, lobbies, viewer, tokenKey: deps.tokenKey, runtime }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
@@ -81,7 +78,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(docsRouter(deps.version, regions ? 'main' : 'regional'))
   app.use(consoleRouter({ consoleFeeds, demo, acceptWebSocket, runtime }, middleware))
 
-  const onError = errorHandler(runtime, problemDetails(viewState), sendJson)
+  const onError = errorHandler(runtime, problemDetails(viewer), sendJson)
   app.use(onError)
   // Use a final handler for 404 responses. Ordinary middleware would run before the custom routes from
   // `ServerOptions.routes`, which are added later.

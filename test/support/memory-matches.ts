@@ -63,6 +63,7 @@ export function memoryMatchStore(): MatchStore {
         .filter(({ key }) => key > after)
         .sort((a, b) => (a.key < b.key ? -1 : 1))
         .slice(0, limit),
+    check: async () => {},
   }
 }
 

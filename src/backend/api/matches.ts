@@ -11,7 +11,6 @@ import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
-import type { ViewState } from '../matches/rules/rules-engine.ts'
 import type { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MAX_HISTORY_LENGTH, type TicketService } from '../matchmaking/ticket-service.ts'
 import {
@@ -26,6 +25,7 @@ import {
   unreachableRequest,
 } from '../schemas/match-requests.ts'
 import {
+  type MatchViewer,
   fullMatchView,
   matchSummary,
   memberMatchView,
@@ -41,14 +41,14 @@ export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
   readonly tickets: Pick<TicketService, 'listMatches'>
   readonly lobbies: Pick<LobbyService, 'start'>
-  readonly viewState: ViewState
+  readonly viewer: MatchViewer
   readonly tokenKey: string
   readonly runtime: Runtime
 }
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter(
-  { matches, tickets, lobbies, viewState, tokenKey, runtime }: MatchesRouterDeps,
+  { matches, tickets, lobbies, viewer, tokenKey, runtime }: MatchesRouterDeps,
   middleware: Middleware,
 ): Router {
   const { allowStrictly, matchBytes } = middleware
@@ -58,7 +58,7 @@ export function matchesRouter(
   const allowWriter = withServerToken(allowStrictly('player', 'operator'))
   const allowServer = withServerToken(allowStrictly())
   const allowMember = allowStrictly('player', 'operator')
-  const matchView = (match: Match, actor: Actor) => toView(match, actor, viewState)
+  const matchView = (match: Match, actor: Actor) => toView(match, actor, viewer)
   const router = createRouter()
 
   router
@@ -116,7 +116,7 @@ export function matchesRouter(
       const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
       const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
       const match = await matches.move(matchId(req, res), move, res.locals.context)
-      sendJson(res, memberMatchView(match, userId, viewState))
+      sendJson(res, memberMatchView(match, userId, viewer))
     })
     .all(methodNotAllowed)
 
@@ -153,6 +153,7 @@ export function matchesRouter(
         res,
         serverMatchView(
           await matches.ready(matchId(req, res), toAllocatedServer(req), server, res.locals.context),
+          viewer,
         ),
       )
     })
@@ -166,6 +167,7 @@ export function matchesRouter(
         res,
         serverMatchView(
           await matches.heartbeat(matchId(req, res), toAllocatedServer(req), res.locals.context),
+          viewer,
         ),
       )
     })
@@ -186,7 +188,9 @@ export function matchesRouter(
       )
       sendJson(
         res,
-        sender.kind === 'player' && actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, sender),
+        sender.kind === 'player' && actsForAnyUser(caller)
+          ? fullMatchView(match, viewer)
+          : matchView(match, sender),
       )
     })
     .all(methodNotAllowed)
@@ -206,7 +210,7 @@ export function matchesRouter(
             ? ({ kind: caller.kind } as const)
             : ({ kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) } as const)
         const match = await matches.reportUnreachable(matchId(req, res), reporter, epoch, context)
-        sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : matchView(match, reporter))
+        sendJson(res, actsForAnyUser(caller) ? fullMatchView(match, viewer) : matchView(match, reporter))
       },
     )
     .all(methodNotAllowed)
@@ -263,12 +267,12 @@ function parseLeave(
   return { userId: body.user_id ?? senderId, sender: { kind: 'player', userId: senderId } }
 }
 
-function toView(match: Match, actor: Actor, viewState: ViewState) {
-  if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewState)
+function toView(match: Match, actor: Actor, viewer: MatchViewer) {
+  if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewer)
   // A replaced game server gets here only by retrying a save. It must not learn its successor's address, state or result.
   if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
-  if (actor.kind === 'allocated-server') return serverMatchView(match)
-  return actor.kind === 'anonymous' ? publicMatchView(match, viewState) : fullMatchView(match)
+  if (actor.kind === 'allocated-server') return serverMatchView(match, viewer)
+  return actor.kind === 'anonymous' ? publicMatchView(match, viewer) : fullMatchView(match, viewer)
 }
 
 /** Matches that are being played go before new sessions and scores. */

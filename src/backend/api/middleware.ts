@@ -11,10 +11,9 @@ import { isUpgrade } from '../../platform/http/sockets.ts'
 import { parsingCost, type PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { MAX_STATE_BYTES } from '../matches/match-config.ts'
-import type { ViewState } from '../matches/rules/rules-engine.ts'
 import { TicketRejectedError } from '../matchmaking/errors.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
-import { stateView, ticketView } from '../schemas/match-views.ts'
+import { type MatchViewer, stateView, ticketView } from '../schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from '../schemas/problem.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
 
@@ -125,15 +124,15 @@ export const sessionProblemDetails: ExtendProblem = (error) => {
 }
 
 /** Adds the fields that help a client recover from any error. */
-export function problemDetails(viewState: ViewState): ExtendProblem {
+export function problemDetails(viewer: MatchViewer): ExtendProblem {
   return (error) => {
     if (!(error instanceof MatchRejectedError)) return sessionProblemDetails(error)
     const { match, userId } = error.current
     const ticket = error instanceof TicketRejectedError ? error.ticket : undefined
     return {
       detail: error.message.slice(0, MAX_DETAIL_LENGTH),
-      ...(ticket && { ticket: ticketView(ticket, viewState) }),
-      ...(match && stateView(match, userId === undefined ? match.stateJson : viewState(match, userId))),
+      ...(ticket && { ticket: ticketView(ticket, viewer) }),
+      ...(match && stateView(match, userId === undefined ? match.stateJson : viewer.state(match, userId))),
     }
   }
 }

@@ -9,13 +9,12 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { LobbyService } from '../matchmaking/lobby-service.ts'
 import { lobbyNotFound } from '../matches/lobbies/lobby.ts'
 import type { Queue, Queues } from '../matchmaking/queue.ts'
-import type { ViewState } from '../matches/rules/rules-engine.ts'
 import { ticketNotFound } from '../matchmaking/ticket-commands.ts'
 import { type TicketRequest, toParty } from '../matchmaking/ticket.ts'
 import type { TicketService } from '../matchmaking/ticket-service.ts'
 import type { Middleware } from './middleware.ts'
 import { cancelQuery, ticketQuery, ticketRequest } from '../schemas/match-requests.ts'
-import { ticketView } from '../schemas/match-views.ts'
+import { type MatchViewer, ticketView } from '../schemas/match-views.ts'
 import { playerParams } from '../schemas/player.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
 
@@ -32,12 +31,12 @@ export interface TicketsRouterDeps {
   readonly queues: Queues
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel'>
   readonly lobbies: Pick<LobbyService, 'find'>
-  readonly viewState: ViewState
+  readonly viewer: MatchViewer
 }
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
 export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): Router {
-  const { queues, tickets, lobbies, viewState } = deps
+  const { queues, tickets, lobbies, viewer } = deps
   const { allowStrictly, jsonBytes, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
@@ -62,7 +61,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         )
       const request = toTicketRequest(body, userId, queue)
       const state = await tickets.create({ userId, number: body.number, request, isFromBackend }, context)
-      sendJson(res.status(201), ticketView(state, viewState))
+      sendJson(res.status(201), ticketView(state, viewer))
     })
     .get(logQuietly, allow, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
@@ -74,12 +73,12 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         ? tickets.read(userId, 'serial', context.deadline)
         : tickets.get(userId, context))
       if (!state) throw ticketNotFound(userId)
-      sendJson(res, ticketView(state, viewState, !isReadOnly))
+      sendJson(res, ticketView(state, viewer, !isReadOnly))
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)
       const { number } = validate(cancelQuery, req.query)
-      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context), viewState))
+      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context), viewer))
     })
     .all(methodNotAllowed)
 

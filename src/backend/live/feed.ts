@@ -83,7 +83,10 @@ export class Feed {
     this.send('pong', PONG_MESSAGE)
   }
 
-  send(kind: 'session' | 'ticket' | 'top' | 'saved' | 'error' | 'pong' | 'busy', text: string): void {
+  send(
+    kind: 'session' | 'ticket' | 'clock' | 'top' | 'saved' | 'error' | 'pong' | 'busy',
+    text: string,
+  ): void {
     if (!this.isOpen) return
     if (this.#isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)

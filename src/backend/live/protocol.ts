@@ -17,7 +17,7 @@ import { type liveQuery, nearestRegions, sessionView, userId } from '../schemas/
 export const CLOSE = {
   /** The session has ended, and its final state has been sent. */
   ended: 1000,
-  /** The server is shutting down or full. The client can reconnect to any other server. */
+  /** The server is shutting down, full, or cut off from the store. The client can reconnect to any other server. */
   restart: 1012,
   /** The client is not reading its messages fast enough. */
   slow: 1013,

@@ -94,6 +94,7 @@ export function startWithRules(
     ...startWithSharedState(match, config, nowMs),
     mode: 'rules',
     rulesSecret,
+    clock: { pausedMs: 0, settledAtMs: nowMs, localPausedMs: 0 },
     timerAtMs: undefined,
   }
 }

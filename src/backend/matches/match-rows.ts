@@ -1,6 +1,7 @@
 import { OverloadedError } from '../../base/errors.ts'
 import { between } from '../../base/rng.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import type { MatchClock } from './rules/match-clock.ts'
 import { MatchRejectedError } from './errors.ts'
 import { expireMatch } from './life-cycle.ts'
 import type { EndedMatch, Match } from './match.ts'
@@ -17,6 +18,7 @@ export interface MatchRowsDeps {
   readonly store: MatchStore
   readonly listener: MatchListener
   readonly rules: Pick<RulesEngine, 'fireTimer'>
+  readonly clock: MatchClock
   readonly runtime: Runtime
 }
 
@@ -99,13 +101,13 @@ export class Attempt {
 
   /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
   async readMatch(matchId: string): Promise<Match | undefined> {
-    const { rules, runtime } = this.#deps
+    const { rules, clock, runtime } = this.#deps
     const match = await this.readRow<Match>('matches', matchId)
     if (!match) return undefined
 
     // Timers use the same time as moves do. After a clock jump, `expiryNowMs` would stall them for minutes.
     const afterTimer = rules.fireTimer(match, runtime.wallNowMs())
-    return this.writeMatch(match, expireMatch(afterTimer, this.expiryNowMs()))
+    return this.writeMatch(match, expireMatch(clock.settleIfUrgent(afterTimer), this.expiryNowMs()))
   }
 
   /** Returns the match with its new version. Writes nothing if `next` is the same object as `previous`. */

@@ -84,8 +84,18 @@ export interface RulesMatch extends RunningFields {
   readonly hosting: undefined
   /** The key for the rules' random numbers. It is never exposed. */
   readonly rulesSecret: string
-  /** When the rules get their next `timer` event. */
+  readonly clock: ClockState
+  /** When the rules get their next `timer` event, in match time. */
   readonly timerAtMs: number | undefined
+}
+
+/** Match time is wall time minus the time that the match has been paused. */
+export interface ClockState {
+  readonly pausedMs: number
+  /** The wall time up to which `pausedMs` is final. It is in the future until a pause ends. */
+  readonly settledAtMs: number
+  /** The part of `pausedMs` during which other servers kept working. */
+  readonly localPausedMs: number
 }
 
 /** A game server writes the state. */

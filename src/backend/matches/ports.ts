@@ -61,6 +61,8 @@ export interface MatchStore {
     limit: number,
     deadline: Deadline,
   ): Promise<readonly Entry[]>
+  /** Rejects if a conditional write could not succeed now. It contends with no other call. */
+  check(deadline: Deadline): Promise<void>
 }
 
 export interface HasMatchStore {

@@ -1,9 +1,11 @@
 import { SerializedJson } from '../../base/serialized-json.ts'
+import type { ClockReading, MatchClock } from '../matches/rules/match-clock.ts'
 import { joinToken } from '../matches/hosting/tokens.ts'
 import {
   currentEpoch,
   currentRegion,
   isRunningOnGameServer,
+  isRunningWithRules,
   type Match,
   startTimeMs,
   type Wait,
@@ -22,8 +24,14 @@ import type { TicketState } from '../matchmaking/ticket.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
+/** Provides the parts of a view that are not in the match's row. */
+export interface MatchViewer {
+  readonly state: ViewState
+  readonly clock: MatchClock
+}
+
 /** Returns a player's view of their ticket. The view includes the match once the player is in it. */
-export function ticketView({ ticket, match, status }: TicketState, viewState: ViewState, hasSecrets = true) {
+export function ticketView({ ticket, match, status }: TicketState, viewer: MatchViewer, hasSecrets = true) {
   return {
     number: ticket.number,
     version: ticket.version,
@@ -33,25 +41,26 @@ export function ticketView({ ticket, match, status }: TicketState, viewState: Vi
     ...(ticket.isFromBackend && { from_backend: true }),
     ...(match &&
       status === 'matched' && {
-        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewState),
+        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewer),
       }),
   }
 }
 
 /** Returns a player's view of a match. Without a player, the view has neither a join token nor a state that rules hide. */
-export function memberMatchView(match: Match, userId: string | undefined, viewState: ViewState) {
+export function memberMatchView(match: Match, userId: string | undefined, viewer: MatchViewer) {
   const canJoin = isRunningOnGameServer(match) && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
     ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
-    ...stateView(match, viewState(match, userId)),
+    ...stateView(match, viewer.state(match, userId)),
+    ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
     ...(canJoin && { join_token: joinToken(match.hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
   }
 }
 
 /** Returns the view for the match's current game server, which needs the join tokens of players who join later. */
-export function serverMatchView(match: Match) {
+export function serverMatchView(match: Match, viewer: MatchViewer) {
   const members = currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
     user_id: userId,
     team,
@@ -59,27 +68,31 @@ export function serverMatchView(match: Match) {
     data: new SerializedJson(dataJson),
     join_token: match.hosting && joinToken(match.hosting.secret, currentEpoch(match), userId),
   }))
-  return { ...fullMatchView(match), members }
+  return { ...fullMatchView(match, viewer), members }
 }
 
 /** Returns the view for the studio's backend and for operators. The view has the state and the epochs, but no tokens. */
-export function fullMatchView(match: Match) {
-  return { ...publicMatchView(match, () => match.stateJson), webhook: match.webhook }
+export function fullMatchView(match: Match, { clock }: MatchViewer) {
+  return { ...publicMatchView(match, { clock, state: () => match.stateJson }), webhook: match.webhook }
 }
 
 /** Returns the view for unauthenticated callers. The view omits tokens, and has only a state that every member can see. */
-export function publicMatchView(match: Match, viewState: ViewState) {
+export function publicMatchView(match: Match, viewer: MatchViewer) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated, number }) => ({
     epoch: number,
     region,
     began_at: new Date(beganAtMs).toISOString(),
     allocated: isAllocated,
   }))
-  return { ...memberMatchView(match, undefined, viewState), ...(epochs && { epochs }) }
+  return { ...memberMatchView(match, undefined, viewer), ...(epochs && { epochs }) }
 }
 
 export function stateView({ stateVersion }: Match, stateJson: string | undefined) {
   return stateJson !== undefined && { state_version: stateVersion, state: new SerializedJson(stateJson) }
+}
+
+export function clockView({ nowMs, resumesInMs }: ClockReading) {
+  return { now_ms: nowMs, paused_ms: resumesInMs }
 }
 
 function hostingView(match: Match, hasAddress: boolean) {

@@ -59,6 +59,14 @@ export const matchResponse = z
     }),
     state_version: stateFields.state_version.optional(),
     state: stateFields.state.optional(),
+    now_ms: z.int().optional().meta({
+      format: 'int64',
+      description:
+        'The match time, which the rules receive as `nowMs`. It stands still during an outage. Present while a match with rules is `running`.',
+    }),
+    paused_ms: z.int().min(0).optional().meta({
+      description: 'How much longer `now_ms` stands still. It is usually 0.',
+    }),
     epoch: z.int().min(1).optional().meta({
       description: 'In game-server mode, the number of the current allocation attempt.',
     }),

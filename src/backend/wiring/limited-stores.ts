@@ -115,6 +115,7 @@ function limitMatchStore(store: MatchStore, run: Run): MatchStore {
       run(`read_${table}`, 'normal', deadline, () =>
         store.listEntries(table, partition, after, limit, deadline),
       ),
+    check: (deadline) => store.check(deadline),
   }
 }
 

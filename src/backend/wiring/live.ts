@@ -37,6 +37,9 @@ export function composeLiveFeeds(
   events.on('sessionChanged', (id, version) => feeds.sessionChanged(id, version))
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
-  events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
+  events.on('ticketChanged', (userId, position) => {
+    matchmaking.outageMonitor.recordPeerWrite()
+    matchmaking.followedTickets?.changed(userId, position)
+  })
   return feeds
 }

@@ -5,6 +5,8 @@ import type { ChangePublisher } from '../live/change-events.ts'
 import { FollowedTickets } from '../live/tickets/followed-tickets.ts'
 import type { TicketPosition } from '../live/tickets/ticket-position.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
+import { MatchClock } from '../matches/rules/match-clock.ts'
+import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
 import { MatchRows } from '../matches/match-rows.ts'
@@ -90,8 +92,11 @@ export function composeMatchmaking(
       publisher.ticketChanged(userId, position)
     },
   )
-  const rules = new RulesEngine(queues, log)
-  const rows = new MatchRows({ store, listener, rules, runtime })
+  const outageMonitor = new OutageMonitor({ store, rulesBusyMs: () => 0, runtime, log })
+  const clock = new MatchClock(outageMonitor, runtime)
+  const rules = new RulesEngine(queues, clock, log)
+  const viewer = { state: rules.view, clock }
+  const rows = new MatchRows({ store, listener, rules, clock, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
@@ -105,7 +110,7 @@ export function composeMatchmaking(
     renew: (state) => isEnabled && followedTickets.renew(state),
   }
   const tickets = new TicketService({ ...deps, rows, ticketRows, gameServers, lobbies, rules, leases })
-  const followedTickets = new FollowedTickets({ tickets, offers, viewState: rules.view, runtime, log })
+  const followedTickets = new FollowedTickets({ tickets, offers, viewer, outageMonitor, runtime, log })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
   const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
@@ -122,20 +127,23 @@ export function composeMatchmaking(
       tickets,
       matches,
       lobbies,
-      viewState: rules.view,
+      viewer,
       tokenKey: deps.tokenKey,
     },
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
+    outageMonitor,
     receiveOffers,
     queueReport,
     start(): void {
       if (!isEnabled) return
+      outageMonitor.start()
       followedTickets.start()
       matchmaker.start()
       outbox.start()
     },
     async stop(): Promise<void> {
+      outageMonitor.stop()
       followedTickets.stop()
       await matchmaker.stop()
       await tasks.stop()

@@ -21,6 +21,7 @@ export function meshParticipant(
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
+    outageMonitor: matchmaking.outageMonitor,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
       onMessage: matchmaking.receiveOffers,

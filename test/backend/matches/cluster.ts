@@ -166,6 +166,7 @@ export function createCluster(
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,
+      closed: () => client.closed,
       close: () => followedTickets?.remove(feed),
     }
   }

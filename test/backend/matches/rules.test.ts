@@ -3,9 +3,6 @@ import type { Rules } from '../../../src/backend/index.ts'
 import type { Match } from '../../../src/backend/matches/match.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../src/backend/matches/roster.ts'
-import { RulesEngine } from '../../../src/backend/matches/rules/rules-engine.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { testQueues } from '../../support/memory-matches.ts'
 import * as secretRules from '../../support/secret-rules.ts'
 import { createCluster, player } from './cluster.ts'
 
@@ -155,13 +152,18 @@ describe('a timer', () => {
   })
 
   it('[RULES-3] cannot be postponed by frequent moves, or stalled by a clock jump', async () => {
-    const { advance, setClock, setTimer, runtime, match, events } = await startMatch()
+    const { advance, setClock, runtime, match, events } = await startMatch()
     const outcome = { timerAtMs: runtime.wallNowMs() + 100 }
     for (const userId of ['ann', 'bob', 'ann']) await match.move(userId, { outcome }).then(() => advance(40))
     expect((await events()).at(-1)).toBe('timer')
+
+    // A jump looks like a freeze, so the match time pauses briefly instead of jumping.
+    const timerAtMs = runtime.wallNowMs() + 15_000
     setClock(600_000)
-    await setTimer(15_000)
+    await match.move('ann', { outcome: { timerAtMs } })
     await advance(15_000)
+    expect((await events()).at(-1)).toBe('move ann')
+    await advance(7_000)
     expect((await events()).at(-1)).toBe('timer')
   })
 
@@ -254,5 +256,5 @@ it('[RULES-2] a failing view or a missing module reveals nothing', async () => {
   await advance(1)
   expect(feed.latest()).toHaveProperty('match.status', 'running')
   expect(feed.latest()).not.toHaveProperty('match.state')
-  expect(new RulesEngine(testQueues({}), silentLogger).view(await match.get(), 'ann')).toBeUndefined()
+  expect(createCluster().main.appDeps.viewer.state(await match.get(), 'ann')).toBeUndefined()
 })

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../../matches/match.ts'
-import type { ViewState } from '../../matches/rules/rules-engine.ts'
+import type { MatchViewer } from '../../schemas/match-views.ts'
 import type { OfferSender } from '../../matchmaking/offers.ts'
 import { PlayerOffer } from '../../matchmaking/player-offer.ts'
 import { ProgressTimer } from '../../matchmaking/progress-timer.ts'
@@ -11,7 +11,7 @@ import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
 
 export interface FollowedPlayerDeps {
   readonly offers: Pick<OfferSender, 'add'>
-  readonly viewState: ViewState
+  readonly viewer: MatchViewer
   readonly runtime: Runtime
 }
 
@@ -29,11 +29,11 @@ export class FollowedPlayer {
   readonly #runtime: Runtime
   #state: TicketState | undefined
 
-  constructor(userId: string, { offers, viewState, runtime }: FollowedPlayerDeps) {
+  constructor(userId: string, { offers, viewer, runtime }: FollowedPlayerDeps) {
     this.userId = userId
-    this.feeds = new TicketFeeds(viewState, runtime)
+    this.feeds = new TicketFeeds(viewer, runtime)
     this.offer = new PlayerOffer(offers)
-    this.schedule = new PollSchedule(runtime)
+    this.schedule = new PollSchedule(viewer.clock, runtime)
     this.#runtime = runtime
   }
 

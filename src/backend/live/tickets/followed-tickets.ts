@@ -7,6 +7,7 @@ import type { TicketState } from '../../matchmaking/ticket.ts'
 import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
 import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
+import { OutageNotifier, type OutageNotifierDeps } from './outage-notifier.ts'
 import { TicketPoller, type TicketPollerDeps } from './ticket-poller.ts'
 import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
 
@@ -18,7 +19,7 @@ const REQUEST_LEASE_MS = 10_000
 /** How many tickets a server follows in addition to those of its live feeds, which have their own limit. */
 const MAX_WITHOUT_FEED = 20_000
 
-export type FollowedTicketsDeps = FollowedPlayerDeps & TicketPollerDeps
+export type FollowedTicketsDeps = FollowedPlayerDeps & TicketPollerDeps & OutageNotifierDeps
 
 /** Decides whose tickets this server follows: those of players who have a feed here or recently sent a request. */
 export class FollowedTickets implements TicketLeases {
@@ -27,10 +28,12 @@ export class FollowedTickets implements TicketLeases {
   readonly #byFeed = new Map<Feed, FollowedPlayer>()
   readonly #stop = new AbortController()
   readonly #poller: TicketPoller
+  readonly #outageNotifier: OutageNotifier
 
   constructor(deps: FollowedTicketsDeps) {
     this.#deps = deps
     this.#poller = new TicketPoller(deps, this.#byUser, this.#stop.signal)
+    this.#outageNotifier = new OutageNotifier(deps, this.#byUser)
   }
 
   get size(): number {
@@ -118,6 +121,8 @@ export class FollowedTickets implements TicketLeases {
   }
 
   #tick(): void {
+    this.#outageNotifier.tick()
+
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const player of this.#byUser.values()) {
       if (player.feeds.size === 0 && player.leaseEndsAtMs <= nowMs) this.#unfollow(player)

@@ -1,5 +1,6 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import type { MatchClock } from '../../matches/rules/match-clock.ts'
 import { isRunningOnGameServer, isRunningWithRules, type RulesMatch } from '../../matches/match.ts'
 import { isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
@@ -15,13 +16,15 @@ const SERIAL_POLL_MS = 10_000
 
 /** Decides when one ticket is polled next, and whether that poll is a serial read. */
 export class PollSchedule {
+  readonly #clock: MatchClock
   readonly #runtime: Runtime
   #nextAtMs: number
   #nextSerialAtMs = 0
   /** The longest delay after a failed poll. */
   #retryMs = ACTIVE_POLL_MS
 
-  constructor(runtime: Runtime) {
+  constructor(clock: MatchClock, runtime: Runtime) {
+    this.#clock = clock
     this.#runtime = runtime
     this.#nextAtMs = runtime.monotonicNowMs() + SECOND_POLL_MS
   }
@@ -40,7 +43,7 @@ export class PollSchedule {
   }
 
   bringForward(state: TicketState, hasOffer: boolean): void {
-    const delayMs = pollDelayMs(state, hasOffer, this.#runtime.wallNowMs())
+    const delayMs = pollDelayMs(state, hasOffer, this.#clock)
     this.#nextAtMs = Math.min(this.#nextAtMs, this.#runtime.monotonicNowMs() + delayMs)
   }
 
@@ -73,15 +76,15 @@ export class PollSchedule {
   }
 }
 
-function pollDelayMs(state: TicketState, hasOffer: boolean, wallNowMs: number): number {
+function pollDelayMs(state: TicketState, hasOffer: boolean, clock: MatchClock): number {
   if (!isPlaying(state)) return ACTIVE_POLL_MS
-  if (isRunningWithRules(state.match)) return Math.min(timerDelayMs(state.match, wallNowMs), ACTIVE_POLL_MS)
+  if (isRunningWithRules(state.match)) return Math.min(timerDelayMs(state.match, clock), ACTIVE_POLL_MS)
   return isRunningOnGameServer(state.match) && !hasOffer ? IDLE_POLL_MS : ACTIVE_POLL_MS
 }
 
 /** Reading a match fires its timer, so a poll must happen when the timer is due. */
-function timerDelayMs({ timerAtMs = Infinity }: RulesMatch, wallNowMs: number): number {
-  const delayMs = timerAtMs - wallNowMs
+function timerDelayMs(match: RulesMatch, clock: MatchClock): number {
+  const delayMs = clock.timerDelayMs(match)
   // If a timer is long overdue, this server lacks the rules to fire it.
   return delayMs > -ACTIVE_POLL_MS ? delayMs : Infinity
 }

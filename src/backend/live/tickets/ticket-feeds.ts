@@ -1,20 +1,20 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { stringifyJson } from '../../../base/serialized-json.ts'
 import { guardSocket } from '../../../platform/http/sockets.ts'
-import type { ViewState } from '../../matches/rules/rules-engine.ts'
+import type { RulesMatch } from '../../matches/match.ts'
 import type { TicketState } from '../../matchmaking/ticket.ts'
-import { ticketView } from '../../schemas/match-views.ts'
+import { clockView, type MatchViewer, ticketView } from '../../schemas/match-views.ts'
 import type { Feed } from '../feed.ts'
 
 /** Pushes a player's ticket and match to the player's feeds on this server. */
 export class TicketFeeds {
-  readonly #viewState: ViewState
+  readonly #viewer: MatchViewer
   readonly #runtime: Runtime
   /** Maps each feed to the position that it last received. */
   readonly #sent = new Map<Feed, string | undefined>()
 
-  constructor(viewState: ViewState, runtime: Runtime) {
-    this.#viewState = viewState
+  constructor(viewer: MatchViewer, runtime: Runtime) {
+    this.#viewer = viewer
     this.#runtime = runtime
   }
 
@@ -36,10 +36,20 @@ export class TicketFeeds {
     const outdated = [...this.#sent.keys()].filter((feed) => this.#sent.get(feed) !== position)
     if (outdated.length === 0) return
 
-    const message = stringifyJson({ type: 'ticket', ...ticketView(state, this.#viewState) })
+    const message = stringifyJson({ type: 'ticket', ...ticketView(state, this.#viewer) })
     for (const feed of outdated) {
       this.#sent.set(feed, position)
       guardSocket(this.#runtime, feed, () => feed.send('ticket', message))
     }
+  }
+
+  pushClock(match: RulesMatch, isInOutage: boolean): void {
+    const clock = clockView(this.#viewer.clock.read(match))
+    const message = JSON.stringify({ type: 'clock', match_id: match.matchId, ...clock, outage: isInOutage })
+    for (const feed of this.#sent.keys()) guardSocket(this.#runtime, feed, () => feed.send('clock', message))
+  }
+
+  close(code: number, reason: string): void {
+    for (const feed of this.#sent.keys()) guardSocket(this.#runtime, feed, () => feed.close(code, reason))
   }
 }

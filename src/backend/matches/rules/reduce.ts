@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
+import { matchTimeMs } from './match-clock.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
 import { MAX_STATE_BYTES } from '../match-config.ts'
@@ -37,7 +38,7 @@ export function reduce(
       skill,
       data: parseWithEscapedKeys(dataJson),
     })),
-    nowMs,
+    nowMs: matchTimeMs(match),
     random: createRandom(match),
   }
 
@@ -52,7 +53,8 @@ export function reduce(
   let next: Match = {
     ...withState(match, toJson('state', state), updateId),
     backfill,
-    timerAtMs: timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, nowMs),
+    timerAtMs:
+      timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),
   }
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
   return result === null ? next : closeMatch(next, 'finished', nowMs, toJson('result', result))

@@ -1,5 +1,6 @@
 import { errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
+import { type MatchClock, matchTimeMs } from './match-clock.ts'
 import { MatchRejectedError } from '../errors.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import {
@@ -22,21 +23,24 @@ export type ViewState = (match: Match, userId: string | undefined) => string | u
 
 /**
  * Sends a match's events to its queue's rules, and decides what happens if the rules fail. `join`, `leave` and `view`
- * also handle matches without rules.
+ * also handle matches without rules. Every method takes wall time.
  */
 export class RulesEngine {
   readonly #queues: MatchConfigs
+  readonly #clock: MatchClock
   readonly #log: Logger
   readonly #loggedFailures = new Set<string>()
 
-  constructor(queues: MatchConfigs, log: Logger) {
+  constructor(queues: MatchConfigs, clock: MatchClock, log: Logger) {
     this.#queues = queues
+    this.#clock = clock
     this.#log = log
   }
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: MatchEvent, nowMs: number, updateId?: string): Match {
-    const next = this.#run(match, event.type, (rules) => reduce(rules, match, event, nowMs, updateId))
+    const settled = this.#clock.settle(match, nowMs)
+    const next = this.#run(match, event.type, (rules) => reduce(rules, settled, event, nowMs, updateId))
     return closeIfEmpty(next, nowMs)
   }
 
@@ -66,11 +70,12 @@ export class RulesEngine {
   /** A timer that fails is postponed in the row, so that no server retries it in a busy loop. */
   fireTimer(match: Match, nowMs: number): Match {
     if (!isRunningWithRules(match) || !this.#queues.get(match.queue)?.rules) return match
-    const { timerAtMs = Infinity, expiresAtMs } = match
-    if (timerAtMs > Math.min(nowMs, expiresAtMs)) return match
+    const settled = this.#clock.settle(match, nowMs)
+    const { timerAtMs = Infinity, expiresAtMs, clock } = settled
+    if (timerAtMs > Math.min(matchTimeMs(settled), expiresAtMs - clock.pausedMs)) return match
 
     const fired = this.#tryApply({ ...match, timerAtMs: undefined }, { type: 'timer' }, nowMs)
-    return fired ?? { ...match, timerAtMs: nowMs + TIMER_RETRY_MS }
+    return fired ?? { ...settled, timerAtMs: matchTimeMs(settled) + TIMER_RETRY_MS }
   }
 
   readonly view: ViewState = (match, userId) => {

@@ -18,6 +18,7 @@ export type MatchEvent<Move = unknown> =
 export interface RulesContext {
   /** The current members, in the order in which they joined. */
   readonly players: readonly RulesPlayer[]
+  /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
   /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move. */
   readonly random: () => number
@@ -39,7 +40,7 @@ export type RulesOutcome<State = unknown> =
   | {
       /** Up to 16 KiB of JSON. */
       readonly state: State
-      /** When the next `timer` event is due. Omit it to keep a pending timer, or return `null` to cancel the timer. */
+      /** When the next `timer` event is due, in match time. Omit it to keep a pending timer, or return `null` to cancel the timer. */
       readonly timerAtMs?: number | null | undefined
       /** Ends the match, unless it is `null`. Every member receives the result. */
       readonly result?: unknown

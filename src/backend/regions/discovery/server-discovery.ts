@@ -2,6 +2,7 @@ import { assert, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import { parseAddress } from '../../../mesh/transport/addresses.ts'
+import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { RegionHealth } from '../failover/region-health.ts'
 import type { KnownServers } from './known-servers.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
@@ -54,6 +55,8 @@ export interface MeshParticipant {
   readonly openMesh: OpenMesh
   /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
   readonly describe: (origin: string) => ServerDescriptor
+  /** Exchanges outages with the other servers through their leases. */
+  readonly outageMonitor?: Pick<OutageMonitor, 'published' | 'recordPeers'>
 }
 
 /**
@@ -180,6 +183,11 @@ export class ServerDiscovery {
     this.#lastAppliedRead = readNumber
     this.#leases = content.servers
     regionHealth.recordSnapshot(content, mesh.name)
+    this.#participant?.outageMonitor?.recordPeers(
+      content.servers.flatMap(({ name, renewedAt, outages }) =>
+        outages && name !== mesh.name ? { renewedAt, outages } : [],
+      ),
+    )
     this.#joinMesh(content, mesh)
   }
 
@@ -280,11 +288,13 @@ export class ServerDiscovery {
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
+    const outages = this.#participant?.outageMonitor?.published
     return {
       name,
       descriptor: this.#currentDescriptor(mesh),
       meshAddress,
       renewedAt: this.#deps.runtime.wallNowMs(),
+      ...(outages && { outages }),
     }
   }
 

@@ -1,4 +1,5 @@
 import { isInteger, isObject, tryParseJson } from '../../../base/exact-json.ts'
+import type { Outage } from '../outages/outages.ts'
 import { isValidLocation, type Location } from '../location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.ts'
 
@@ -27,8 +28,10 @@ export interface ServerLease {
   readonly descriptor: ServerDescriptor
   /** The address of the server's mesh node. */
   readonly meshAddress: string
-  /** The time of the last renewal. Readers only check whether the value has changed, so clock skew does not matter. */
+  /** The time of the last renewal. Failure detection only checks whether it has changed, so clock skew does not matter there. */
   readonly renewedAt: number
+  /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
+  readonly outages?: readonly Outage[]
 }
 
 export interface RegistryContent {
@@ -163,8 +166,14 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   retentionMs: optional(Number.isFinite),
 })
 
+const isOutage = createTypeGuard<Omit<Outage, 'isLocal'>>({
+  startMs: Number.isFinite,
+  endMs: Number.isFinite,
+})
+
 const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
   descriptor: isServerDescriptor,
   meshAddress: isString,
   renewedAt: Number.isFinite,
+  outages: optional((outages) => Array.isArray(outages) && outages.every(isOutage)),
 })

@@ -83,6 +83,13 @@ export class EmbeddedMatchStore implements MatchStore {
     })
   }
 
+  /** Waits for the write lock. After a failed commit, only a real write shows whether the disk has recovered. */
+  async check(deadline: Deadline): Promise<void> {
+    const write = () => this.#put(['match_cursors', 'check'], { version: 0, data: '' }, ROW_TTL_MS)
+    const hasFailed = this.#commits.lastFailure !== undefined
+    await this.#commits.submit('the store check', deadline, () => (hasFailed ? { write } : {}))
+  }
+
   /** Deletes the oldest expired rows and entries. Call it inside a write transaction. */
   deleteExpired(): void {
     const range = { end: [this.#expiryNowMs()], limit: MAX_EXPIRED_PER_WRITE }

@@ -135,6 +135,7 @@ type PlayerStatement =
   | `write ${'score' | 'removal' | 'ranking' | 'protected metadata'}`
 export type StatementName =
   | (typeof STATEMENTS | typeof MATCH_STATEMENTS | typeof LOBBY_STATEMENTS)[number]
+  | 'check store'
   | 'set backfill'
   | 'reopen lobby'
   | PlayerStatement

@@ -156,6 +156,10 @@ export class SimMatchStore implements MatchStore {
     )
   }
 
+  check(deadline: Deadline): Promise<void> {
+    return this.#read('check store', 'QUORUM', deadline, () => {})
+  }
+
   get #nowMs(): number {
     return this.#deps.scheduler.nowMs + this.#deps.tables.skippedMs
   }

@@ -31,10 +31,13 @@ export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #retryBudget = new RetryBudget()
+  /** Serial reads of one row contend with each other, so each server checks a missing row of its own. */
+  readonly #checkKey: string
 
   constructor(deps: MatchStoreDeps) {
     this.#deps = deps
     this.#cql = statements(deps.keyspace)
+    this.#checkKey = deps.runtime.newId()
   }
 
   async read(table: MatchTable, key: string, level: MatchReadLevel, deadline: Deadline) {
@@ -76,6 +79,10 @@ export class CassandraMatchStore implements MatchStore {
       call.read(() => this.#execute(statement, this.#deps.levels.read('quorum'))),
     )
     return rows.map((row) => ({ key: String(row['key']), value: String(row['value'] ?? '') }))
+  }
+
+  async check(deadline: Deadline): Promise<void> {
+    await this.read('match_cursors', this.#checkKey, 'serial', deadline)
   }
 
   /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */

@@ -1,0 +1,99 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { type ClockState, isRunningWithRules, type Match, type RulesMatch } from '../match.ts'
+import { GRACE_MS, type Outage } from '../../regions/outages/outages.ts'
+
+/** The most that a match is paused for local outages. A player could otherwise gain time through a failing server. */
+const MAX_LOCAL_PAUSE_MS = 60_000
+/** The most that pauses add to a match's maximum duration. */
+const MAX_EXTENSION_MS = 3_600_000
+/** If a match is settled further into the future than this, a server with a wrong clock has written it. */
+const MAX_AHEAD_MS = 3 * GRACE_MS
+
+export interface ClockReading {
+  /** The match time. */
+  readonly nowMs: number
+  /** How much longer the clock stands still. */
+  readonly resumesInMs: number
+}
+
+/** Returns the match time up to which the match is settled. It never decreases. */
+export function matchTimeMs({ clock }: RulesMatch): number {
+  return clock.settledAtMs - clock.pausedMs
+}
+
+/** Converts wall time to match time, which stands still during this server's outages. */
+export class MatchClock {
+  readonly #monitor: { readonly outages: readonly Outage[] }
+  readonly #runtime: Pick<Runtime, 'wallNowMs'>
+
+  constructor(monitor: { readonly outages: readonly Outage[] }, runtime: Pick<Runtime, 'wallNowMs'>) {
+    this.#monitor = monitor
+    this.#runtime = runtime
+  }
+
+  /** Advances the match's clock to the wall time `atMs`, and credits the outages that began before then. */
+  settle(match: RulesMatch, atMs: number): RulesMatch {
+    const before = this.#correct(match)
+    // A match that started after a recovery needs no grace period.
+    const after = this.#monitor.outages
+      .filter(({ startMs, endMs }) => startMs < atMs && endMs > match.startedAtMs)
+      .reduce(credit, before)
+
+    return {
+      ...match,
+      clock: { ...after, settledAtMs: Math.max(after.settledAtMs, atMs) },
+      expiresAtMs: match.expiresAtMs + extensionMs(after) - extensionMs(before),
+    }
+  }
+
+  read(match: RulesMatch): ClockReading {
+    const wallNowMs = this.#runtime.wallNowMs()
+    const settled = this.settle(match, wallNowMs)
+    return { nowMs: matchTimeMs(settled), resumesInMs: settled.clock.settledAtMs - wallNowMs }
+  }
+
+  /** Returns the wall time that remains until the match's timer is due. It is negative if the timer is overdue. */
+  timerDelayMs(match: RulesMatch): number {
+    const { nowMs, resumesInMs } = this.read(match)
+    return (match.timerAtMs ?? Infinity) - nowMs + resumesInMs
+  }
+
+  /**
+   * A pause is normally saved with the match's next event, so that a recovery causes no burst of writes. It cannot wait
+   * if the match would expire, or if the other servers do not know of the outage.
+   */
+  settleIfUrgent(match: Match): Match {
+    if (!isRunningWithRules(match)) return match
+
+    const wallNowMs = this.#runtime.wallNowMs()
+    const settled = this.settle(match, wallNowMs)
+    const postponesExpiry = match.expiresAtMs <= wallNowMs && settled.expiresAtMs > match.expiresAtMs
+    const hasLocalPause = settled.clock.localPausedMs > match.clock.localPausedMs
+    return postponesExpiry || hasLocalPause ? settled : match
+  }
+
+  /** Lets the match time continue from its last value, instead of waiting until a wrong wall time comes true. */
+  #correct({ clock }: RulesMatch): ClockState {
+    const aheadMs = clock.settledAtMs - this.#runtime.wallNowMs()
+    if (aheadMs <= MAX_AHEAD_MS) return clock
+    return { ...clock, settledAtMs: clock.settledAtMs - aheadMs, pausedMs: clock.pausedMs - aheadMs }
+  }
+}
+
+/** Credits only the part of the outage that follows the settled time, so that no interval is credited twice. */
+function credit(clock: ClockState, { startMs, endMs, isLocal }: Outage): ClockState {
+  const fromMs = Math.max(startMs, clock.settledAtMs)
+  const limitMs = isLocal ? MAX_LOCAL_PAUSE_MS - clock.localPausedMs : Infinity
+  const pauseMs = Math.min(endMs + GRACE_MS - fromMs, limitMs)
+  if (pauseMs <= 0) return clock
+
+  return {
+    settledAtMs: fromMs + pauseMs,
+    pausedMs: clock.pausedMs + pauseMs,
+    localPausedMs: clock.localPausedMs + (isLocal ? pauseMs : 0),
+  }
+}
+
+function extensionMs({ pausedMs }: ClockState): number {
+  return Math.min(pausedMs, MAX_EXTENSION_MS)
+}

@@ -1,0 +1,133 @@
+import { errorMessage } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { between } from '../../../base/rng.ts'
+import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
+import {
+  addOutage,
+  inheritOutages,
+  MIN_OUTAGE_MS,
+  type Outage,
+  type PeerOutages,
+  wasUnaffected,
+} from './outages.ts'
+
+const MIN_PROBE_INTERVAL_MS = 500
+const MAX_PROBE_INTERVAL_MS = 1_000
+/** Servers notice a recovery at slightly different times. A server is cut off only if it lags a peer by this much. */
+const CUT_OFF_AFTER_MS = 2_000
+
+export interface OutageMonitorDeps {
+  readonly store: { check(deadline: Deadline): Promise<void> }
+  /** Returns the total time that this server has spent in rules. */
+  readonly rulesBusyMs: () => number
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/**
+ * Probes the store, and remembers this server's recent outages. An outage is a gap between two successful probes, so it
+ * also covers a frozen process. The gap is measured in wall time, which keeps running while a machine is suspended.
+ *
+ * Players must not be able to cause an outage, so probes bypass the store's limit, and time in rules does not count.
+ */
+export class OutageMonitor {
+  readonly #deps: OutageMonitorDeps
+  readonly #stop = new AbortController()
+  #ended: readonly Outage[] = []
+  /** Undefined until the monitor starts. */
+  #lastSuccess: { readonly atMs: number; readonly rulesBusyMs: number } | undefined
+  #hasInherited = false
+  /** When a peer first announced a write during the current outage. */
+  #peerWroteAtMs: number | undefined
+
+  constructor(deps: OutageMonitorDeps) {
+    this.#deps = deps
+  }
+
+  /** Includes the current outage. It is computed on demand, so that a call that returns before the probe sees it. */
+  get outages(): readonly Outage[] {
+    const current = this.#current()
+    return current ? addOutage(this.#ended, current) : this.#ended
+  }
+
+  /** The outages for this server's lease, or undefined while this server does not know the cluster's past. */
+  get published(): readonly Outage[] | undefined {
+    return this.#hasInherited ? this.outages.filter(({ isLocal }) => !isLocal) : undefined
+  }
+
+  get isInOutage(): boolean {
+    return this.#current() !== undefined
+  }
+
+  /** True if this server cannot use the store, although another server can. */
+  get isCutOff(): boolean {
+    return this.#deps.runtime.monotonicNowMs() - (this.#peerWroteAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
+  }
+
+  start(): void {
+    const { runtime } = this.#deps
+    // Until the registry shows otherwise, all earlier time is an outage.
+    this.#lastSuccess = { atMs: 0, rulesBusyMs: 0 }
+    void every(
+      runtime,
+      this.#stop.signal,
+      () => this.#probe(),
+      () => between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS),
+    )
+  }
+
+  stop(): void {
+    this.#stop.abort()
+  }
+
+  /** Handles the other servers' leases after each read of the registry. */
+  recordPeers(peers: readonly PeerOutages[]): void {
+    if (!this.#lastSuccess) return
+    if (!this.#hasInherited) {
+      this.#recordSuccess()
+      this.#ended = inheritOutages(peers, this.#deps.runtime.wallNowMs())
+      this.#hasInherited = true
+    }
+
+    const last = this.#ended.at(-1)
+    if (last && peers.some((peer) => wasUnaffected(peer, last)))
+      this.#ended = this.#ended.with(-1, { ...last, isLocal: true })
+  }
+
+  recordPeerWrite(): void {
+    if (this.isInOutage) this.#peerWroteAtMs ??= this.#deps.runtime.monotonicNowMs()
+  }
+
+  async #probe(): Promise<void> {
+    const { store, runtime, log } = this.#deps
+    try {
+      await withDeadline(runtime, MIN_OUTAGE_MS, (deadline) => store.check(deadline))
+      this.#recordSuccess()
+    } catch (error) {
+      log.debug('failed to probe the store', { error: errorMessage(error) })
+    }
+  }
+
+  #recordSuccess(): void {
+    const { rulesBusyMs, runtime, log } = this.#deps
+    const outage = this.#current()
+    this.#lastSuccess = { atMs: runtime.wallNowMs(), rulesBusyMs: rulesBusyMs() }
+    this.#peerWroteAtMs = undefined
+    if (!outage) return
+
+    this.#ended = addOutage(this.#ended, outage)
+    if (outage.startMs > 0)
+      log.info('match clocks were paused, because this server was frozen or could not use the store', {
+        outage_ms: outage.endMs - outage.startMs,
+      })
+  }
+
+  #current(): Outage | undefined {
+    if (!this.#lastSuccess) return undefined
+
+    const { atMs: startMs, rulesBusyMs } = this.#lastSuccess
+    const endMs = this.#deps.runtime.wallNowMs()
+    const inRulesMs = this.#deps.rulesBusyMs() - rulesBusyMs
+    return endMs - startMs - inRulesMs >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
+  }
+}

@@ -1,0 +1,50 @@
+/** A shorter interruption is not an outage. */
+export const MIN_OUTAGE_MS = 3_000
+/** Match clocks stay paused for this long after a recovery, so that players can reconnect. */
+export const GRACE_MS = 5_000
+/** Every server reads every other server's outages with the registry, so the list is short. */
+const MAX_OUTAGES = 8
+/** The lease of a healthy server is never older than this. */
+const MAX_LEASE_AGE_MS = 4_000
+
+/** An interval of wall time in which a server was frozen or could not use the store. */
+export interface Outage {
+  readonly startMs: number
+  readonly endMs: number
+  /** True once it is known that another server kept working. */
+  readonly isLocal?: true
+}
+
+/** The part of another server's lease that lists its outages up to the time of the renewal. */
+export interface PeerOutages {
+  readonly renewedAt: number
+  readonly outages: readonly Outage[]
+}
+
+/** A flapping store counts as one outage, so that it cannot push earlier outages out of the list. */
+export function addOutage(outages: readonly Outage[], outage: Outage): readonly Outage[] {
+  const last = outages.at(-1)
+  if (last && !last.isLocal && outage.startMs <= last.endMs + GRACE_MS)
+    return outages.with(-1, { startMs: last.startMs, endMs: outage.endMs })
+  return [...outages, outage].slice(-MAX_OUTAGES)
+}
+
+/**
+ * Returns the outages with which a new server starts. The most recent lease covers the time up to its renewal, even if
+ * its server has died since. No server was working after that.
+ */
+export function inheritOutages(peers: readonly PeerOutages[], nowMs: number): readonly Outage[] {
+  const [latest = { renewedAt: 0, outages: [] }] = peers.toSorted((a, b) => b.renewedAt - a.renewedAt)
+  // A peer whose clock has jumped ahead must not pause this server's future.
+  const outages = latest.outages.filter(({ endMs }) => endMs <= nowMs + GRACE_MS)
+
+  if (nowMs - latest.renewedAt < MIN_OUTAGE_MS) return outages
+  return addOutage(outages, { startMs: latest.renewedAt, endMs: nowMs })
+}
+
+/** Returns true if the peer's lease shows that the peer kept working through the outage. */
+export function wasUnaffected({ renewedAt, outages }: PeerOutages, { startMs, endMs }: Outage): boolean {
+  // An earlier lease may have been written before the peer noticed the outage.
+  if (renewedAt < Math.max(startMs + 2 * MIN_OUTAGE_MS, endMs - MAX_LEASE_AGE_MS)) return false
+  return outages.every((other) => other.endMs < startMs || other.startMs > endMs)
+}

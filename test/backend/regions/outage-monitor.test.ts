@@ -1,0 +1,67 @@
+import { describe, expect, it } from '@jest/globals'
+import { OutageMonitor } from '../../../src/backend/regions/outages/outage-monitor.ts'
+import { addOutage, inheritOutages, wasUnaffected } from '../../../src/backend/regions/outages/outages.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+
+const seconds = (start: number, end: number) => ({ startMs: start * 1_000, endMs: end * 1_000 })
+
+async function startMonitor() {
+  const { runtime, advance, setClock } = manualRuntime()
+  const rules = { busyMs: 0 }
+  const store = { check: async () => {} }
+  const monitor = new OutageMonitor({ store, rulesBusyMs: () => rules.busyMs, runtime, log: silentLogger })
+  monitor.start()
+  await advance(0)
+  return { monitor, rules, runtime, freeze: setClock }
+}
+
+describe('the outage monitor', () => {
+  it('[MATCH-200] counts a freeze, unless the server spent it in rules', async () => {
+    const { monitor, rules, freeze } = await startMonitor()
+    freeze(10_000)
+    rules.busyMs += 10_000
+    expect(monitor.isInOutage).toBe(false)
+    freeze(3_000)
+    expect(monitor.isInOutage).toBe(true)
+  })
+
+  it('[MATCH-202] assumes an outage until it has read the registry, and does not publish the assumption', async () => {
+    const { monitor, runtime } = await startMonitor()
+    expect(monitor.outages).toEqual([{ startMs: 0, endMs: runtime.wallNowMs() }])
+    expect(monitor.published).toBeUndefined()
+
+    monitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [seconds(10, 20)] }])
+    expect(monitor.published).toEqual([seconds(10, 20)])
+  })
+})
+
+describe('a new server', () => {
+  const stale = { renewedAt: 90_000, outages: [seconds(10, 20)] }
+
+  it.each([
+    ['without peers', [], [seconds(0, 100)]],
+    ['whose peers have died', [stale], [seconds(10, 20), seconds(90, 100)]],
+    ['with a live peer', [stale, { renewedAt: 99_000, outages: [seconds(30, 40)] }], [seconds(30, 40)]],
+    ['with a peer whose clock has jumped', [{ renewedAt: 900_000, outages: [seconds(50, 850)] }], []],
+  ])('[MATCH-202] %s knows when no server was working', (_name, peers, outages) => {
+    expect(inheritOutages(peers, 100_000)).toEqual(outages)
+  })
+})
+
+describe('an outage', () => {
+  it('[MATCH-201] absorbs the next one while the store flaps', () => {
+    expect([seconds(10, 14), seconds(16, 20), seconds(30, 34)].reduce(addOutage, [])).toEqual([
+      seconds(10, 20),
+      seconds(30, 34),
+    ])
+  })
+
+  it('[MATCH-203] is local only if a peer was working at its end, and had no outage during it', () => {
+    const outage = seconds(100, 200)
+    expect(wasUnaffected({ renewedAt: 199_000, outages: [seconds(10, 20)] }, outage)).toBe(true)
+    expect(wasUnaffected({ renewedAt: 199_000, outages: [seconds(150, 160)] }, outage)).toBe(false)
+    expect(wasUnaffected({ renewedAt: 150_000, outages: [] }, outage)).toBe(false)
+    expect(wasUnaffected({ renewedAt: 102_000, outages: [] }, seconds(100, 104))).toBe(false)
+  })
+})
