@@ -36,6 +36,7 @@ export interface Ticket {
   readonly number: number
   readonly version: number
   readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
+  readonly reason?: string
   readonly queue?: string
   readonly pool?: string
   readonly party_size?: number
@@ -176,10 +177,7 @@ export class Tickets {
     if (ticket?.status === 'timed_out')
       throw new GamemeshError('ticket_timed_out', 'No match was found in time. Call play() to try again.')
     if (ticket?.status === 'rejected')
-      throw new GamemeshError(
-        'ticket_rejected',
-        'The allocator or the rules rejected the match. Check the pool and the data.',
-      )
+      throw new GamemeshError('ticket_rejected', ticket.reason ?? 'The ticket was rejected.')
     throw new GamemeshError(
       'ticket_canceled',
       'Another tab, another device or an operator canceled the ticket.',

@@ -230,7 +230,7 @@ const targets: Record<string, Target<Server>> = {
   },
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.
-    const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, departed: [1] })
+    const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, excluded: [1] })
     meshEvents().onMessage(toJson(mutate([{ offer, isWithdrawn: false }])))
     const { version } = await enter(id, 'duel', id)
     await advance(MATCH_DELAY_MS)

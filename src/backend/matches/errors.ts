@@ -43,3 +43,14 @@ export class MatchRejectedError extends OperatingError {
     this.current = current
   }
 }
+
+/** The rules returned an error. */
+export class RulesRejectedError extends MatchRejectedError {
+  /** The players whom the rules named in `reject`. */
+  readonly userIds: readonly string[]
+
+  constructor(message: string, userIds: readonly string[] = []) {
+    super('illegal_move', message)
+    this.userIds = userIds
+  }
+}

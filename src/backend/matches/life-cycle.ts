@@ -3,6 +3,7 @@ import {
   currentEpoch,
   type EndedMatch,
   type EndReason,
+  groupKey,
   hasRules,
   hasStarted,
   type HostedMatch,
@@ -17,6 +18,7 @@ import {
   type MatchFields,
   type Member,
   type PlacingMatch,
+  type Rejection,
   type RulesMatch,
   type SharedStateMatch,
   type StartError,
@@ -144,15 +146,19 @@ export function runOnGameServer(match: PlacingMatch, serverJson: string, nowMs: 
 /** Gives up on a match that is waiting for its first game server. A private match becomes a lobby again. */
 export function cancelStart(match: PlacingMatch, startError: StartError): LobbyMatch | VoidMatch {
   if (match.lobby) return openLobby(match, { ...match.lobby, startError })
-  return startError === 'rejected' ? rejectMatch(match) : voidMatch(match)
+  return voidMatch(match)
 }
 
 export function voidMatch(match: MatchDraft | PlacingMatch): VoidMatch {
-  return { ...keptFields(match), status: 'void', isRejected: false }
+  return { ...keptFields(match), status: 'void', rejection: undefined }
 }
 
-export function rejectMatch(match: MatchDraft | PlacingMatch): VoidMatch {
-  return { ...voidMatch(match), isRejected: true }
+/** Rejects the named members and their parties. If no member is named, rejects all, or they would be matched again in a loop. */
+export function rejectMatch(match: MatchDraft | PlacingMatch, { userIds, reason }: Rejection): VoidMatch {
+  const { members } = match
+  const groups = new Set(members.filter(({ userId }) => userIds.includes(userId)).map(groupKey))
+  const rejected = groups.size > 0 ? members.filter((member) => groups.has(groupKey(member))) : members
+  return { ...voidMatch(match), rejection: { userIds: rejected.map(({ userId }) => userId), reason } }
 }
 
 /** Returns a row that cancels a claim. After this row is stored, the matcher cannot insert the real match. */

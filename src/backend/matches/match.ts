@@ -84,6 +84,10 @@ export interface RulesMatch extends RunningFields {
   readonly hosting: undefined
   /** The key for the rules' random numbers. It is never exposed. */
   readonly rulesSecret: string
+  /** How many groups from the queue the rules have rejected since they last accepted one. */
+  readonly rejectedJoins?: number | undefined
+  /** Hashes of the user IDs that the rules failed to seat. The matcher does not propose these players again. */
+  readonly failedJoins?: readonly number[]
   readonly clock: ClockState
   /** When the rules get their next `timer` event, in match time. */
   readonly timerAtMs: number | undefined
@@ -120,8 +124,13 @@ export interface EndedMatch extends MatchFields {
 /** The match will never start. Its tickets return to the queue, unless they were rejected. */
 export interface VoidMatch extends MatchFields {
   readonly status: 'void'
-  /** True if the allocator or the rules rejected the tickets. */
-  readonly isRejected: boolean
+  readonly rejection: Rejection | undefined
+}
+
+export interface Rejection {
+  readonly userIds: readonly string[]
+  /** The message that these players receive. */
+  readonly reason: string
 }
 
 /** One successful claim. A player who leaves and rejoins is listed once for each claim. */
@@ -130,6 +139,7 @@ export interface Member {
   readonly team: number
   readonly skill: number
   readonly dataJson?: string | undefined
+  readonly partyKey?: string | undefined
   /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
   readonly ticketVersion: number
   readonly queuedAtMs: number
@@ -222,8 +232,10 @@ export function isActive(match: Match): match is ActiveMatch {
   return match.status === 'lobby' || match.status === 'placing' || match.status === 'running'
 }
 
-export function isRejected(match: Match): boolean {
-  return match.status === 'void' && match.isRejected
+/** Returns undefined unless the match rejected the player's ticket instead of starting. */
+export function rejectionReason(match: Match | undefined, userId: string): string | undefined {
+  const rejection = match?.status === 'void' ? match.rejection : undefined
+  return rejection?.userIds.includes(userId) ? rejection.reason : undefined
 }
 
 export function isRunningOnGameServer(match: Match): match is HostedMatch {
@@ -244,6 +256,11 @@ export function acceptsBackfill(match: Match): boolean {
 
 export function isEmpty({ members }: Match): boolean {
   return members.every(({ departure }) => departure)
+}
+
+/** Identifies a member's party, or the member if they queued alone. */
+export function groupKey({ userId, partyKey }: Member): string {
+  return partyKey === undefined ? `player ${userId}` : `party ${partyKey}`
 }
 
 export function currentEpoch({ hosting }: MatchFields): number {

@@ -7,13 +7,13 @@ import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lob
 import { type Actor, checkHost, checkReader } from '../matches/match-access.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type Match } from '../matches/match.ts'
-import { currentMembers, findHost } from '../matches/roster.ts'
+import { currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { rankRegions, toGroup } from './matcher/groups.ts'
 import { chargeHost } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
-import { claimTicket } from './ticket-commands.ts'
+import { claimTicket, rejectJoin } from './ticket-commands.ts'
 import type { TicketRows } from './ticket-rows.ts'
 import { claimStatus, type Offer, type Ticket, ticketState, type TicketState, toMember } from './ticket.ts'
 
@@ -75,9 +75,13 @@ export class LobbyService {
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
     const team = admit(match, ticket.userId, offer.request.team)
     const member = toMember(offer, ticket.version, team, nowMs)
-    const seated = ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
-    // If the rules did not accept the player, the next attempt finds the match closed.
-    return seated.status === 'matched' ? seated : attempt.restart()
+    try {
+      return ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
+    } catch (error) {
+      if (!(error instanceof MatchRejectedError)) throw error
+      await attempt.writeMatch(match, voidPendingClaims(match))
+      return ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
+    }
   }
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */

@@ -1,6 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { BackgroundTasks } from '../matches/background-tasks.ts'
+import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
 import { beginHosting } from '../matches/hosting/epochs.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import {
@@ -11,19 +12,21 @@ import {
   voidMatch,
 } from '../matches/life-cycle.ts'
 import type { MatchRows } from '../matches/match-rows.ts'
-import { acceptsBackfill, isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
-import { findMember, findTeam, voidPendingClaims } from '../matches/roster.ts'
-import { ignoreRejection, type RulesEngine } from '../matches/rules/rules-engine.ts'
+import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
+import { voidPendingClaims } from '../matches/roster.ts'
+import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
 import type { Fill, Proposal } from './matcher/proposal.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue } from './queue.ts'
+import { seatGroup, type Seating } from './seating.ts'
+import { rejectJoin } from './ticket-commands.ts'
 import type { TicketRows } from './ticket-rows.ts'
 import { type Offer, toMember } from './ticket.ts'
 
 export interface MatchStarterDeps {
   readonly rows: MatchRows
-  readonly ticketRows: Pick<TicketRows, 'claimOffer'>
+  readonly ticketRows: Pick<TicketRows, 'claimOffer' | 'readRow' | 'write'>
   readonly gameServers: Pick<GameServers, 'allocate'>
   readonly rules: Pick<RulesEngine, 'apply' | 'join'>
   readonly tasks: BackgroundTasks
@@ -59,9 +62,8 @@ export class MatchStarter {
       const span = tasks.startSpan('claim tickets', draft)
       let outcome = 'error'
       try {
-        // If the rules fail, the tickets are rejected. In the queue, they would be matched and fail again in a loop.
         const match = (await this.#claim(offers, draft.matchId, 0, span))
-          ? (ignoreRejection(() => this.activate(draft, queue)) ?? rejectMatch(draft))
+          ? this.#tryActivate(draft, queue)
           : voidMatch(draft)
         // The insert has priority, because a ticket poll voids a match that is written too late.
         const inserted = await tasks.withTimeout(
@@ -80,22 +82,25 @@ export class MatchStarter {
 
   /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<void> {
-    const { rows, tasks } = this.#deps
+    const { rows, rules, tasks, runtime } = this.#deps
     return tasks.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
-      const seatAll = (match: Match) => {
-        const claimed = groups.filter((_group, index) => areClaimed[index])
-        const next = claimed.reduce((current, group) => this.#seat(current, group), match)
-        const isComplete = next.members.length === match.members.length + groups.flat().length
-        return isComplete ? next : voidPendingClaims(next)
-      }
-      await tasks.withTimeout('high', (deadline) =>
+      const claimed = groups.filter((_group, index) => areClaimed[index])
+
+      const rejected = await tasks.withTimeout('high', (deadline) =>
         rows.change(deadline, async (attempt) => {
           const match = await attempt.readMatch(matchId)
-          if (match?.rosterVersion === rosterVersion && isActive(match))
-            await attempt.writeMatch(match, seatAll(match))
+          if (match?.rosterVersion !== rosterVersion || !isActive(match)) return []
+
+          let seating: Seating = { match, rejected: [] }
+          for (const group of claimed) seating = seatGroup(seating, group, rules, runtime.wallNowMs())
+
+          const isComplete = seating.match.members.length === match.members.length + groups.flat().length
+          await attempt.writeMatch(match, isComplete ? seating.match : voidPendingClaims(seating.match))
+          return seating.rejected
         }),
       )
+      await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
     })
   }
 
@@ -110,6 +115,16 @@ export class MatchStarter {
 
     const started = startWithRules(match, queue, createSecret(), nowMs)
     return rules.apply(started, { type: 'start' }, nowMs)
+  }
+
+  #tryActivate(draft: MatchDraft, queue: Queue): Match {
+    try {
+      return this.activate(draft, queue)
+    } catch (error) {
+      if (!(error instanceof MatchRejectedError)) throw error
+      const userIds = error instanceof RulesRejectedError ? error.userIds : []
+      return rejectMatch(draft, { userIds, reason: error.message })
+    }
   }
 
   /** Resolves to true only if the store acknowledged every claim. */
@@ -131,12 +146,15 @@ export class MatchStarter {
     return claims.every((claim) => claim.status === 'fulfilled' && claim.value !== undefined)
   }
 
-  /** Seats all of the group or none of it. The vacancy may be stale, so the match is checked again. */
-  #seat(match: Match, group: readonly Offer[]): Match {
-    const { rules, runtime } = this.#deps
-    const team = findTeam(match, group.length)
-    if (team === undefined || group.some(({ userId }) => findMember(match, userId))) return match
-    const members = group.map((offer) => toMember(offer, nextVersion(offer), team, runtime.wallNowMs()))
-    return acceptsBackfill(match) ? rules.join(match, members) : match
+  /** If this write is lost, the ticket returns to the queue, and the next match rejects it. */
+  #rejectJoin(offer: Offer, reason: string): Promise<void> {
+    const { rows, ticketRows, tasks, runtime } = this.#deps
+    return tasks.withTimeout('normal', (deadline) =>
+      rows.change(deadline, async (attempt) => {
+        const ticket = await ticketRows.readRow(attempt, offer.userId)
+        if (ticket?.version === nextVersion(offer))
+          await ticketRows.write(attempt, ticket, rejectJoin(ticket, reason, runtime.wallNowMs()))
+      }),
+    )
   }
 }

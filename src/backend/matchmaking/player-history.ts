@@ -1,9 +1,9 @@
 import {
   hasStarted,
-  isRejected,
   type LobbyMatch,
   type Match,
   type Member,
+  rejectionReason,
   startTimeMs,
 } from '../matches/match.ts'
 import { updateMember } from '../matches/roster.ts'
@@ -19,7 +19,7 @@ const MAX_PENALTY_MS = 300_000
 const PENALTY_MEMORY_MS = 3_600_000
 
 /**
- * Adds the match that claimed the player's ticket. A void match counts only if it was rejected, or if the player
+ * Adds the match that claimed the player's ticket. A void match counts only if it rejected the player, or if the player
  * canceled it during allocation. A lobby counts only if the player created it, started it or played in it.
  */
 export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
@@ -28,7 +28,8 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
   const isPlayed = hasPlayed(match, member)
-  const isCounted = isPlayed || isRejected(match) || departure?.isEarly || ticket.code !== undefined
+  const isRejected = rejectionReason(match, member.userId) !== undefined
+  const isCounted = isPlayed || isRejected || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
   const matchedAtMs = Math.max(startTimeMs(match) ?? 0, joinedAtMs)
   return {
@@ -36,6 +37,11 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
+}
+
+/** A rejected join counts as a match, so that a player cannot repeat it in a loop. */
+export function addRejectedJoin(history: PlayerHistory | undefined, nowMs: number): PlayerHistory {
+  return { ...history, refilledAtMs: countMatch(history?.refilledAtMs ?? 0, nowMs) }
 }
 
 export type HistoryLink = Pick<Member, 'previousMatchId' | 'ticketVersion'>

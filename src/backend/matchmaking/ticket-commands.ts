@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import { MatchRejectedError } from '../matches/errors.ts'
+import { rejectionReason } from '../matches/match.ts'
 import { CooldownError, TicketRejectedError } from './errors.ts'
-import { addMatch, cooldownMs } from './player-history.ts'
+import { addMatch, addRejectedJoin, cooldownMs } from './player-history.ts'
 import type { Queue } from './queue.ts'
 import {
   claimedMember,
@@ -88,7 +89,7 @@ export function targetsCurrentTicket(current: TicketState | undefined, { number 
 export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus | undefined {
   const { ticket, match } = state
   if (match?.status === 'void') {
-    if (match.isRejected) return 'rejected'
+    if (rejectionReason(match, ticket.userId) !== undefined) return 'rejected'
     // A cancellation that stopped after voiding the match must not escape its cooldown.
     if (claimedMember(ticket, match)?.departure) return 'canceled'
   }
@@ -96,7 +97,13 @@ export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus |
 }
 
 export function closeTicket(state: TicketState, closed: ClosedStatus): Ticket {
-  return { ...state.ticket, closed, history: addMatch(state) }
+  const { ticket, match } = state
+  return { ...ticket, closed, reason: rejectionReason(match, ticket.userId), history: addMatch(state) }
+}
+
+/** Closes a ticket that a running match did not accept. The caller must void the claim first. */
+export function rejectJoin(ticket: Ticket, reason: string, nowMs: number): Ticket {
+  return { ...ticket, closed: 'rejected', reason, history: addRejectedJoin(ticket.history, nowMs) }
 }
 
 export function claimTicket(offer: Offer, matchId: string, rosterVersion: number): Offer {

@@ -25,6 +25,8 @@ export interface Ticket {
   /** The code of the lobby that the claim creates. */
   readonly code?: string
   readonly closed?: ClosedStatus
+  /** Why the ticket was rejected. */
+  readonly reason?: string | undefined
   /** Set only if this server decided to trace the `PUT`. A client cannot force tracing by sending trace headers. */
   readonly trace?: TraceContext | undefined
 }
@@ -126,6 +128,7 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     team,
     skill: request.skill,
     dataJson: request.dataJson,
+    partyKey: request.party?.key,
     ticketVersion,
     queuedAtMs: createdAtMs,
     joinedAtMs: nowMs,

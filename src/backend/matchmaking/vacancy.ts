@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { fnv1a } from '../../base/rng.ts'
-import { acceptsBackfill, currentRegion, type Match } from '../matches/match.ts'
+import { acceptsBackfill, currentRegion, isRunningWithRules, type Match } from '../matches/match.ts'
 import { currentMembers, freeSeats, MAX_MEMBERS } from '../matches/roster.ts'
 import { MAX_MATCH_PLAYERS } from './queue.ts'
 
@@ -17,8 +17,8 @@ export const vacancySchema = z.object({
   freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)),
   lowestSkill: z.int(),
   highestSkill: z.int(),
-  /** Hashes of the user IDs of the members who left. The IDs themselves might not fit in a mesh message. */
-  departed: z.array(z.int()),
+  /** Hashes of the user IDs of the players who left or failed to join. The IDs themselves might not fit in a mesh message. */
+  excluded: z.array(z.int()),
 })
 
 export type Vacancy = z.infer<typeof vacancySchema>
@@ -31,6 +31,7 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
   if (largestGroup === 0 || match.members.length + largestGroup > MAX_MEMBERS) return undefined
   const { matchId, version, rosterVersion, queue, pool, members } = match
   const skills = currentMembers(match).map(({ skill }) => skill)
+  const departed = members.flatMap(({ userId, departure }) => (departure ? fnv1a(userId) : []))
   return {
     matchId,
     version,
@@ -41,6 +42,6 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
     freeSeats: free,
     lowestSkill: Math.min(...skills),
     highestSkill: Math.max(...skills),
-    departed: members.flatMap(({ userId, departure }) => (departure ? fnv1a(userId) : [])),
+    excluded: isRunningWithRules(match) ? departed.concat(match.failedJoins ?? []) : departed,
   }
 }

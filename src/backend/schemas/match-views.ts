@@ -36,6 +36,7 @@ export function ticketView({ ticket, match, status }: TicketState, viewer: Match
     number: ticket.number,
     version: ticket.version,
     status,
+    ...(ticket.reason !== undefined && { reason: ticket.reason }),
     ...(ticket.request && { queue: ticket.request.queue, pool: ticket.request.pool }),
     ...(ticket.request?.party && { party_size: ticket.request.party.size }),
     ...(ticket.isFromBackend && { from_backend: true }),

@@ -151,9 +151,9 @@ export const ticketResponse = z
       .meta({ description: 'The ticket’s sequence number. A player’s first ticket is number 1.' }),
     version: z.int().meta({ format: 'int64', description: 'Increases with every change to the ticket.' }),
     status: z.enum(['waiting', 'matched', 'canceled', 'timed_out', 'rejected']).meta({
-      description:
-        '`rejected`: the allocator responded with 400 or 422, or the rules failed to start the match.',
+      description: '`rejected`: the allocator or the rules did not accept the ticket.',
     }),
+    reason: z.string().optional().meta({ description: 'Why the ticket was rejected.' }),
     queue: z
       .string()
       .optional()

@@ -220,7 +220,7 @@ describe('the roster', () => {
     })
   })
 
-  it('[RULES-4] closes backfill if a join fails, so that the ticket can find another match', async () => {
+  it('[RULES-4] keeps backfill open if a join fails, and the ticket finds another match', async () => {
     const { match, connect, put, get, advance, failures } = await startMatch({ backfill: true })
     connect('ann')
     failures['join'] = fail
@@ -229,7 +229,7 @@ describe('the roster', () => {
     await advance(4_000)
     await put('dan')
     await advance(3_000)
-    expect(await match.get()).toMatchObject({ backfill: false })
+    expect(await match.get()).toMatchObject({ backfill: true })
     expect(currentMembers((await get('cat')).match as Match)).toMatchObject([
       { userId: 'cat' },
       { userId: 'dan' },

@@ -342,7 +342,9 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
       onWrite<Match>('matches', ({ value, send }) => {
         if (value.status !== 'ended') return undefined
         const { startedAtMs: _startedAtMs, endReason, ...match } = value
-        return endReason === 'server_lost' ? send({ ...match, status: 'void', isRejected: false }) : undefined
+        return endReason === 'server_lost'
+          ? send({ ...match, status: 'void', rejection: undefined })
+          : undefined
       }),
     plan: { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
   },

@@ -150,14 +150,14 @@ namespace Gamemesh.Internal
             throw NoMatchError(isLatest ? _ticket.Status : TicketStatus.Canceled);
         }
 
-        private static GamemeshException NoMatchError(TicketStatus status) => status switch
+        private GamemeshException NoMatchError(TicketStatus status) => status switch
         {
             TicketStatus.TimedOut => new GamemeshException(
                 "ticket_timed_out",
                 "No match was found in time. Call PlayAsync to try again."),
             TicketStatus.Rejected => new GamemeshException(
                 "ticket_rejected",
-                "The allocator or the rules rejected the match. Check the pool and the data."),
+                _ticket.Reason ?? "The ticket was rejected."),
             _ => new GamemeshException(
                 "ticket_canceled",
                 "Another device or an operator canceled the ticket."),

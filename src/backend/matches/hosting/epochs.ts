@@ -3,6 +3,7 @@ import {
   placeOnReplacementServer,
   cancelStart,
   closeMatch,
+  rejectMatch,
   runOnGameServer,
 } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
@@ -31,6 +32,8 @@ const RECENT_EPOCHS = 5
 /** The bounds of the backoff between two rounds of requests, which is added to the allocator's `Retry-After`. */
 const FIRST_BACKOFF_MS = 1_000
 export const MAX_ROUND_BACKOFF_MS = 4_000
+
+const REJECTED = 'The allocator rejected the ticket. Check the pool and the data.'
 
 const NEW_WAIT: Wait = { step: 'calling', waitedMs: 0, failures: 0, rounds: 0, tried: [] }
 
@@ -94,7 +97,8 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
 
   if (event.kind === 'ready') return runOnGameServer(match, JSON.stringify(event.server), nowMs)
   if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
-  if (event.kind === 'rejected' && !hasStarted(match)) return giveUp('rejected')
+  if (event.kind === 'rejected' && !hasStarted(match))
+    return match.lobby ? giveUp('rejected') : rejectMatch(match, { userIds: [], reason: REJECTED })
   if (step === 'starting') return giveUp()
   if (step === 'backing-off')
     return beginEpoch(match, { ...NEW_WAIT, waitedMs: current.waitedMs, rounds }, available, nowMs)

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { matchTimeMs } from './match-clock.ts'
-import { MatchRejectedError } from '../errors.ts'
+import { RulesRejectedError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
 import { MAX_STATE_BYTES } from '../match-config.ts'
 import { type Match, type RulesMatch, withState } from '../match.ts'
@@ -13,7 +13,7 @@ import type { MatchEvent, Rules, RulesContext } from './rules.ts'
 const MIN_TIMER_DELAY_MS = 200
 const RANDOM_BYTES = 6
 
-const rejection = z.object({ error: z.string() })
+const rejection = z.object({ error: z.string(), reject: z.array(z.string()).optional() })
 const outcome = z.strictObject({
   state: z.unknown().refine((state) => state !== undefined, 'is required'),
   timerAtMs: z.number().nullish(),
@@ -43,8 +43,8 @@ export function reduce(
   }
 
   const returned = checkSynchronous(rules.reduce(parseWithEscapedKeys(match.stateJson), event, context))
-  const { error } = rejection.safeParse(returned).data ?? {}
-  if (error !== undefined) throw new MatchRejectedError('illegal_move', error)
+  const { error, reject } = rejection.safeParse(returned).data ?? {}
+  if (error !== undefined) throw new RulesRejectedError(error, reject)
   const parsed = outcome.safeParse(returned)
   if (!parsed.success)
     throw new Error(`reduce must return {state} or {error}: ${z.prettifyError(parsed.error)}`)

@@ -3,14 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { type MatchClock, matchTimeMs } from './match-clock.ts'
 import { MatchRejectedError } from '../errors.ts'
 import type { MatchConfigs } from '../match-config.ts'
-import {
-  hasRules,
-  isRunningWithRules,
-  type Match,
-  type Member,
-  type RulesMatch,
-  setBackfill,
-} from '../match.ts'
+import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
 import { addMember, closeIfEmpty, isCurrentMember, leaveMatch } from '../roster.ts'
 import { reduce, view } from './reduce.ts'
 import type { MatchEvent, Rules } from './rules.ts'
@@ -44,17 +37,12 @@ export class RulesEngine {
     return closeIfEmpty(next, nowMs)
   }
 
-  /**
-   * Seats all of the group or none of it. If the rules reject one of the players, backfill stops. Otherwise, the matcher
-   * would propose the same seats in a loop.
-   */
+  /** Seats all of the group, or throws as `apply` does. */
   join(match: Match, group: readonly Member[]): Match {
     let next = group.reduce(addMember, match)
     for (const { userId, joinedAtMs } of group) {
       if (!isRunningWithRules(next) || !isCurrentMember(next, userId)) continue
-      const joined = this.#tryApply(next, { type: 'join', userId }, joinedAtMs)
-      if (!joined) return setBackfill(match, false)
-      next = joined
+      next = this.apply(next, { type: 'join', userId }, joinedAtMs)
     }
     return next
   }
@@ -97,7 +85,7 @@ export class RulesEngine {
       return call(rules)
     } catch (error) {
       // If the rules return an error for any other event, no player receives it, so it counts as a failure.
-      const hasRecipient = step === 'move' || (step === 'start' && match.lobby !== undefined)
+      const hasRecipient = step === 'move' || step === 'start' || step === 'join'
       if (error instanceof MatchRejectedError && hasRecipient) throw error
       this.#logFailure(match, step, error)
       throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
@@ -116,7 +104,7 @@ export class RulesEngine {
 }
 
 /** Returns undefined if the rules fail or return an error. */
-export function ignoreRejection<T>(call: () => T): T | undefined {
+function ignoreRejection<T>(call: () => T): T | undefined {
   try {
     return call()
   } catch (error) {

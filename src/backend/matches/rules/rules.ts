@@ -34,8 +34,10 @@ export interface RulesPlayer {
 
 export type RulesOutcome<State = unknown> =
   | {
-      /** Rejects the move. The player receives this message. */
+      /** Rejects a move, a join or a start. The player receives this message. */
       readonly error: string
+      /** The user IDs to reject at the start of a public match. The others return to the queue. Defaults to everyone. */
+      readonly reject?: readonly string[] | undefined
     }
   | {
       /** Up to 16 KiB of JSON. */

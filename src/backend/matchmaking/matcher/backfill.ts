@@ -112,7 +112,7 @@ function tryAdd(match: OpenMatch, group: Group, skillWindow: number): boolean {
   const maxRange = isNearMiddle ? Math.max(skillWindow, match.highestSkill - match.lowestSkill) : skillWindow
   if (highestSkill - lowestSkill > maxRange) return false
   const team = chooseTeam(match.freeSeats, group.size)
-  if (team === undefined || group.offers.some(({ userId }) => match.vacancy.departed.includes(fnv1a(userId))))
+  if (team === undefined || group.offers.some(({ userId }) => match.vacancy.excluded.includes(fnv1a(userId))))
     return false
   match.freeSeats[team] = (match.freeSeats[team] ?? 0) - group.size
   match.groups.push(group.offers)

@@ -37,7 +37,7 @@ export function party(members: Readonly<Record<string, OfferOptions>>): Offer[] 
 
 /** A match in eu that has one free seat, unless `fields` overrides that. */
 export function vacancy(matchId: string, fields: Partial<Vacancy> = {}): Vacancy {
-  const seats = { freeSeats: [0, 1], lowestSkill: 1500, highestSkill: 1500, departed: [] }
+  const seats = { freeSeats: [0, 1], lowestSkill: 1500, highestSkill: 1500, excluded: [] }
   return {
     matchId,
     version: 1,

@@ -2,10 +2,10 @@ import {
   hasRules,
   hasStarted,
   isActive,
-  isRejected,
   isVisible,
   type Match,
   type Member,
+  rejectionReason,
 } from '../../../../src/backend/matches/match.ts'
 import { currentMembers, findHost, isCurrentMember } from '../../../../src/backend/matches/roster.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
@@ -69,7 +69,7 @@ export class RosterHistory {
       const firstOrder = Math.min(...played.map(({ departure }) => departure?.order ?? Infinity))
       const claims = played.filter((member) => member.userId === userId)
       if (claims.some(({ departure }) => departure?.order === firstOrder)) return true
-      if (hasStarted(match) || isRejected(match)) count += claims.length
+      if (hasStarted(match) || rejectionReason(match, userId)) count += claims.length
     }
     return count >= MATCH_BURST
   }

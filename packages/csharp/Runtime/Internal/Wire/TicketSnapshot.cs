@@ -27,6 +27,7 @@ namespace Gamemesh.Internal
             PartySize = json["party_size"].AsLong();
             IsFromBackend = json["from_backend"].IsTrue;
             Status = ParseStatus(json["status"].AsString());
+            Reason = json["reason"].AsString();
             Match = json["match"].Exists ? new MatchSnapshot(json["match"]) : null;
         }
 
@@ -37,6 +38,7 @@ namespace Gamemesh.Internal
         public long PartySize { get; }
         public bool IsFromBackend { get; }
         public TicketStatus Status { get; }
+        public string? Reason { get; }
         public MatchSnapshot? Match { get; }
 
         private long MatchVersion => Match?.Version ?? 0;

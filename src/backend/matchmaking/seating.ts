@@ -1,0 +1,53 @@
+import { fnv1a } from '../../base/rng.ts'
+import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
+import { acceptsBackfill, isRunningWithRules, type Match } from '../matches/match.ts'
+import { findMember, findTeam } from '../matches/roster.ts'
+import type { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { nextVersion } from '../matches/versioned-rows.ts'
+import { type Offer, toMember } from './ticket.ts'
+
+/** If a match rejects more groups in a row, the cause is probably the match, which must not drain the queue. */
+const MAX_REJECTED_JOINS = 3
+const MAX_FAILED_JOINS = 100
+
+export interface Seating {
+  readonly match: Match
+  /** The tickets to close once their claims are void. */
+  readonly rejected: readonly { readonly offer: Offer; readonly reason: string }[]
+}
+
+/** Seats all of a group from the queue, or none of it. The vacancy may be stale, so the match is checked again. */
+export function seatGroup(
+  seating: Seating,
+  group: readonly Offer[],
+  rules: Pick<RulesEngine, 'join'>,
+  nowMs: number,
+): Seating {
+  const { match } = seating
+  const team = findTeam(match, group.length)
+  if (team === undefined || !acceptsBackfill(match)) return seating
+  if (group.some(({ userId }) => findMember(match, userId))) return seating
+
+  const members = group.map((offer) => toMember(offer, nextVersion(offer), team, nowMs))
+  try {
+    const next = rules.join(match, members)
+    return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoins: undefined } : next }
+  } catch (error) {
+    return turnAway(seating, group, error)
+  }
+}
+
+/** Backfill stays open, because one bad ticket could otherwise close it in every match. */
+function turnAway({ match, rejected }: Seating, group: readonly Offer[], error: unknown): Seating {
+  if (!(error instanceof MatchRejectedError) || !isRunningWithRules(match)) throw error
+
+  const { rejectedJoins = 0, failedJoins = [] } = match
+  if (error instanceof RulesRejectedError && rejectedJoins < MAX_REJECTED_JOINS)
+    return {
+      match: { ...match, rejectedJoins: rejectedJoins + 1 },
+      rejected: [...rejected, ...group.map((offer) => ({ offer, reason: error.message }))],
+    }
+
+  const hashes = [...failedJoins, ...group.map(({ userId }) => fnv1a(userId))]
+  return { match: { ...match, failedJoins: hashes.slice(-MAX_FAILED_JOINS) }, rejected }
+}
