@@ -23,6 +23,8 @@ const unavailable = () => Promise.reject(new StoreUnavailableError('the store is
 async function startTurn(queue: Partial<Queue> = {}) {
   const cluster = createCluster({ rules: { ...RULES, digest: '' }, ...queue })
   const { faults, memory, advance } = cluster
+  // An outage right after the startup would merge with the time before the startup.
+  await advance(5_000)
   const match = await cluster.play('ann', 'bob')
   const ann = cluster.connect('ann')
   await match.move('ann', 1)

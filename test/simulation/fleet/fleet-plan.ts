@@ -35,6 +35,10 @@ export const WORLD_FAULTS = [
 ] as const
 export type WorldFault = (typeof WORLD_FAULTS)[number]
 
+/** Faults that keep every server from serving players. */
+export const TOTAL_OUTAGES = ['store stall', 'store outage', 'cluster freeze', 'cluster restart'] as const
+export type TotalOutage = (typeof TOTAL_OUTAGES)[number]
+
 /**
  * A crash point that is enabled at `atMs`. Servers pass the point safely `passes` times. The next server that reaches
  * the point crashes.
@@ -75,6 +79,8 @@ export interface FleetPlan {
   readonly loss?: PlannedLoss
   /** Set if this run tests matchmaking instead of sessions. */
   readonly matches?: MatchPlan
+  /** Set if this run tests the match clock. These outages are then its only faults. */
+  readonly totalOutages?: readonly TotalOutage[]
 }
 
 export interface MatchPlan {

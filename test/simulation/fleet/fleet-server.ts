@@ -105,6 +105,7 @@ export class FleetServer {
   #running: Running | undefined
   #incarnations = 0
   #isLost = false
+  #isOff = false
   upSinceMs = 0
 
   constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
@@ -146,9 +147,16 @@ export class FleetServer {
     this.#running?.simProcess.kill()
   }
 
+  /** Kills the server, which then stays down until `start` is called. */
+  powerOff(): void {
+    this.#isOff = true
+    this.#running?.simProcess.kill()
+  }
+
   start(): void {
     const world = this.#world
     if (this.#isLost) return
+    this.#isOff = false
     // Correct the clock on restart, because a server cannot detect a clock that was already wrong at startup.
     this.clock.synchronize()
     const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
@@ -160,6 +168,7 @@ export class FleetServer {
       world.trace.add(this.name, 'dies')
       world.unavailableRegions.add(this.region)
       this.#running = undefined
+      if (this.#isOff) return
       const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
       world.scheduler.after(downMs, () => this.start())
     })

@@ -11,6 +11,7 @@ import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
+import { TurnFleet } from './turns/turn-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
 import type { FleetRule } from './rules.ts'
 
@@ -65,10 +66,7 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
   try {
     const plan = { ...randomPlan(seed, seconds * 1000), ...options.plan }
     const world = new FleetWorld(seed, plan, show)
-    const fleet = plan.matches
-      ? new MatchFleet(world, plan.matches, sabotage)
-      : new SessionFleet(world, sabotage)
-    const result = await fleet.run(seconds * 1000)
+    const result = await createFleet(world, sabotage).run(seconds * 1000)
     return {
       ...result,
       seed,
@@ -86,6 +84,12 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
   } finally {
     guard.end()
   }
+}
+
+function createFleet(world: FleetWorld, sabotage: Sabotage) {
+  const { totalOutages, matches } = world.plan
+  if (totalOutages) return new TurnFleet(world, totalOutages, sabotage)
+  return matches ? new MatchFleet(world, matches, sabotage) : new SessionFleet(world, sabotage)
 }
 
 class SessionFleet {

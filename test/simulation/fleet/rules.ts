@@ -10,6 +10,7 @@ export type FleetRule =
   | DeletionRule
   | TableRule
   | MatchRule
+  | ClockRule
 
 type RecoveryRule =
   | 'a client request never completed'
@@ -101,6 +102,12 @@ type TableRule =
   | 'an hour with active sessions is not in the index'
   | 'an active session list has missing or extra entries'
   | 'a row in sessions_by_region_and_user has no session'
+
+type ClockRule =
+  | 'match time decreased'
+  | 'match time drifted without a fault'
+  | 'an outage cost a turn'
+  | 'a timer did not fire after the faults ended'
 
 type MatchRule =
   | 'a report replaced a live game server'

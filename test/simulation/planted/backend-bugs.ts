@@ -13,6 +13,7 @@ import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+import { CLOCK_BUGS } from './clock-bugs.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
@@ -463,6 +464,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LIVE_BUGS,
   ...SITE_BUGS,
   ...DELETION_BUGS,
+  ...CLOCK_BUGS,
   ...MATCH_BUGS,
   ...LOBBY_BUGS,
 ]

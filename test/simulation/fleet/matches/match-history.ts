@@ -1,6 +1,12 @@
-import { hasRules, hasStarted, type Match } from '../../../../src/backend/matches/match.ts'
+import {
+  hasRules,
+  hasStarted,
+  isRunningWithRules,
+  type Match,
+} from '../../../../src/backend/matches/match.ts'
 import { type AllocationRequest, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
 import { currentMembers } from '../../../../src/backend/matches/roster.ts'
+import { matchTimeMs } from '../../../../src/backend/matches/rules/match-clock.ts'
 import {
   claimStatus,
   type Ticket,
@@ -310,6 +316,13 @@ export class MatchHistory {
     if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
     this.#rosters.matchCommitted(match, previous)
+    if (
+      previous &&
+      isRunningWithRules(previous) &&
+      isRunningWithRules(match) &&
+      matchTimeMs(match) < matchTimeMs(previous)
+    )
+      this.fail('match time decreased', matchId)
     if (hasStarted(match) && !(previous && hasStarted(previous)))
       this.count(
         match.hosting ? 'game-server match' : hasRules(match) ? 'match with rules' : 'shared-state match',

@@ -1,0 +1,97 @@
+import { OperatingError } from '../../../../src/base/errors.ts'
+import { between, type RandomStream } from '../../../../src/base/rng.ts'
+import { type Runtime, withDeadline } from '../../../../src/base/runtime-port.ts'
+import { SimClock } from '../../world/sim-clock.ts'
+import { SimProcess, simRuntime } from '../../world/sim-process.ts'
+import { SimSocket } from '../../world/sim-socket.ts'
+import { pick } from '../fleet-plan.ts'
+import type { FleetWorld } from '../fleet-world.ts'
+import { TURN_MS, type TurnState } from './turn-rules.ts'
+
+const TIMEOUT_MS = 3_000
+const MAX_RESPONSE_BYTES = 64 * 1024
+
+interface TurnMatch {
+  readonly match_id: string
+  readonly state_version: number
+  readonly state: TurnState
+}
+
+/** Moves within half of a turn after seeing it. Every request and every connection goes to a random server. */
+export class TurnPlayer {
+  hasStopped = false
+  readonly #world: FleetWorld
+  readonly #origins: readonly string[]
+  readonly #simProcess: SimProcess
+  readonly #runtime: Runtime
+  readonly #random: RandomStream
+  #turn = 0
+
+  constructor(world: FleetWorld, userId: string, origins: readonly string[]) {
+    const { scheduler, seed } = world
+    const simProcess = new SimProcess(userId, scheduler)
+    this.#world = world
+    this.#origins = origins
+    this.#simProcess = simProcess
+    this.#runtime = simRuntime({ scheduler, seed, simProcess, clock: new SimClock(scheduler) })
+    this.#random = this.#runtime.random('behavior')
+  }
+
+  async play(queue: string): Promise<void> {
+    const userId = this.#simProcess.name
+    const session = JSON.parse(await this.#send('POST', '/game/start', { user_id: userId }))
+    await this.#send('PUT', `/game/players/${userId}/ticket`, { queue, number: 1 })
+
+    for (;;) {
+      await this.#listen(session.session_id)
+      await this.#backOff()
+    }
+  }
+
+  /** Resolves when the socket closes. */
+  #listen(sessionId: string): Promise<void> {
+    const url = new URL(`/game/sessions/${sessionId}/live`, pick(this.#random, this.#origins))
+    return new Promise((resolve) => {
+      void new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
+        opened: () => {},
+        message: (text) => void this.#takeTurn(JSON.parse(text).match),
+        closed: () => resolve(),
+      })
+    })
+  }
+
+  async #takeTurn(match: TurnMatch | undefined): Promise<void> {
+    const userId = this.#simProcess.name
+    if (this.hasStopped || match?.state.mover !== userId || match.state.turn <= this.#turn) return
+    const { turn } = match.state
+    this.#turn = turn
+
+    await this.#runtime.sleep(between(this.#random, 0, TURN_MS / 2))
+    const body = { user_id: userId, move: turn, state_version: match.state_version, update_id: String(turn) }
+    await this.#send('POST', `/game/matches/${match.match_id}/moves`, body)
+  }
+
+  /** Retries until a server accepts or rejects the request, and returns the body of that response. */
+  async #send(method: 'POST' | 'PUT', path: string, body: object): Promise<string> {
+    for (;;) {
+      const response = await withDeadline(this.#runtime, TIMEOUT_MS, ({ signal }) =>
+        this.#world.network.client(this.#simProcess).send({
+          method,
+          url: pick(this.#random, this.#origins) + path,
+          headers: { 'content-type': 'application/json' },
+          body: JSON.stringify(body),
+          signal,
+          maxResponseBytes: MAX_RESPONSE_BYTES,
+        }),
+      ).catch((error: unknown) => {
+        if (!(error instanceof OperatingError)) throw error
+      })
+      if (response && response.status < 429) return response.body
+      await this.#backOff()
+    }
+  }
+
+  #backOff(): Promise<void> {
+    return this.#runtime.sleep(between(this.#random, 500, 1_500))
+  }
+}

@@ -1,0 +1,17 @@
+import { seededStream } from '../../../../src/base/rng.ts'
+import { pick, TOTAL_OUTAGES } from '../fleet-plan.ts'
+import { checkFleetSeed, type FleetSummary, summarizeFleet } from '../fleet-seeds.ts'
+import { turnsPlan } from './turn-fleet.ts'
+
+const OUTAGES_PER_SEED = 4
+
+/** Runs timed matches through a random sequence of outages for each seed. */
+export async function checkTurnSeeds(seeds: number): Promise<FleetSummary> {
+  const checked = []
+  for (let seed = 1; seed <= seeds; seed++) {
+    const random = seededStream(seed, 'turns plan')
+    const plan = turnsPlan(...Array.from({ length: OUTAGES_PER_SEED }, () => pick(random, TOTAL_OUTAGES)))
+    checked.push(await checkFleetSeed(seed, { seconds: 0, twice: false, plan }))
+  }
+  return summarizeFleet(checked)
+}

@@ -1,0 +1,45 @@
+import { isRunningWithRules, type Match } from '../../../src/backend/matches/match.ts'
+import { turnsPlan } from '../fleet/turns/turn-fleet.ts'
+import { matchBug, onWrite } from './match-bugs.ts'
+import { type PlantedBug, withMethods } from './planted-bug.ts'
+
+const BUGS: readonly PlantedBug[] = [
+  {
+    name: 'an outage is credited again on every event',
+    rule: 'match time decreased',
+    plan: turnsPlan('store stall'),
+    plant: () =>
+      onWrite<Match>('matches', ({ value, send }) =>
+        isRunningWithRules(value)
+          ? send({ ...value, clock: { ...value.clock, settledAtMs: value.startedAtMs } })
+          : undefined,
+      ),
+  },
+  {
+    name: 'the store is probed too rarely',
+    rule: 'match time drifted without a fault',
+    plan: turnsPlan(),
+    plant: () => ({
+      matches: (store, { runtime }) => withMethods(store, { check: () => runtime.sleep(3_000) }),
+    }),
+  },
+  {
+    name: 'the probe does not reach the store',
+    rule: 'an outage cost a turn',
+    plan: turnsPlan('store outage'),
+    plant: () => ({ matches: (store) => withMethods(store, { check: async () => {} }) }),
+  },
+  {
+    name: 'a lease does not pass outages to a new server',
+    rule: 'an outage cost a turn',
+    plan: turnsPlan('cluster restart'),
+    plant: () => ({
+      registry: (registry) =>
+        withMethods(registry, {
+          renewLease: (lease, ttlMs) => registry.renewLease({ ...lease, outages: [] }, ttlMs),
+        }),
+    }),
+  },
+]
+
+export const CLOCK_BUGS = BUGS.map(matchBug)
