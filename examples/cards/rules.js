@@ -18,9 +18,10 @@ const NO_SEAT = { error: 'You have no seat.' }
 
 /** @type {import('gamemesh').Rules<State, Move>['reduce']} */
 export function reduce(state, event, context) {
+  // Only the `start` event has no state.
+  if (state === null) return onStart(context)
+
   switch (event.type) {
-    case 'start':
-      return onStart(context)
     case 'join':
       return onJoin(state, event.userId, context)
     case 'leave':

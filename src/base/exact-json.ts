@@ -44,9 +44,11 @@ const STRING_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
  * can misread another escaped key, such as `"\n"`, as a backslash. The bug does not affect string values. We therefore
  * decode each escaped key as a standalone string, parse the input with placeholder keys, and then restore the real
  * keys.
+ *
+ * To create the values in a `node:vm` context, pass that context's `JSON` as `parser`.
  */
-export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
-  if (!json.includes('\\')) return MODERN_JSON.parse(json, reviver)
+export function parseWithEscapedKeys(json: string, reviver?: Reviver, parser = MODERN_JSON): unknown {
+  if (!json.includes('\\')) return parser.parse(json, reviver)
   // Reject invalid JSON first, because `STRING_TOKEN` can take quadratic time on malformed input (ReDoS).
   JSON.parse(json)
   const keys = new Map<string, string>()
@@ -59,8 +61,8 @@ export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
     keys.set(placeholder, key)
     return `"${placeholder}":`
   })
-  if (keys.size === 0) return MODERN_JSON.parse(maskedJson, reviver)
-  return MODERN_JSON.parse(maskedJson, (name, value, context) => {
+  if (keys.size === 0) return parser.parse(maskedJson, reviver)
+  return parser.parse(maskedJson, (name, value, context) => {
     if (!isObject(value)) return reviver ? reviver(name, value, context) : value
     restoreKeys(value, keys)
     return value

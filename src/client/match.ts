@@ -44,9 +44,10 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    * - `removed`: the host, the rules or the game server removed this player.
    * - `expired`: the match reached the queue's `max_minutes`, or the lobby did not start within 30 minutes.
    * - `server_lost`: no game server could take over the match.
+   * - `rules_failed`: the rules failed on three timers in a row.
    */
   ended: {
-    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost'
+    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed'
     readonly result: unknown
   }
 }

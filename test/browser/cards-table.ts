@@ -14,13 +14,12 @@ const importUrl = (path: string) => JSON.stringify(new URL(`../../${path}`, impo
  */
 const RULES = `
 import * as rules from ${importUrl('examples/cards/rules.js')}
-import { createHash } from 'node:crypto'
+import { seededStream } from ${importUrl('src/base/rng.ts')}
 
 export const { view } = rules
 export function reduce(state, event, context) {
-  let count = 0
-  const seed = JSON.stringify(['seed 65', state?.deck, state?.pile])
-  const random = () => createHash('sha256').update(seed + count++).digest().readUInt32BE() / 2 ** 32
+  const stream = seededStream(266, JSON.stringify([state?.deck, state?.pile]))
+  const random = () => stream.next()
   const outcome = rules.reduce(state, event, { ...context, random })
   if (outcome.error) return outcome
   return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }

@@ -22,6 +22,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/storage/cassandra/', 4.3],
   ['src/backend/storage/embedded/', 4.3],
   ['src/backend/forwarding/', 4.3],
+  ['src/backend/rules-vm/', 4.3],
   ['src/backend/studio/', 4.3],
   ['src/backend/live/', 4.3],
   ['src/backend/console/', 4.4],

@@ -10,6 +10,8 @@ const ENTRIES: readonly RegExp[] = [
   /^src\/cli\/main\.ts$/,
   /^src\/mesh\/sdk\/index\.ts$/,
   /^src\/client\/index\.ts$/,
+  // Runs as a child process.
+  /^src\/backend\/rules-vm\/bundler-process\.ts$/,
   // For the pages in `web`.
   /^src\/lab\/simulator\/page\//,
   // For benchmarks and tests.

@@ -20,6 +20,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
   undici: /^src\/(backend\/(forwarding\/undici-region-client|studio\/studio-client)|cli\/api\/http)\.ts$/,
   standardwebhooks: /^src\/backend\/studio\/studio-client\.ts$/,
+  rolldown: /^src\/backend\/rules-vm\/bundler-process\.ts$/,
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,

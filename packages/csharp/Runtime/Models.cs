@@ -118,5 +118,8 @@ namespace Gamemesh
 
         /// <summary>No game server could take over the match.</summary>
         ServerLost,
+
+        /// <summary>The rules failed on three timers in a row.</summary>
+        RulesFailed,
     }
 }

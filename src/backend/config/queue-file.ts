@@ -162,7 +162,7 @@ const BOOLEAN: Rule<boolean> = { isValid: (value) => typeof value === 'boolean',
 
 const PATH: Rule<string> = {
   isValid: (value): value is string => typeof value === 'string' && value !== '',
-  expected: 'the path of a JavaScript module, relative to this file',
+  expected: 'the path of a JavaScript or TypeScript module, relative to this file',
 }
 
 const TICKETS_BY: Rule<Queue['ticketsBy']> = {

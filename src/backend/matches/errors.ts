@@ -54,3 +54,10 @@ export class RulesRejectedError extends MatchRejectedError {
     this.userIds = userIds
   }
 }
+
+/** The rules did not get the time to finish. This says nothing about the event, so it can be retried. */
+export class RulesBusyError extends MatchRejectedError {
+  constructor() {
+    super('rate_limited', 'The rules of this game are taking too much time. Try again.')
+  }
+}

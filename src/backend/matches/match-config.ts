@@ -1,4 +1,4 @@
-import type { Rules } from './rules/rules.ts'
+import type { RulesModule } from './rules/rules-runner.ts'
 
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
 export const MAX_STATE_BYTES = 16 * 1024
@@ -14,8 +14,8 @@ export interface MatchConfig {
   readonly teamSize: number
   /** The minimum number of players with which a match can start. */
   readonly minPlayers: number
-  /** `digest` is a hash of the module's file. A queue with neither rules nor an allocator uses shared-state mode. */
-  readonly rules: (Rules & { readonly digest: string }) | undefined
+  /** A queue with neither rules nor an allocator uses shared-state mode. */
+  readonly rules: RulesModule | undefined
   /** The allocator's URL, which can contain `{region}`. */
   readonly allocator: string | undefined
   readonly allocatorTimeoutMs: number

@@ -91,6 +91,8 @@ export interface RulesMatch extends RunningFields {
   readonly clock: ClockState
   /** When the rules get their next `timer` event, in match time. */
   readonly timerAtMs: number | undefined
+  /** The number of `timer` events that have failed since the last one that succeeded. */
+  readonly failedTimers?: number | undefined
 }
 
 /** Match time is wall time minus the time that the match has been paused. */
@@ -174,7 +176,7 @@ export interface Lobby {
 
 export type StartError = 'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left'
 
-export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost'
+export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost' | 'rules_failed'
 
 export interface Hosting {
   /** The key that signs the server tokens and join tokens. It is never exposed. */

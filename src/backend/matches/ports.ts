@@ -120,4 +120,5 @@ export interface MatchMetrics {
   allocatorCalled(queue: string, region: string, outcome: AllocatorOutcome): void
   waitingForCapacity(queue: string, change: 1 | -1): void
   webhookSent(queue: string, outcome: 'delivered' | 'failed' | 'overdue' | 'dropped'): void
+  rulesFailed(queue: string, reason: 'error' | 'timeout' | 'throttled'): void
 }

@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { BackgroundTasks } from '../matches/background-tasks.ts'
-import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesBusyError, RulesRejectedError } from '../matches/errors.ts'
 import { beginHosting } from '../matches/hosting/epochs.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import {
@@ -121,6 +121,7 @@ export class MatchStarter {
     try {
       return this.activate(draft, queue)
     } catch (error) {
+      if (error instanceof RulesBusyError) return voidMatch(draft)
       if (!(error instanceof MatchRejectedError)) throw error
       const userIds = error instanceof RulesRejectedError ? error.userIds : []
       return rejectMatch(draft, { userIds, reason: error.message })

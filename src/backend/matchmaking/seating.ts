@@ -1,5 +1,5 @@
 import { fnv1a } from '../../base/rng.ts'
-import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesBusyError, RulesRejectedError } from '../matches/errors.ts'
 import { acceptsBackfill, isRunningWithRules, type Match } from '../matches/match.ts'
 import { findMember, findTeam } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'

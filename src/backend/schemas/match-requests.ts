@@ -40,6 +40,14 @@ function smallJson(maxBytes: number) {
   )
 }
 
+/** Rules often use a player's input as a key, and `object['__proto__']` is the prototype of every object. */
+function rulesInput(maxBytes: number) {
+  return smallJson(maxBytes).refine(
+    (json) => !/(?<!\\)"__proto__"/.test(json),
+    'must not contain "__proto__" as a key or a string',
+  )
+}
+
 const NUMBER_DESCRIPTION =
   'Makes the request safe to retry. A player’s first ticket is number 1, and each new ticket takes the next number.'
 
@@ -73,10 +81,10 @@ export const ticketRequest = z
       description:
         'The player’s round-trip time to each region, in milliseconds. Without it, the ticket prefers the region of the player’s session.',
     }),
-    data: smallJson(MAX_TICKET_DATA_BYTES)
+    data: rulesInput(MAX_TICKET_DATA_BYTES)
       .optional()
       .meta({
-        description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes. The rules, the allocator and the webhook receive it, but other players do not.`,
+        description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes, without \`__proto__\` as a key or a string. The rules, the allocator and the webhook receive it, but other players do not.`,
       }),
   })
   .meta({ id: 'TicketRequest' })
@@ -152,7 +160,9 @@ export const startMatchRequest = z.strictObject({ user_id: memberId }).meta({ id
 
 export const moveRequest = z
   .strictObject({
-    move: smallJson(MAX_MOVE_BYTES).meta({ description: `Any JSON value of up to ${MAX_MOVE_BYTES} bytes.` }),
+    move: rulesInput(MAX_MOVE_BYTES).meta({
+      description: `Any JSON value of up to ${MAX_MOVE_BYTES} bytes, without \`__proto__\` as a key or a string.`,
+    }),
     state_version: integer(0).meta({
       description:
         'The version that the player had when the move was first sent. The move applies to the current state.',

@@ -11,9 +11,9 @@ const stateFields = {
   }),
 }
 
-const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost']).meta({
+const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost', 'rules_failed']).meta({
   description:
-    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. `server_lost`: no game server could take over.',
+    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. `server_lost`: no game server could take over. `rules_failed`: the rules failed on three timers in a row.',
 })
 
 const member = z.object({

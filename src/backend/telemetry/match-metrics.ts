@@ -28,6 +28,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'Attempts to deliver a match result, by outcome.',
     'outcome',
   )
+  const rulesFailures = queueCounter(
+    'rules_failures_total',
+    'Events and views that the rules did not complete, by reason.',
+    'reason',
+  )
   const waitingForCapacity = new Map<string, number>()
   const offers = queueCounter(
     'offer_batches_total',
@@ -54,6 +59,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     waitingForCapacity: (queue, change) =>
       void waitingForCapacity.set(queue, (waitingForCapacity.get(queue) ?? 0) + change),
     webhookSent: (queue, outcome) => webhooks.inc({ ...label(queue), outcome }),
+    rulesFailed: (queue, reason) => rulesFailures.inc({ ...label(queue), reason }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),
     observe(names, size) {
@@ -77,6 +83,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
         rounds.inc({ queue }, 0)
         for (const event of ['proposed', 'started']) matches.inc({ queue, event }, 0)
         for (const outcome of ['overdue', 'dropped']) webhooks.inc({ queue, outcome }, 0)
+        for (const reason of ['error', 'timeout', 'throttled']) rulesFailures.inc({ queue, reason }, 0)
         for (const direction of ['sent', 'received']) offers.inc({ queue, direction }, 0)
       }
     },

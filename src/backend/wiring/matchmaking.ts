@@ -92,9 +92,9 @@ export function composeMatchmaking(
       publisher.ticketChanged(userId, position)
     },
   )
-  const outageMonitor = new OutageMonitor({ store, rulesBusyMs: () => 0, runtime, log })
+  const outageMonitor = new OutageMonitor({ store, rulesBusyMs: () => rules.busyMs, runtime, log })
   const clock = new MatchClock(outageMonitor, runtime)
-  const rules = new RulesEngine(queues, clock, log)
+  const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
   const rows = new MatchRows({ store, listener, rules, clock, runtime })
   const ticketRows = new TicketRows(store, listener)

@@ -1,12 +1,12 @@
 import { createSigner } from 'fast-jwt'
 import supertest from 'supertest'
-import type { Rules } from '../../../src/backend/index.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import type { MeshEvents } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import { parseRegistryRows } from '../../../src/backend/regions/discovery/server-registry.ts'
 import type { MatchmakingPorts } from '../../../src/backend/wiring/matchmaking.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { memoryMatchPorts, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
+import { directRules } from '../../support/direct-rules.ts'
 import * as secretRules from '../../support/secret-rules.ts'
 import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
 import { newMain } from '../composed-main.ts'
@@ -25,7 +25,7 @@ const QUEUES = testQueues(
   {},
   { name: 'trios', teamSize: 3, minPlayers: 6 },
   { name: 'ranked', ticketsBy: 'operator', allowsLobbies: false },
-  { name: 'secrets', rules: { ...(secretRules as Rules), digest: '' } },
+  { name: 'secrets', rules: directRules(secretRules) },
   { name: 'hosted', allocator: 'https://allocator.example' },
 )
 

@@ -126,8 +126,9 @@ describe('the MATCH_QUEUES file', () => {
   })
 
   it('[RULES-6] cannot give a queue both rules and an allocator', () => {
-    const rules = join(import.meta.dirname, '../../support/secret-rules.ts')
+    const rules = './missing.js'
     expect(errorsFor(environmentWith({ duel: { ...DUEL, rules, allocator: 'https://a.example' } }))).toEqual([
+      expect.stringContaining('missing.js cannot be loaded'),
       expect.stringContaining('rules and allocator cannot both be set'),
     ])
   })

@@ -2,6 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../src/backend/index.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { directRules } from '../../support/direct-rules.ts'
 import { createCluster } from './cluster.ts'
 
 const TURN_MS = 15_000
@@ -21,7 +22,7 @@ const unavailable = () => Promise.reject(new StoreUnavailableError('the store is
 
 /** Returns a match in which ann is connected, two seconds after her move. */
 async function startTurn(queue: Partial<Queue> = {}) {
-  const cluster = createCluster({ rules: { ...RULES, digest: '' }, ...queue })
+  const cluster = createCluster({ rules: directRules(RULES), ...queue })
   const { faults, memory, advance } = cluster
   // An outage right after the startup would merge with the time before the startup.
   await advance(5_000)

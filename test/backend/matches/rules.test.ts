@@ -3,6 +3,7 @@ import type { Rules } from '../../../src/backend/index.ts'
 import type { Match } from '../../../src/backend/matches/match.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../src/backend/matches/roster.ts'
+import { directRules } from '../../support/direct-rules.ts'
 import * as secretRules from '../../support/secret-rules.ts'
 import { createCluster, player } from './cluster.ts'
 
@@ -17,7 +18,7 @@ function withRules(queue: Partial<Queue> = {}) {
       : secretRules.reduce(state as never, event, context),
   )
   const view = jest.fn(secretRules.view)
-  return { ...createCluster({ rules: { reduce, view, digest: '' }, ...queue }), failures, reduce, view }
+  return { ...createCluster({ rules: directRules({ reduce, view }), ...queue }), failures, reduce, view }
 }
 
 async function startMatch(queue: Partial<Queue> = {}) {
@@ -172,8 +173,8 @@ describe('a timer', () => {
     connect('ann')
     const timer = (failures['timer'] = jest.fn(fail))
     await setTimer(1_000)
-    await advance(30_000)
-    expect(timer).toHaveBeenCalledTimes(3)
+    await advance(20_000)
+    expect(timer).toHaveBeenCalledTimes(2)
     await match.move('bob', 1)
     delete failures['timer']
     await advance(11_000)

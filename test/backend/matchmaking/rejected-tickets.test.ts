@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import type { Rules } from '../../../src/backend/index.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { toParty } from '../../../src/backend/matchmaking/ticket.ts'
+import { directRules } from '../../support/direct-rules.ts'
 import { createCluster } from '../matches/cluster.ts'
 
 const REASON = 'That deck is banned.'
@@ -19,7 +20,7 @@ const reduce: Rules['reduce'] = (state, event, { players }) => {
 }
 
 function withRules(queue: Partial<Queue> = {}, rules = reduce) {
-  const cluster = createCluster({ rules: { reduce: rules, view: () => null, digest: '' }, ...queue })
+  const cluster = createCluster({ rules: directRules({ reduce: rules, view: () => null }), ...queue })
   const statuses = (...userIds: string[]) =>
     Promise.all(userIds.map(async (userId) => (await cluster.get(userId)).status))
   return { ...cluster, statuses }

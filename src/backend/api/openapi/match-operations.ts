@@ -60,7 +60,7 @@ const SERVER_ROUTE = { ...MATCH_ROUTE, method: 'post', roles: [], acceptsServerT
 const RULES_ERRORS = {
   422: problemResponse('The rules returned an error, which is in `detail` (`illegal_move`).'),
   500: problemResponse(
-    'The rules threw an error or returned an invalid value, and nothing changed (`rules_failed`).',
+    'The rules threw an error, timed out or returned an invalid value, and nothing changed (`rules_failed`).',
   ),
 }
 

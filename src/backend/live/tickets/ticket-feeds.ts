@@ -12,6 +12,8 @@ export class TicketFeeds {
   readonly #runtime: Runtime
   /** Maps each feed to the position that it last received. */
   readonly #sent = new Map<Feed, string | undefined>()
+  /** True if the last message had no state, which happens while the rules are throttled. */
+  #lacksView = false
 
   constructor(viewer: MatchViewer, runtime: Runtime) {
     this.#viewer = viewer
@@ -33,10 +35,13 @@ export class TicketFeeds {
   /** Builds a message only if something has changed, because building it runs the rules' `view`. */
   push(state: TicketState): void {
     const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`
-    const outdated = [...this.#sent.keys()].filter((feed) => this.#sent.get(feed) !== position)
+    const lateView = this.#lacksView && state.match && this.#viewer.state(state.match, state.ticket.userId)
+    const outdated = [...this.#sent.keys()].filter((feed) => lateView || this.#sent.get(feed) !== position)
     if (outdated.length === 0) return
 
-    const message = stringifyJson({ type: 'ticket', ...ticketView(state, this.#viewer) })
+    const ticket = ticketView(state, this.#viewer)
+    this.#lacksView = ticket.match !== undefined && !('state' in ticket.match)
+    const message = stringifyJson({ type: 'ticket', ...ticket })
     for (const feed of outdated) {
       this.#sent.set(feed, position)
       guardSocket(this.#runtime, feed, () => feed.send('ticket', message))

@@ -1,23 +1,24 @@
 import { createHmac } from 'node:crypto'
 import { z } from 'zod'
-import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
-import { matchTimeMs } from './match-clock.ts'
+import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import { RulesRejectedError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
-import { MAX_STATE_BYTES } from '../match-config.ts'
 import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, leaveMatch } from '../roster.ts'
-import type { MatchEvent, Rules, RulesContext } from './rules.ts'
+import { matchTimeMs } from './match-clock.ts'
+import type { QueueRules } from './queue-rules.ts'
+import type { MatchEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
 const MIN_TIMER_DELAY_MS = 200
 const RANDOM_BYTES = 6
+const HIDDEN_ERROR = 'The rules do not allow this.'
 
 const rejection = z.object({ error: z.string(), reject: z.array(z.string()).optional() })
 const outcome = z.strictObject({
-  state: z.unknown().refine((state) => state !== undefined, 'is required'),
+  state: z.string('is required'),
   timerAtMs: z.number().nullish(),
-  result: z.unknown().optional(),
+  result: z.string().optional(),
   error: z.undefined().optional(),
   remove: z.array(z.string()).optional(),
   backfill: z.boolean().optional(),
@@ -25,44 +26,64 @@ const outcome = z.strictObject({
 
 /** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
 export function reduce(
-  rules: Rules,
+  rules: QueueRules,
   match: RulesMatch,
   event: MatchEvent,
   nowMs: number,
   updateId = '',
 ): Match {
-  const context: RulesContext = {
-    players: currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
-      userId,
-      team,
-      skill,
-      data: parseWithEscapedKeys(dataJson),
-    })),
+  let drawCount = 0
+  const json = rules.call(match.matchId, {
+    caller: callerOf(match, event),
+    stateJson: match.stateJson,
+    eventJson: JSON.stringify(event),
+    playersJson: playersJson(match),
     nowMs: matchTimeMs(match),
-    random: createRandom(match),
-  }
+    random: () => drawRandom(match, drawCount++),
+  })
+  const returned: unknown = JSON.parse(json)
 
-  const returned = checkSynchronous(rules.reduce(parseWithEscapedKeys(match.stateJson), event, context))
   const { error, reject } = rejection.safeParse(returned).data ?? {}
-  if (error !== undefined) throw new RulesRejectedError(error, reject)
+  // The next event draws the same numbers, so a message that depends on them would reveal the future.
+  const isHidden = (event.type === 'move' || event.type === 'join') && drawCount > 0
+  if (error !== undefined) throw new RulesRejectedError(isHidden ? HIDDEN_ERROR : error, reject)
+
   const parsed = outcome.safeParse(returned)
   if (!parsed.success)
     throw new Error(`reduce must return {state} or {error}: ${z.prettifyError(parsed.error)}`)
 
-  const { state, timerAtMs, result = null, remove = [], backfill = match.backfill } = parsed.data
+  const { state, timerAtMs, result, remove = [], backfill = match.backfill } = parsed.data
   let next: Match = {
-    ...withState(match, toJson('state', state), updateId),
+    ...withState(match, state, updateId),
     backfill,
     timerAtMs:
       timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),
   }
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
-  return result === null ? next : closeMatch(next, 'finished', nowMs, toJson('result', result))
+  return result === undefined ? next : closeMatch(next, 'finished', nowMs, result)
 }
 
-/** Calls the studio's `view`, and returns its result as JSON. */
-export function view(rules: Rules, { stateJson }: Match, userId: string): string {
-  return toJson('view', checkSynchronous(rules.view(parseWithEscapedKeys(stateJson), userId)) ?? null)
+/** Names who is responsible for an event's time. A match is never responsible for a move, or one player could block the others. */
+export function callerOf(match: Match, event: MatchEvent): string {
+  switch (event.type) {
+    case 'move':
+    case 'join':
+      return `${event.type} ${event.userId}`
+    case 'leave':
+      return `leave ${match.matchId} ${event.userId}`
+    default:
+      return `${event.type} ${match.matchId}`
+  }
+}
+
+function playersJson(match: Match): string {
+  const players = currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
+    userId,
+    team,
+    skill,
+    data: new SerializedJson(dataJson),
+  }))
+  return stringifyJson(players)
 }
 
 function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: number): number | undefined {
@@ -72,28 +93,7 @@ function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: n
 }
 
 /** The numbers depend only on the match's secret and its state version, so every attempt at an event draws the same ones. */
-function createRandom({ rulesSecret, stateVersion }: RulesMatch): () => number {
-  let count = 0
-  return () =>
-    createHmac('sha256', rulesSecret)
-      .update(`${stateVersion} ${count++}`)
-      .digest()
-      .readUIntBE(0, RANDOM_BYTES) /
-    256 ** RANDOM_BYTES
-}
-
-function checkSynchronous(value: unknown): unknown {
-  if (typeof Object(value).then !== 'function') return value
-  // An unhandled rejection would stop the server.
-  Promise.resolve(value).catch(() => {})
-  throw new Error('the function returned a promise, but it must be synchronous')
-}
-
-function toJson(name: string, value: unknown): string {
-  const json: string | undefined = JSON.stringify(value)
-  if (json === undefined) throw new Error(`the ${name} is not a JSON value`)
-  const bytes = Buffer.byteLength(json)
-  if (bytes > MAX_STATE_BYTES)
-    throw new Error(`the ${name} is ${bytes} bytes of JSON, but the limit is ${MAX_STATE_BYTES} bytes`)
-  return json
+function drawRandom({ rulesSecret, stateVersion }: RulesMatch, index: number): number {
+  const hash = createHmac('sha256', rulesSecret).update(`${stateVersion} ${index}`).digest()
+  return hash.readUIntBE(0, RANDOM_BYTES) / 256 ** RANDOM_BYTES
 }

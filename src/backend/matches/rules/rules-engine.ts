@@ -1,39 +1,63 @@
-import { errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { type MatchClock, matchTimeMs } from './match-clock.ts'
-import { MatchRejectedError } from '../errors.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { MatchRejectedError, RulesBusyError } from '../errors.ts'
+import { closeMatch } from '../life-cycle.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
+import type { MatchMetrics } from '../ports.ts'
 import { addMember, closeIfEmpty, isCurrentMember, leaveMatch } from '../roster.ts'
-import { reduce, view } from './reduce.ts'
-import type { MatchEvent, Rules } from './rules.ts'
+import { FailureLog } from './failure-log.ts'
+import { type MatchClock, matchTimeMs } from './match-clock.ts'
+import { PlayerViews } from './player-views.ts'
+import { QueueRules } from './queue-rules.ts'
+import { callerOf, reduce } from './reduce.ts'
+import type { MatchEvent } from './rules.ts'
 
 const TIMER_RETRY_MS = 10_000
-const MAX_REMEMBERED_FAILURES = 1_000
+const MAX_FAILED_TIMERS = 3
+const TIMER: MatchEvent = { type: 'timer' }
+const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
+
+export interface RulesEngineDeps {
+  readonly queues: MatchConfigs
+  readonly clock: MatchClock
+  readonly metrics?: Pick<MatchMetrics, 'rulesFailed'> | undefined
+  readonly runtime: Pick<Runtime, 'monotonicNowMs'>
+  readonly log: Logger
+}
 
 /** Returns the state as JSON, as the player may see it, or undefined if the player may see nothing. */
 export type ViewState = (match: Match, userId: string | undefined) => string | undefined
 
 /**
  * Sends a match's events to its queue's rules, and decides what happens if the rules fail. `join`, `leave` and `view`
- * also handle matches without rules. Every method takes wall time.
+ * also handle matches without rules. Every method takes wall time. `apply`, `join` and `leave` throw `RulesBusyError`
+ * if the event has to wait.
  */
 export class RulesEngine {
-  readonly #queues: MatchConfigs
+  readonly #rulesByQueue = new Map<string, QueueRules>()
   readonly #clock: MatchClock
-  readonly #log: Logger
-  readonly #loggedFailures = new Set<string>()
+  readonly #failures: FailureLog
+  readonly #views: PlayerViews
 
-  constructor(queues: MatchConfigs, clock: MatchClock, log: Logger) {
-    this.#queues = queues
+  constructor({ queues, clock, metrics, runtime, log }: RulesEngineDeps) {
     this.#clock = clock
-    this.#log = log
+    this.#failures = new FailureLog(log, metrics)
+    this.#views = new PlayerViews(this.#failures)
+    for (const [queue, { rules }] of queues)
+      if (rules)
+        this.#rulesByQueue.set(queue, new QueueRules(rules.createRunner(log.child({ queue })), runtime))
+  }
+
+  /** The total time that this server has spent in rules. A freeze of the process adds at most one time limit. */
+  get busyMs(): number {
+    return this.#rulesByQueue.values().reduce((sum, { budget }) => sum + budget.busyMs, 0)
   }
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: MatchEvent, nowMs: number, updateId?: string): Match {
     const settled = this.#clock.settle(match, nowMs)
-    const next = this.#run(match, event.type, (rules) => reduce(rules, settled, event, nowMs, updateId))
+    const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs, updateId))
     return closeIfEmpty(next, nowMs)
   }
 
@@ -55,60 +79,76 @@ export class RulesEngine {
     return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
   }
 
-  /** A timer that fails is postponed in the row, so that no server retries it in a busy loop. */
+  /** A timer that has to wait stays due, and does not count as failed. */
   fireTimer(match: Match, nowMs: number): Match {
-    if (!isRunningWithRules(match) || !this.#queues.get(match.queue)?.rules) return match
+    if (!isRunningWithRules(match) || !this.#canFireTimer(match)) return match
     const settled = this.#clock.settle(match, nowMs)
     const { timerAtMs = Infinity, expiresAtMs, clock } = settled
     if (timerAtMs > Math.min(matchTimeMs(settled), expiresAtMs - clock.pausedMs)) return match
 
-    const fired = this.#tryApply({ ...match, timerAtMs: undefined }, { type: 'timer' }, nowMs)
-    return fired ?? { ...settled, timerAtMs: matchTimeMs(settled) + TIMER_RETRY_MS }
+    try {
+      const cleared = { ...match, timerAtMs: undefined, failedTimers: undefined }
+      return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(settled, nowMs)
+    } catch (error) {
+      if (error instanceof RulesBusyError) return match
+      throw error
+    }
   }
 
   readonly view: ViewState = (match, userId) => {
     if (match.hosting || (userId !== undefined && !isCurrentMember(match, userId))) return undefined
     if (!hasRules(match)) return match.stateJson
-    return userId === undefined
-      ? undefined
-      : ignoreRejection(() => this.#run(match, 'view', (rules) => view(rules, match, userId)))
+    if (userId === undefined) return undefined
+
+    const rules = this.#rulesByQueue.get(match.queue)
+    if (rules) return this.#views.get(rules, match, userId, viewTimeMs(match))
+    this.#failures.record(match, 'view', NO_RULES)
+    return undefined
   }
 
+  /** While the budget rejects ordinary moves, a timer would take the turn of a player who cannot move. */
+  #canFireTimer(match: RulesMatch): boolean {
+    const budget = this.#rulesByQueue.get(match.queue)?.budget
+    return budget !== undefined && !budget.isOverloaded && !budget.isSuspended(callerOf(match, TIMER))
+  }
+
+  /** Returns undefined if the rules fail or return an error. */
   #tryApply(match: RulesMatch, event: MatchEvent, nowMs: number): Match | undefined {
-    return ignoreRejection(() => this.apply(match, event, nowMs))
-  }
-
-  #run<T>(match: Match, step: MatchEvent['type'] | 'view', call: (rules: Rules) => T): T {
     try {
-      const rules = this.#queues.get(match.queue)?.rules
-      if (!rules) throw new Error(`the queue has no rules in this server's MATCH_QUEUES file`)
-      return call(rules)
+      return this.apply(match, event, nowMs)
     } catch (error) {
-      // If the rules return an error for any other event, no player receives it, so it counts as a failure.
-      const hasRecipient = step === 'move' || step === 'start' || step === 'join'
-      if (error instanceof MatchRejectedError && hasRecipient) throw error
-      this.#logFailure(match, step, error)
-      throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
+      if (error instanceof MatchRejectedError && !(error instanceof RulesBusyError)) return undefined
+      throw error
     }
   }
 
-  /** Logs each failure once per state version, so that a player who repeats a move cannot flood the log. */
-  #logFailure({ matchId, queue, stateVersion }: Match, step: string, error: unknown): void {
-    const key = `${matchId} ${stateVersion} ${step}`
-    if (this.#loggedFailures.has(key)) return
-    if (this.#loggedFailures.size >= MAX_REMEMBERED_FAILURES) this.#loggedFailures.clear()
-    this.#loggedFailures.add(key)
-    const stack = isError(error) ? error.stack : undefined
-    this.#log.error('the rules failed', { match_id: matchId, queue, step, error: errorMessage(error), stack })
+  #run(match: Match, event: MatchEvent, call: (rules: QueueRules) => Match): Match {
+    try {
+      const rules = this.#rulesByQueue.get(match.queue)
+      if (!rules) throw new Error(NO_RULES)
+      return call(rules)
+    } catch (error) {
+      const isBusy = error instanceof RulesBusyError
+      // If the rules return an error for any other event, no player receives it, so it counts as a failure.
+      const hasRecipient = event.type === 'move' || event.type === 'start' || event.type === 'join'
+      if (error instanceof MatchRejectedError && hasRecipient && !isBusy) throw error
+
+      this.#failures.record(match, event.type, error, 'userId' in event ? event.userId : undefined)
+      if (isBusy) throw error
+      throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
+    }
   }
 }
 
-/** Returns undefined if the rules fail or return an error. */
-function ignoreRejection<T>(call: () => T): T | undefined {
-  try {
-    return call()
-  } catch (error) {
-    if (error instanceof MatchRejectedError) return undefined
-    throw error
-  }
+/** The timer is postponed in the row, so that no server retries it in a busy loop. */
+function failTimer(match: RulesMatch, nowMs: number): Match {
+  const failedTimers = (match.failedTimers ?? 0) + 1
+  if (failedTimers >= MAX_FAILED_TIMERS) return closeMatch(match, 'rules_failed', nowMs)
+  return { ...match, failedTimers, timerAtMs: matchTimeMs(match) + TIMER_RETRY_MS }
+}
+
+/** A view is computed once per state, so its `Date.now()` cannot be the current time. */
+function viewTimeMs(match: Match): number {
+  if (match.status === 'ended') return match.endedAtMs
+  return isRunningWithRules(match) ? matchTimeMs(match) : 0
 }

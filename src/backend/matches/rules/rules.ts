@@ -4,15 +4,17 @@
  */
 export interface Rules<State = unknown, Move = unknown, View = unknown> {
   /** Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`. */
-  reduce(state: State, event: MatchEvent<Move>, context: RulesContext): RulesOutcome<State>
+  reduce(state: State | null, event: MatchEvent<Move>, context: RulesContext): RulesOutcome<State>
   /** Returns the part of the state that a player may see. Players receive nothing else. */
   view(state: State, userId: string): View
 }
 
 /** A player can send any JSON value as a `move`, so validate it. */
 export type MatchEvent<Move = unknown> =
-  | { readonly type: 'start' | 'timer' }
-  | { readonly type: 'join' | 'leave'; readonly userId: string }
+  | { readonly type: 'start' }
+  | { readonly type: 'timer' }
+  | { readonly type: 'join'; readonly userId: string }
+  | { readonly type: 'leave'; readonly userId: string }
   | { readonly type: 'move'; readonly userId: string; readonly move: Move }
 
 export interface RulesContext {

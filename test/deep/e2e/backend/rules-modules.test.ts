@@ -15,11 +15,14 @@ it('[RULES-6] a server does not start if a rules module cannot be loaded, and na
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh rules-'))
   const modules = {
     missing: [undefined, 'no such file'],
-    syntax: [`${VIEW}export const reduce = (`, 'Unexpected end of input'],
-    throws: [`${VIEW}throw new Error('no deck')`, 'no deck (line 2)'],
+    syntax: [`${VIEW}export const reduce = (`, '(syntax.mjs:2)'],
+    throws: [`${VIEW}throw new Error('no deck')`, 'no deck, at throws.mjs:2'],
     incomplete: [VIEW, 'synchronous function named reduce'],
     async: [`${VIEW}export async function reduce() {}`, 'synchronous function named reduce'],
-    awaits: [`${VIEW}await 1`, 'top-level await'],
+    awaits: [`${VIEW}await 1`, 'rules cannot use top-level await (awaits.mjs:2)'],
+    node: [`${VIEW}import 'fs'`, 'node.mjs imports fs, but rules cannot use Node modules'],
+    indirect: [`import './node'`, 'node.mjs imports fs'],
+    package: [`${VIEW}import 'left-out'`, "Could not resolve 'left-out'"],
   }
   for (const [name, [source]] of Object.entries(modules))
     if (source) writeFileSync(join(folder.path, `${name}.mjs`), source)

@@ -328,7 +328,8 @@ export class MatchHistory {
         match.hosting ? 'game-server match' : hasRules(match) ? 'match with rules' : 'shared-state match',
       )
     if (status === 'ended' && previous?.status !== 'ended') {
-      this.count(`match ${match.endReason}`)
+      // The simulated rules never fail.
+      if (match.endReason !== 'rules_failed') this.count(`match ${match.endReason}`)
       this.endedAtMs.set(matchId, this.nowMs)
     }
     if (status === 'ended') {

@@ -15,6 +15,7 @@ import type { MatchRun } from './match-client.ts'
 import { LOBBY_MIN_PLAYERS, LOBBY_SEATS } from './sim-friend.ts'
 import { SimGameServer } from './sim-game-server.ts'
 import { SimReceiver } from './sim-receiver.ts'
+import { directRules } from '../../../support/direct-rules.ts'
 import { SIM_RULES } from './sim-rules.ts'
 
 /** With the last two faults, a game server starts, but Gamemesh may never receive the allocator's response. */
@@ -80,7 +81,7 @@ export class SimStudio implements Studio {
       name: 'table',
       teamSize: 3,
       backfill: true,
-      rules: plan.openSeats === 'rules' ? { ...SIM_RULES, digest: 'simulated' } : undefined,
+      rules: plan.openSeats === 'rules' ? directRules(SIM_RULES) : undefined,
     }
     const room = {
       ...table,

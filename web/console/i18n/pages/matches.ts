@@ -18,7 +18,9 @@ export interface MatchesMessages {
   readonly matchColumns: readonly string[]
   readonly status: Readonly<Record<'lobby' | 'placing' | 'running' | 'ended' | 'void', string>>
   readonly waitingForCapacity: string
-  readonly endReason: Readonly<Record<'finished' | 'abandoned' | 'expired' | 'server_lost', string>>
+  readonly endReason: Readonly<
+    Record<'finished' | 'abandoned' | 'expired' | 'server_lost' | 'rules_failed', string>
+  >
   readonly team: (number: number) => string
   readonly left: string
   readonly epochColumns: readonly string[]
@@ -91,6 +93,7 @@ export const MATCHES_EN: MatchesMessages = {
     abandoned: 'ended: all players left',
     expired: 'ended: time limit reached',
     server_lost: 'ended: game server lost',
+    rules_failed: 'ended: rules failed',
   },
   team: (number) => `Team ${number}`,
   left: '(left)',
@@ -172,6 +175,7 @@ export const MATCHES_RU: MatchesMessages = {
     abandoned: 'завершён: все игроки вышли',
     expired: 'завершён: время истекло',
     server_lost: 'завершён: отказал игровой сервер',
+    rules_failed: 'завершён: ошибка в правилах',
   },
   team: (number) => `Команда ${number}`,
   left: '(вышел)',

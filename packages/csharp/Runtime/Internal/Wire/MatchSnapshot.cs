@@ -66,6 +66,7 @@ namespace Gamemesh.Internal
             null => null,
             "expired" => MatchEndReason.Expired,
             "server_lost" => MatchEndReason.ServerLost,
+            "rules_failed" => MatchEndReason.RulesFailed,
             _ => MatchEndReason.Finished,
         };
     }

@@ -1,0 +1,78 @@
+import { errorMessage } from '../../../base/errors.ts'
+import { type RandomStream, seededStream } from '../../../base/rng.ts'
+import type { Failure, ReduceCall, Returned, RulesCall, ViewCall } from './rules-runner.ts'
+import type { MatchEvent, Rules, RulesContext } from './rules.ts'
+import { toJson } from './to-json.ts'
+
+// Reading a value of the rules can run their getters, so a runner calls everything in this file within its time limit.
+
+const MAX_MESSAGE_LENGTH = 1_000
+const MAX_STACK_LENGTH = 4_000
+
+/** The JavaScript environment in which a rules module was loaded. */
+export interface Realm {
+  readonly rules: Rules
+  /** Returns values that have the realm's own prototypes. */
+  parse(json: string): unknown
+  /** Sets the time and the random numbers for the next call. Returns `random` as a function of the realm. */
+  enter(nowMs: number, random: () => number): () => number
+}
+
+export function callRules(realm: Realm, call: RulesCall): Returned | Failure {
+  try {
+    return { json: 'eventJson' in call ? callReduce(realm, call) : callView(realm, call) }
+  } catch (error) {
+    return describeThrown(error)
+  }
+}
+
+export function describeThrown(error: unknown): Failure {
+  const failure = errorMessage(error).slice(0, MAX_MESSAGE_LENGTH)
+  try {
+    return { failure, stack: String(Object(error).stack ?? '').slice(-MAX_STACK_LENGTH) }
+  } catch {
+    return { failure }
+  }
+}
+
+/** Returns the same numbers every time. Outside `reduce`, the match's own numbers would reveal its next draws. */
+export function fixedRandom(): () => number {
+  let stream: RandomStream | undefined
+  return () => (stream ??= seededStream(0, 'rules')).next()
+}
+
+function callReduce(realm: Realm, { stateJson, eventJson, playersJson, nowMs, random }: ReduceCall): string {
+  const context: RulesContext = Object.assign(Object(realm.parse(`{"players":${playersJson}}`)), {
+    nowMs,
+    random: realm.enter(nowMs, random),
+  })
+  const returned = realm.rules.reduce(realm.parse(stateJson), realm.parse(eventJson) as MatchEvent, context)
+  checkSynchronous(returned)
+
+  const { state, result = null, ...others } = Object(returned)
+  if (typeof others.error === 'string')
+    return toJson('error', { ...others, error: others.error.slice(0, MAX_MESSAGE_LENGTH) })
+  // JSON would turn NaN into null, which cancels the timer.
+  if (!Number.isFinite(others.timerAtMs ?? 0)) throw new Error('timerAtMs must be a finite number or null')
+
+  return JSON.stringify({
+    ...JSON.parse(toJson('outcome', others)),
+    state: state === undefined ? undefined : toJson('state', state),
+    result: result === null ? undefined : toJson('result', result),
+  })
+}
+
+function callView(realm: Realm, { stateJson, userId, nowMs }: ViewCall): string {
+  realm.enter(nowMs, fixedRandom())
+  const view = realm.rules.view(realm.parse(stateJson), userId)
+  checkSynchronous(view)
+  return toJson('view', view ?? null)
+}
+
+function checkSynchronous(value: unknown): void {
+  const promise = Object(value)
+  if (typeof promise.then !== 'function') return
+  // The error below explains more than the promise's rejection would.
+  promise.then(undefined, () => {})
+  throw new Error('the function returned a promise, but it must be synchronous')
+}

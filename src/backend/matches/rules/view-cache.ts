@@ -1,0 +1,47 @@
+import type { Match } from '../match.ts'
+
+/** Room for two matches in which 100 players have the largest view, or for thousands of ordinary matches. */
+const MAX_CHARACTERS = 4_000_000
+/** Approximates the memory of a key, so that tiny views count too. */
+const KEY_CHARACTERS = 100
+
+/** Maps user IDs to views. A view that failed is undefined. */
+export type Views = ReadonlyMap<string, string | undefined>
+
+interface Entry {
+  readonly stateJson: string
+  readonly stateVersion: number
+  readonly views: Views
+  readonly characters: number
+}
+
+/** Keeps the views of each match's latest state, and evicts the matches that changed longest ago. */
+export class ViewCache {
+  readonly #entries = new Map<string, Entry>()
+  #characters = 0
+
+  get({ matchId, stateJson, stateVersion }: Match): Views {
+    const entry = this.#entries.get(matchId)
+    // A state whose write failed has the same version as the state that was committed instead.
+    return entry?.stateVersion === stateVersion && entry.stateJson === stateJson ? entry.views : new Map()
+  }
+
+  set({ matchId, stateJson, stateVersion }: Match, views: Views): void {
+    let characters = KEY_CHARACTERS + stateJson.length
+    for (const view of views.values()) characters += KEY_CHARACTERS + (view?.length ?? 0)
+
+    this.#delete(matchId)
+    this.#entries.set(matchId, { stateJson, stateVersion, views, characters })
+    this.#characters += characters
+
+    for (const oldest of this.#entries.keys()) {
+      if (this.#characters <= MAX_CHARACTERS) break
+      this.#delete(oldest)
+    }
+  }
+
+  #delete(matchId: string): void {
+    this.#characters -= this.#entries.get(matchId)?.characters ?? 0
+    this.#entries.delete(matchId)
+  }
+}

@@ -1,0 +1,36 @@
+import { SourceMap } from 'node:module'
+
+/** The global variable to which a bundle assigns the module's exports. */
+export const EXPORTS_NAME = 'gamemeshRules'
+/** The bundle's name in V8's stack traces. */
+export const SCRIPT_NAME = 'gamemesh-rules'
+
+const POSITION = new RegExp(String.raw`${SCRIPT_NAME}:(\d+):(\d+)`)
+
+/** A rules module and its imports as one script. */
+export interface RulesBundle {
+  readonly code: string
+  readonly sourceMap?: string | undefined
+}
+
+/** What the bundler prints. `files` lists the paths of the source files that it read. */
+export type BundlerOutput = (RulesBundle | { readonly error: string }) & { readonly files: readonly string[] }
+
+/** Returns a function that keeps only the studio's frames of a stack trace, and names their source files and lines. */
+export function createStackMapper({ sourceMap }: RulesBundle): (stack: string) => string {
+  const map = sourceMap === undefined ? undefined : new SourceMap(JSON.parse(sourceMap))
+
+  function toSource(position: string, line: string, column: string): string {
+    const origin = map?.findOrigin(Number(line), Number(column)) ?? {}
+    return 'fileName' in origin && 'lineNumber' in origin
+      ? [origin.fileName, origin.lineNumber].join(':')
+      : position
+  }
+
+  return (stack) =>
+    stack
+      .split('\n')
+      .filter((frame) => POSITION.test(frame))
+      .map((frame) => frame.trim().replace(POSITION, toSource))
+      .join('\n')
+}

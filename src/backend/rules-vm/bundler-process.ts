@@ -1,0 +1,71 @@
+// Bundles the rules module that the argument names, and prints the result as JSON.
+import { isBuiltin } from 'node:module'
+import { dirname, isAbsolute, relative } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
+import { errorMessage } from '../../base/errors.ts'
+import { type BundlerOutput, EXPORTS_NAME, type RulesBundle } from './bundle.ts'
+
+const path = process.argv[2] ?? ''
+const folder = dirname(path)
+const files: string[] = []
+
+const listFiles: Plugin = {
+  name: 'list-files',
+  load(id) {
+    if (isAbsolute(id)) files.push(id)
+  },
+}
+
+const rejectNodeModules: Plugin = {
+  name: 'reject-node-modules',
+  async resolveId(specifier, importer = path) {
+    if (!isBuiltin(specifier)) return null
+
+    // A package can replace a Node module through its `browser` field.
+    const replacement = await this.resolve(specifier, importer)
+    if (replacement && !replacement.external) return replacement
+    throw new Error(`${relative(folder, importer)} imports ${specifier}, but rules cannot use Node modules`)
+  },
+}
+
+async function bundle(): Promise<RulesBundle> {
+  const build = await rolldown({
+    input: path,
+    cwd: folder,
+    platform: 'browser',
+    plugins: [listFiles, rejectNodeModules],
+    // Tree shaking would drop a statement whose only effect is to throw.
+    treeshake: false,
+    transform: { define: { 'process.env.NODE_ENV': '"production"' } },
+    onLog(_level, log, report) {
+      if (log.code === 'UNRESOLVED_IMPORT') report('error', log)
+    },
+  })
+
+  const { output } = await build.generate({
+    format: 'iife',
+    name: EXPORTS_NAME,
+    strict: true,
+    dir: folder,
+    sourcemap: 'hidden',
+    sourcemapExcludeSources: true,
+    // The bundler's comments contain paths, which would make the digest differ between machines.
+    comments: false,
+    minify: { compress: false, mangle: false },
+  })
+  const [{ code, map }] = output
+  return { code, sourceMap: map?.toString() }
+}
+
+function describeFailure(error: unknown): string {
+  const first: RolldownLog | undefined = Object(error).errors?.[0]
+  const [summary = ''] = stripVTControlCharacters(first?.message ?? errorMessage(error)).split('\n')
+  const location = first?.id && first.loc ? ` (${relative(folder, first.id)}:${first.loc.line})` : ''
+  // The bundler's own message suggests an option that the studio cannot set.
+  if (summary.includes('top-level await')) return `rules cannot use top-level await${location}`
+  return summary.replace(/^\[\w+\] /, '') + location
+}
+
+const result = await bundle().catch((error: unknown) => ({ error: describeFailure(error) }))
+process.stdout.write(JSON.stringify({ ...result, files } satisfies BundlerOutput))

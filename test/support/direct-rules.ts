@@ -1,0 +1,38 @@
+import { callRules, type Realm } from '../../src/backend/matches/rules/calls.ts'
+import type { CallResult, RulesModule } from '../../src/backend/matches/rules/rules-runner.ts'
+import type { Rules } from '../../src/backend/matches/rules/rules.ts'
+import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
+
+/** Pretends that the rules take time. */
+export interface VirtualCpu {
+  /** The rules set this to the CPU time that the current call needs. */
+  neededMs: number
+  /** The part of the elapsed time in which the process gets the CPU. */
+  share: number
+}
+
+/** Runs rules without a `node:vm` context, so that they can be mocks and no result depends on real time. */
+export function directRules(rules: Rules, cpu: VirtualCpu = { neededMs: 0, share: 1 }): RulesModule {
+  const realm: Realm = {
+    rules,
+    parse: (json) => parseWithEscapedKeys(json),
+    enter: (_nowMs, random) => random,
+  }
+
+  return {
+    digest: 'direct',
+    createRunner: () => ({
+      run(_matchId, calls, timeoutMs) {
+        const availableMs = timeoutMs * cpu.share
+        const results: CallResult[] = []
+        cpu.neededMs = 0
+        for (const call of calls) {
+          const result = callRules(realm, call)
+          results.push(cpu.neededMs > availableMs ? { isInterrupted: true } : result)
+          if (cpu.neededMs > 0) break
+        }
+        return { results, cpuMs: Math.min(cpu.neededMs, availableMs), reloadMs: 0 }
+      },
+    }),
+  }
+}
