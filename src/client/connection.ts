@@ -2,7 +2,7 @@ import { type Event, nextState, type State } from './connection-state.ts'
 import { Dialer } from './dialer.ts'
 import { ABNORMAL, Link, type LinkListener, TIMED_OUT, UNAUTHORIZED } from './link.ts'
 import type { RetryBudget } from './retry-budget.ts'
-import { markFailed, type Server, type Servers } from './servers.ts'
+import { hasFailedRecently, markFailed, type Server, type Servers } from './servers.ts'
 
 const TICK_MS = 500
 /**
@@ -27,7 +27,7 @@ const RATE_LIMIT_PAUSE_MS = 2_000
  */
 const FINAL_CODES = [1000, 1009, 4400, 4403, 4404, 4409]
 const RATE_LIMITED = 4429
-/** The server is shutting down or full. */
+/** The server is shutting down, full or cut off from the store. */
 const RESTART = 1012
 
 interface ConnectionHooks {
@@ -35,6 +35,7 @@ interface ConnectionHooks {
   region(): string
   /** Returns the URL path of the live feed. The path includes the last session version that the client has seen. */
   path(): string
+  isInRunningMatch(): boolean
   isScoreInFlight(): boolean
   /** Returns the unsaved score's message, which the caller must send. */
   unsavedScore(): object | undefined
@@ -80,6 +81,11 @@ export class Connection {
     globalThis.addEventListener?.('online', this.#checkConnection)
     globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
     this.#dialer.search()
+  }
+
+  /** The server of the current socket. */
+  get server(): Server | undefined {
+    return this.#state.link?.server
   }
 
   /** Returns false without sending if there is no connection. */
@@ -211,6 +217,8 @@ export class Connection {
     // Do not mark a server as failed after a trial, because the store may be stalled for all servers.
     const isServerAtFault = code === TIMED_OUT || code === RESTART || (code === ABNORMAL && isAttempt)
     if (isServerAtFault && !(isAttempt && name === 'stalled')) markFailed(link.server)
+    const isOffline = !isAttempt || name === 'offline'
+    if (isOffline && this.#hooks.isInRunningMatch()) this.#dialer.watchForRestart(link.server)
     if (!isAttempt) return this.#dispatch({ type: 'lost', code })
     if (name === 'live') return
     this.#dialer.retry(pauseMs(code))
@@ -232,7 +240,12 @@ export class Connection {
     link.tick()
     if (this.#hooks.isScoreInFlight() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
       this.#dispatch({ type: 'scoreOverdue', sinceMs: Date.now() - this.#unsavedTicks * TICK_MS })
-    if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
+    if (Math.random() < RETURN_PROBABILITY) this.#returnToRegion()
+  }
+
+  #returnToRegion(): void {
+    const server = this.#regionServer()
+    if (server && !hasFailedRecently(server)) this.moveToRegion()
   }
 }
 

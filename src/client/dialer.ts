@@ -1,5 +1,6 @@
 import { retryDelayMs } from './http.ts'
 import type { Link } from './link.ts'
+import { RestartWatch } from './restart-watch.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import { markFailed, type Server } from './servers.ts'
 
@@ -30,6 +31,7 @@ export class Dialer {
   #trialRounds = 0
   /** The timer that starts the next attempt. */
   #timer: ReturnType<typeof setTimeout> | undefined
+  #restartWatch: RestartWatch | undefined
 
   constructor(deps: DialerDeps) {
     this.#deps = deps
@@ -48,6 +50,12 @@ export class Dialer {
     this.#tryNextAfter(retryDelayMs(this.failures++) + extraDelayMs)
   }
 
+  /** If the server is down, connects to it as soon as it is back. The watch ends with the search. */
+  watchForRestart(server: Server): void {
+    this.#restartWatch ??= new RestartWatch((restarted) => this.#tryRestarted(restarted))
+    this.#restartWatch.add(server)
+  }
+
   /** Takes a link that has succeeded out of the search, and marks the servers that it overtook as failed. */
   accept(winner: Link): void {
     for (const link of this.attempts) {
@@ -60,6 +68,8 @@ export class Dialer {
   /** Ends the search and closes its attempts. */
   stop(): void {
     clearTimeout(this.#timer)
+    this.#restartWatch?.stop()
+    this.#restartWatch = undefined
     for (const link of this.attempts) link.close()
     this.attempts.clear()
   }
@@ -78,6 +88,24 @@ export class Dialer {
     // While an attempt waits for the store, another attempt would only repeat its reads.
     if (attempts.some((link) => link.isQueued) || !this.#deps.budget.trySpend())
       return this.#tryNextAfter(retryDelayMs(0, NEXT_SERVER_AFTER_MS))
+    this.#open(server)
+  }
+
+  /** This attempt is free, because the budget was spent on attempts that reached no server. */
+  #tryRestarted(server: Server): void {
+    const attempts = [...this.attempts]
+    if (attempts.some((link) => link.isQueued)) return
+
+    // An attempt that began while the server was down can hang until it times out.
+    const stale = attempts.find((link) => link.server === server)
+    if (stale) {
+      stale.close()
+      this.attempts.delete(stale)
+    }
+    this.#open(server)
+  }
+
+  #open(server: Server): void {
     this.#tried.add(server)
     this.attempts.add(this.#deps.open(server))
     this.#tryNextAfter(NEXT_SERVER_AFTER_MS + 2 * (server.latencyMs ?? 0))

@@ -50,15 +50,16 @@ export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
 }
 
 /**
- * Retries `work` after transient failures, for `RETRY_TIMEOUT_MS` or until the signal aborts. Each retry waits for its
+ * Retries `work` after transient failures, for `timeoutMs` or until the signal aborts. Each retry waits for its
  * backoff, for the time that the server requested, and for the budget.
  */
 export async function retry<T>(
   work: () => Promise<T>,
   signal: AbortSignal | undefined,
   budget = new RetryBudget(),
+  timeoutMs = () => RETRY_TIMEOUT_MS,
 ): Promise<T> {
-  const deadlineMs = Date.now() + RETRY_TIMEOUT_MS
+  const startMs = Date.now()
   for (let attempt = 0; ;) {
     try {
       return await work()
@@ -72,7 +73,7 @@ export async function retry<T>(
           : new GamemeshError('unreachable', 'The token function failed.')
       const earliestMs = Date.now() + failure.retryAfterMs * (1 + Math.random() / 2)
       do {
-        if (!isTemporary(failure) || Math.max(Date.now(), earliestMs) > deadlineMs) throw failure
+        if (!isTemporary(failure) || Math.max(Date.now(), earliestMs) >= startMs + timeoutMs()) throw failure
         await sleep(Math.max(earliestMs - Date.now(), retryDelayMs(attempt++)), signal)
         signal?.throwIfAborted()
       } while (!budget.trySpend())

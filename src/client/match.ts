@@ -1,15 +1,10 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import {
-  ATTEMPT_TIMEOUT_MS,
-  isTemporary,
-  newIdempotencyKey,
-  RETRY_TIMEOUT_MS,
-  retryDelayMs,
-  sleep,
-} from './http.ts'
-import type { Servers } from './servers.ts'
+import { ATTEMPT_TIMEOUT_MS, newIdempotencyKey, RETRY_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
+import type { ClockReading, MatchClock } from './match-clock.ts'
+import { type OnRecovery, PendingWrite } from './pending-write.ts'
+import type { RequestOptions, Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
 export interface MatchEvents<State = unknown, Server = unknown> {
@@ -57,7 +52,7 @@ interface StateSnapshot {
   readonly state?: unknown
 }
 
-export interface MatchSnapshot extends StateSnapshot {
+export interface MatchSnapshot extends StateSnapshot, ClockReading {
   readonly match_id: string
   readonly version: number
   readonly status: 'lobby' | 'placing' | 'running' | 'ended'
@@ -82,6 +77,8 @@ export interface MatchDeps {
   readonly userId: string
   readonly ticketVersion: number
   readonly request: Servers['request']
+  readonly onRecovery: OnRecovery
+  readonly clock: MatchClock
   /** Aborts when the session's client stops. */
   readonly stopped: AbortSignal
   /** Registers the function that receives subsequent snapshots of the match. */
@@ -100,8 +97,8 @@ const REJOIN_DELAY_MS = 2_000
 const REPORT_INTERVAL_MS = 2_000
 const FREQUENT_REPORTS = 15
 const MAX_REPORT_INTERVAL_MS = 30_000
-/** When an update is retried, only these errors guarantee that none of its earlier attempts was applied. */
-const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden']
+/** A move is retried for longer than other requests, because the player's turn outlasts an outage. */
+const MOVE_TIMEOUT_MS = 120_000
 
 /** A player who left a lobby is in neither `left` nor `teams`. */
 export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
@@ -184,6 +181,15 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
     return (this.#state.state ?? null) as State | null
   }
 
+  /**
+   * Returns the match time, which the rules know as `nowMs`. Use it for countdowns instead of the device's clock. It
+   * stands still during an outage and after the match ends, and a correction can move it backward. Returns undefined
+   * in a lobby, in a match without rules, and if the match had ended before this client saw it.
+   */
+  nowMs(): number | undefined {
+    return this.#deps.clock.nowMs()
+  }
+
   /** Adds an event listener and returns a function that removes it. */
   on<K extends keyof MatchEvents>(
     kind: K,
@@ -231,16 +237,17 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
    * Sends a move to the queue's rules, and resolves once `state` includes it. If the rules reject the move, the promise
    * rejects with the code `illegal_move` and the rules' message.
    *
-   * A move is applied at most once. If no server confirms the move within 30 s, the promise rejects with the code
-   * `outcome_unknown`.
+   * A move is applied at most once. If no server confirms the move within two minutes, the promise rejects with the
+   * code `outcome_unknown`.
    */
   async move(move: Move): Promise<void> {
     const body = {
       move: checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH),
       user_id: this.#deps.userId,
     }
+    const timeoutMs = () => (this.#deps.stopped.aborted ? RETRY_TIMEOUT_MS : MOVE_TIMEOUT_MS)
     const send = () =>
-      this.#writeOnce('POST', 'moves', { ...body, state_version: this.#state.state_version ?? 0 })
+      this.#writeOnce('POST', 'moves', { ...body, state_version: this.#state.state_version ?? 0 }, timeoutMs)
     await this.#enqueue(async () => {
       // A conflict means only that this client's state was very old. The response has updated it.
       if (!(await send())) return
@@ -354,25 +361,34 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
   }
 
   /** Retries the request until its outcome is known. Returns the conflict error if another update was applied first. */
-  async #writeOnce(method: string, action: string, fields: object): Promise<GamemeshError | undefined> {
+  async #writeOnce(
+    method: string,
+    action: string,
+    fields: object,
+    timeoutMs = () => RETRY_TIMEOUT_MS,
+  ): Promise<GamemeshError | undefined> {
     const body = { ...fields, update_id: newIdempotencyKey() }
-    let copies = 0
+    const write = new PendingWrite((options) => this.#send(method, action, { ...options, body }))
     try {
-      await this.#send(method, action, { body, onSend: () => (copies += 1) })
+      await write.run(this.#deps.onRecovery, timeoutMs)
       return undefined
     } catch (thrown) {
       const error = thrown as GamemeshError
       const isConflict = error.code === 'version_conflict' || error.code === 'version_too_old'
       if (isConflict) this.#apply(this.#snapshot, error.problem as StateSnapshot)
-      if (isTemporary(error) || (copies > 1 && !CONCLUSIVE_CODES.includes(error.code)))
+      if (write.mayHaveBeenApplied(error))
         throw new GamemeshError('outcome_unknown', `The update may have been applied. ${error.message}`)
       if (isConflict) return error
       throw error
     }
   }
 
-  async #send(method: string, action: string, options: Parameters<Servers['request']>[2]): Promise<void> {
-    this.#apply(await this.#deps.request(method, `/game/matches/${this.id}/${action}`, options))
+  async #send(method: string, action: string, options: RequestOptions): Promise<void> {
+    const { request, clock } = this.#deps
+    const requestedAtMs = performance.now()
+    const snapshot = await request<MatchSnapshot>(method, `/game/matches/${this.id}/${action}`, options)
+    clock.apply(snapshot, requestedAtMs)
+    this.#apply(snapshot)
   }
 
   /**
@@ -403,6 +419,7 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
     if (isNewState || String(left) !== String(current.change?.left))
       this.#events.emit('change', (current.change = { state: this.state, left }))
     const reason = removed ? 'removed' : hasLeft(this.#snapshot, this.#deps.userId) ? 'left' : end_reason
+    if (reason) this.#deps.clock.stop()
     if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
     if (reason || waitingFor !== current.placing?.waitingFor) current.placing = undefined
     if (reason) this.#events.emit('ended', (current.ended = { reason, result }))

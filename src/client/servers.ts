@@ -46,7 +46,7 @@ interface RegionsResponse {
   readonly central_placement?: boolean
 }
 
-interface RequestOptions {
+export interface RequestOptions {
   readonly body?: unknown
   readonly key?: string
   readonly signal?: AbortSignal | undefined
@@ -54,6 +54,12 @@ interface RequestOptions {
   readonly order?: () => readonly Server[]
   /** Called each time the request is sent to a server. */
   readonly onSend?: () => void
+  /** Called each time one of those copies fails. */
+  readonly onFailure?: (error: GamemeshError) => void
+  /** Delays each pass over the servers. */
+  readonly beforeRound?: () => Promise<void>
+  /** Returns how long after its start the request may be retried. */
+  readonly timeoutMs?: () => number
   /** The session's budget. A request that precedes its session gets a new budget. */
   readonly budget?: RetryBudget
 }
@@ -61,6 +67,7 @@ interface RequestOptions {
 interface Route {
   readonly order: () => readonly Server[]
   readonly onSend: (server: Server) => void
+  readonly onFailure: RequestOptions['onFailure']
   readonly budget: RetryBudget
 }
 
@@ -94,14 +101,22 @@ export function markFailed(server: Server): void {
   server.failedAtMs = performance.now()
 }
 
+export function hasFailedRecently({ failedAtMs = -Infinity }: Server): boolean {
+  return performance.now() - failedAtMs < MEMORY_MS
+}
+
 /** Returns how long a healthy server can take to respond to a ping. */
 export function silenceMs({ latencyMs = 0 }: Server): number {
   return SILENCE_MS + 2 * latencyMs
 }
 
 /** Resolves to true if the server responds in time to a request that does not use the store. */
-export function respondsToPing(server: Server, signal: AbortSignal | null = null): Promise<boolean> {
-  return fetchJson(server.url + REGIONS_PATH, { signal }, Math.ceil(silenceMs(server))).then(
+export function respondsToPing(
+  server: Server,
+  signal: AbortSignal | null = null,
+  timeoutMs = Math.ceil(silenceMs(server)),
+): Promise<boolean> {
+  return fetchJson(server.url + REGIONS_PATH, { signal }, timeoutMs).then(
     () => true,
     () => false,
   )
@@ -204,9 +219,11 @@ export class Servers {
         copies.set(server, copiesTo(server) + 1)
         onSend?.()
       },
+      onFailure: options.onFailure,
       budget,
     }
     const sendRound = async () => {
+      await options.beforeRound?.()
       const token = await this.token()
       const headers = {
         ...(body !== undefined && { 'content-type': 'application/json' }),
@@ -216,7 +233,7 @@ export class Servers {
       const init = { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) }
       return sendToFirstResponder<T>(route, path, init, signal)
     }
-    return retry(sendRound, signal, budget)
+    return retry(sendRound, signal, budget, options.timeoutMs)
   }
 
   /** Measures the latencies again if they are outdated. Concurrent calls share one measurement. */
@@ -275,7 +292,7 @@ export class Servers {
           if (isRegion(response.server_region)) server.region ??= response.server_region
           if (!server.region) this.#isPlacementCentral = !!response.central_placement
           // Do not clear a recent failure. A server responds to this request even when it cannot reach its store.
-          if (performance.now() - (server.failedAtMs ?? 0) > MEMORY_MS) server.failedAtMs = undefined
+          if (!hasFailedRecently(server)) server.failedAtMs = undefined
           listedAtMs ||= performance.now()
           // Resolve right away with the previous latencies, unless a server is new or may have recovered.
           if (
@@ -322,7 +339,7 @@ function errorToReport(previous: GamemeshError | undefined, error: GamemeshError
  * response.
  */
 function sendToFirstResponder<T>(
-  { order, onSend, budget }: Route,
+  { order, onSend, onFailure, budget }: Route,
   path: string,
   init: RequestInit,
   callerSignal: AbortSignal | undefined,
@@ -352,6 +369,7 @@ function sendToFirstResponder<T>(
         budget.add(TOKENS_PER_SUCCESS)
       } catch (thrown) {
         const error = thrown as GamemeshError
+        onFailure?.(error)
         const isWrongAddress = !isTemporary(error) && error.code === UNEXPECTED_RESPONSE
         if (signal.aborted || !(isTemporary(error) || isWrongAddress)) return reject(error)
         // Another server is no remedy for the player's rate limit or for a slow store.

@@ -4,10 +4,11 @@ import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match } from './match.ts'
+import type { ClockReading } from './match-clock.ts'
 import { Outbox, type WatchMessage } from './outbox.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
-import type { Servers } from './servers.ts'
+import type { Server, Servers } from './servers.ts'
 import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
@@ -78,6 +79,11 @@ interface Message extends ScoreResponse {
   readonly detail: string
 }
 
+interface ClockMessage extends ClockReading {
+  readonly match_id: string
+  readonly outage: boolean
+}
+
 /**
  * If the session moves to another region within this time after a reconnect, the client attributes the disconnect to
  * the move.
@@ -113,6 +119,7 @@ export class GameSession {
     'ended',
     'match',
   ])
+  readonly #recoveries = new Emitter<{ recovered: Server }>(['recovered'])
   readonly #tickets: Tickets
   #state: SessionState
   #isLive = false
@@ -138,10 +145,12 @@ export class GameSession {
       budget: this.#budget,
       request: (method, path, options) =>
         servers.request(method, path, {
-          ...options,
+          // Requests follow the socket, which leaves a server that has lost the store.
+          order: () => servers.ranked(this.#connection.server?.region ?? this.region),
           budget: this.#budget,
-          order: () => servers.ranked(this.region),
+          ...options,
         }),
+      onRecovery: (listener) => this.#recoveries.on('recovered', listener),
       confirmLatencies: () => servers.confirmLatencies(),
       latencies: () => Object.fromEntries(servers.latencies),
       matched: (match) => this.#events.emit('match', match),
@@ -150,6 +159,7 @@ export class GameSession {
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
+      isInRunningMatch: () => this.#tickets.isInRunningMatch,
       isScoreInFlight: () => this.#scores.isInFlight,
       unsavedScore: () => this.#scores.message(),
       opened: () => this.#handleOpen(),
@@ -308,11 +318,25 @@ export class GameSession {
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
     this.#events.emit('state', { now: 'live' })
+    this.#handleRecovery()
+  }
+
+  #handleRecovery(): void {
+    const { server } = this.#connection
+    if (!server) return
+    server.failedAtMs = undefined
+    this.#recoveries.emit('recovered', server)
+  }
+
+  #handleClock(message: ClockMessage): void {
+    this.#tickets.applyClock(message.match_id, message)
+    if (!message.outage) this.#handleRecovery()
   }
 
   #handleMessage(message: Message): void {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
     else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
+    else if (message.type === 'clock') this.#handleClock(message as Message & ClockMessage)
     else if (message.type === 'busy') this.#connection.serverBusy()
     else if (message.type === 'players') this.#applyPlayers(message.players ?? [], message.removed ?? [])
     else if (message.type === 'top') this.#applyTop(message.ids ?? [])

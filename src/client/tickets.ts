@@ -2,6 +2,7 @@ import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
 import { hasLeft, Match, type MatchDeps, type MatchSnapshot } from './match.ts'
+import { type ClockReading, MatchClock } from './match-clock.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import { loadItem, saveItem } from './storage.ts'
 
@@ -44,7 +45,7 @@ export interface Ticket {
   readonly match?: MatchSnapshot
 }
 
-interface TicketsDeps extends Omit<MatchDeps, 'ticketVersion' | 'subscribe' | 'release'> {
+interface TicketsDeps extends Omit<MatchDeps, 'ticketVersion' | 'clock' | 'subscribe' | 'release'> {
   readonly budget: RetryBudget
   confirmLatencies(): Promise<void>
   latencies(): Record<string, number>
@@ -82,6 +83,7 @@ export class Tickets {
   #ticket: Ticket | undefined
   /** The latest ticket's match, even if that match has ended. */
   #match: Match | undefined
+  #clock: MatchClock | undefined
   #applyToMatch: ((snapshot: MatchSnapshot) => void) | undefined
   #pending: { readonly cancel: AbortController; readonly result: Promise<unknown> } | undefined
   #wake: (() => void) | undefined
@@ -137,9 +139,9 @@ export class Tickets {
 
   /**
    * Merges an HTTP response or a feed message. Responses and messages can arrive in any order, so older snapshots are
-   * ignored.
+   * ignored. `requestedAtMs` is the monotonic time of the HTTP request.
    */
-  apply(ticket: Ticket): void {
+  apply(ticket: Ticket, requestedAtMs?: number): void {
     const known = this.#ticket
     const age = known ? known.version - ticket.version || matchVersion(known) - matchVersion(ticket) : 0
     if (age > 0) return
@@ -148,10 +150,20 @@ export class Tickets {
     if (this.#match && known?.number === ticket.number && this.#match.id === ticket.match?.match_id)
       this.#applyToMatch?.(ticket.match)
     else this.#replaceMatch(ticket)
+    if (ticket.match) this.#clock?.apply(ticket.match, requestedAtMs)
     if (this.#isOpen) this.#remember(ticket.number)
     else this.#forget(ticket.number)
     this.#schedulePoll()
     this.#wake?.()
+  }
+
+  applyClock(matchId: string, reading: ClockReading): void {
+    if (matchId === this.#match?.id) this.#clock?.apply(reading)
+  }
+
+  /** A match on a game server does not count, because it goes on without this client's socket. */
+  get isInRunningMatch(): boolean {
+    return this.#isPlaying && this.#match?.status === 'running' && !this.#ticket?.match?.join_token
   }
 
   get #isOpen(): boolean {
@@ -257,14 +269,15 @@ export class Tickets {
   }
 
   async #request(method: string, query = '', body?: object, signal = this.#deps.stopped): Promise<Ticket> {
+    const requestedAtMs = performance.now()
     try {
       signal.throwIfAborted()
       const ticket = await this.#deps.request<Ticket>(method, this.#path + query, { body, signal })
-      this.apply(ticket)
+      this.apply(ticket, requestedAtMs)
       return this.#ticket ?? ticket
     } catch (error) {
       const ticket = (error as GamemeshError | undefined)?.problem?.['ticket']
-      if (ticket) this.apply(ticket as Ticket)
+      if (ticket) this.apply(ticket as Ticket, requestedAtMs)
       throw error
     }
   }
@@ -284,8 +297,9 @@ export class Tickets {
       this.#forget(number)
     }
     const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
+    const clock = (this.#clock = new MatchClock(() => this.#poll()))
     const match = (this.#match =
-      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, subscribe, release }))
+      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, clock, subscribe, release }))
     // Expose a finished match only if this tab has not yet seen it end, for example because the page was reloading.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.currentMatch = match

@@ -1,0 +1,72 @@
+import type { GamemeshError } from './errors.ts'
+import { isTemporary, RETRY_TIMEOUT_MS, sleep } from './http.ts'
+import type { RequestOptions, Server } from './servers.ts'
+
+/** All players of a server learn of its recovery at once, so their resends are spread over this time. */
+const RESEND_JITTER_MS = 1_000
+/** The server responds with these codes only after it has found that no earlier copy of the write was applied. */
+const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden', 'illegal_move', 'rules_failed']
+
+/** Adds a listener for signs that a server works again, and returns a function that removes it. */
+export type OnRecovery = (listener: (server: Server) => void) => () => void
+
+/**
+ * Sends the copies of one move or update. An outage empties the retry budget, so in addition to the usual retries, each
+ * sign of recovery triggers one resend.
+ */
+export class PendingWrite {
+  readonly #send: (options: RequestOptions) => Promise<void>
+  readonly #done = new AbortController()
+  /** The number of copies that were sent and that no server has rejected. */
+  #openCopies = 0
+  /** When the last `Retry-After` ends. */
+  #notBeforeMs = 0
+
+  constructor(send: (options: RequestOptions) => Promise<void>) {
+    this.#send = send
+  }
+
+  run(onRecovery: OnRecovery, timeoutMs: () => number): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
+      const stopListening = onRecovery((server) => {
+        this.#resend(server).then(resolve, (error: GamemeshError) => isTemporary(error) || reject(error))
+      })
+      this.#done.signal.addEventListener('abort', stopListening)
+
+      this.#request({ timeoutMs }).then(resolve, reject)
+    }).finally(() => this.#done.abort())
+  }
+
+  /** `error` is the reason why `run` failed. */
+  mayHaveBeenApplied(error: GamemeshError): boolean {
+    return this.#openCopies > 0 && !CONCLUSIVE_CODES.includes(error.code)
+  }
+
+  async #resend(server: Server): Promise<void> {
+    await sleep(Math.random() * RESEND_JITTER_MS, this.#done.signal)
+    await this.#request({ order: () => [server], timeoutMs: () => 0 })
+  }
+
+  #request(options: RequestOptions): Promise<void> {
+    return this.#send({
+      ...options,
+      signal: this.#done.signal,
+      beforeRound: () => this.#waitForRetryAfter(),
+      onSend: () => (this.#openCopies += 1),
+      onFailure: (error) => this.#recordFailure(error),
+    })
+  }
+
+  /** Makes the retries and the resends honor each other's `Retry-After`. */
+  async #waitForRetryAfter(): Promise<void> {
+    const waitMs = Math.min(this.#notBeforeMs - Date.now(), RETRY_TIMEOUT_MS)
+    if (waitMs > 0) await sleep(waitMs, this.#done.signal)
+    this.#done.signal.throwIfAborted()
+  }
+
+  #recordFailure({ status = 0, retryAfterMs }: GamemeshError): void {
+    // A proxy can respond with 408 after it has forwarded the request.
+    if (status >= 400 && status < 500 && status !== 408) this.#openCopies -= 1
+    if (retryAfterMs > 0) this.#notBeforeMs = Date.now() + retryAfterMs
+  }
+}

@@ -1,0 +1,190 @@
+// What happens to a move and a socket during and after an outage, in virtual time.
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { delayed, MATCH, type Reply, VirtualMatch } from './virtual-match.ts'
+
+const REGIONS = ['eu', 'us', 'asia'] as const
+const APPLIED: Reply = [200, MATCH]
+const UNAVAILABLE: Reply = [503, { code: 'store_unavailable' }, '1']
+const RATE_LIMITED: Reply = [429, { code: 'rate_limited' }, '1']
+
+let game: VirtualMatch
+
+useFakeSockets()
+// Every jittered wait takes its longest time.
+beforeEach(() => void jest.spyOn(Math, 'random').mockReturnValue(0.999))
+afterEach(() => game.close())
+
+async function start(regions: readonly [string, ...string[]] = REGIONS, fields = {}): Promise<void> {
+  game = new VirtualMatch(regions, fields)
+  await game.pass(1_000)
+}
+
+function sendMove(): { outcome: string } {
+  const move = { outcome: 'pending' }
+  game.match.move(1).then(
+    () => (move.outcome = 'applied'),
+    ({ code }) => (move.outcome = code),
+  )
+  return move
+}
+
+function stopServers(): void {
+  game.downHosts = REGIONS
+  game.socket.closeWith(1006)
+}
+
+describe('after a stall of the store', () => {
+  it.each([8, 20, 60])('[MATCH-281] a move that has waited %i s is resent within 1 s', async (seconds) => {
+    await start()
+    game.respond = () => UNAVAILABLE
+    const move = sendMove()
+    await game.pass(seconds * 1_000)
+    expect(game.sent('moves').length).toBeLessThanOrEqual(1 + 10 + seconds / 5)
+
+    game.respond = () => APPLIED
+    game.sendClock({ outage: false })
+    await game.pass(1_000)
+    expect(move.outcome).toBe('applied')
+    expect(new Set(game.sent('moves').map(({ body }) => body)).size).toBe(1)
+  })
+
+  it('[MATCH-281] each recovery triggers one resend, even while a copy hangs', async () => {
+    await start(['eu'])
+    game.respond = () => delayed(60_000, UNAVAILABLE)
+    sendMove()
+    await game.pass(100)
+
+    game.respond = () => UNAVAILABLE
+    for (const outage of [true, false, true, false]) {
+      game.sendClock({ outage })
+      await game.pass(3_000)
+    }
+    expect(game.sent('moves')).toHaveLength(3)
+  })
+
+  it('[MATCH-281] the resend waits for Retry-After, and ends the retries', async () => {
+    await start()
+    game.respond = () => [429, { code: 'rate_limited' }, '4']
+    const startMs = game.elapsedMs
+    sendMove()
+    await game.pass(100)
+
+    game.respond = () => APPLIED
+    game.sendClock({ outage: false })
+    await game.pass(10_000)
+    expect(game.sent('moves').map(({ atMs }) => atMs - startMs)).toEqual([0, 4_000])
+  })
+})
+
+describe('after a restart', () => {
+  it.each([
+    [5, ['eu']],
+    [30, ['eu']],
+    [5, REGIONS],
+    [30, REGIONS],
+  ] as const)(
+    '[MATCH-281, MATCH-282] of %i s in %j, the socket and the move are back within 2.5 s',
+    async (seconds, regions) => {
+      await start(regions)
+      const oldSocket = game.socket
+      stopServers()
+      const move = sendMove()
+      await game.pass(seconds * 1_000)
+      expect(game.sent('regions').length).toBeLessThanOrEqual(seconds)
+
+      game.downHosts = []
+      await game.pass(1_400)
+      expect(game.socket).not.toBe(oldSocket)
+      await game.pass(1_100)
+      expect(move.outcome).toBe('applied')
+    },
+  )
+
+  it('[MATCH-282] a server that is up but rejects sockets gets one attempt beyond the budget', async () => {
+    await start(['eu'])
+    stopServers()
+    await game.pass(30_000)
+    const [sockets, probes] = [FakeSocket.all.length, game.sent('regions').length]
+
+    game.downHosts = []
+    game.rejectsSockets = true
+    await game.pass(30_000)
+    const attempts = FakeSocket.all.length - sockets
+    expect(attempts).toBeLessThanOrEqual(30 / 5 + 1)
+    expect(game.sent('regions').length - probes).toBeLessThanOrEqual(attempts + 1)
+  })
+
+  it.each([{ status: 'lobby' }, { join_token: 'token' }])(
+    '[MATCH-282] a match with %j sends no probes',
+    async (fields) => {
+      await start(REGIONS, fields)
+      stopServers()
+      await game.pass(5_000)
+      expect(game.sent('regions')).toEqual([])
+    },
+  )
+})
+
+describe('a move that fails', () => {
+  it.each<[string, string, Reply, Reply]>([
+    ['illegal_move', 'a 429', RATE_LIMITED, [422, { code: 'illegal_move' }]],
+    ['illegal_move', 'a 503', UNAVAILABLE, [422, { code: 'illegal_move' }]],
+    ['rules_failed', 'a 503', UNAVAILABLE, [500, { code: 'rules_failed' }, '1']],
+    ['unauthorized', 'a 429', RATE_LIMITED, [401, { code: 'unauthorized' }]],
+    ['outcome_unknown', 'a 503 and a 401', UNAVAILABLE, [401, { code: 'unauthorized' }]],
+  ])('[MATCH-283] reports %s after %s, and is not resent', async (code, _name, first, second) => {
+    await start()
+    const replies = [first, second]
+    game.respond = () => replies.shift() ?? APPLIED
+    const move = sendMove()
+    await game.pass(1_000)
+    game.sendClock({ outage: false })
+    await game.pass(3_000)
+    expect([move.outcome, game.sent('moves').length]).toEqual([code, 2])
+  })
+
+  it.each([
+    ['rate_limited', RATE_LIMITED],
+    ['outcome_unknown', UNAVAILABLE],
+  ])('[MATCH-283] reports %s after two minutes of %j', async (code, reply) => {
+    await start()
+    game.respond = () => reply
+    const move = sendMove()
+    await game.pass(115_000)
+    expect(move.outcome).toBe('pending')
+    await game.pass(11_000)
+    expect(move.outcome).toBe(code)
+  })
+})
+
+describe('a server that has lost the store and closes the socket', () => {
+  it('[MATCH-284] gets no more moves, even after the next server has failed a request', async () => {
+    await start(['eu', 'us'])
+    game.respond = (host) => (host === 'eu' ? delayed(5_000, UNAVAILABLE) : APPLIED)
+    const move = sendMove()
+    await game.pass(100)
+    game.socket.closeWith(1012)
+    await game.pass(1_200)
+    expect(move.outcome).toBe('applied')
+
+    // The poll fails on both servers.
+    game.respond = () => UNAVAILABLE
+    await game.pass(6_000)
+    game.respond = () => APPLIED
+    await game.match.move(2)
+    expect(game.sent('moves').map(({ host }) => host)).toEqual(['eu', 'us', 'us'])
+  })
+
+  it('[MATCH-284] gets no socket for 15 s', async () => {
+    await start()
+    const hosts = () => FakeSocket.all.map(({ url }) => new URL(url).host)
+    // The client now considers a return to its region on every tick.
+    jest.spyOn(Math, 'random').mockReturnValue(0)
+    game.socket.closeWith(1012)
+    await game.pass(14_500)
+    expect(hosts()).toEqual(['eu', 'us'])
+    await game.pass(1_000)
+    expect(hosts()).toEqual(['eu', 'us', 'eu'])
+  })
+})
