@@ -79,7 +79,7 @@ function run(match: Game) {
   element('leave').onclick = () => match.leave().catch(showError)
   setHash(match.code && `#${match.code}`)
   const timer = setInterval(() => {
-    element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - Date.now()))
+    element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - (match.nowMs() ?? 0)))
   }, 100)
 
   match.on('roster', ({ teams, host = '' }) => {

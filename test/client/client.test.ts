@@ -213,6 +213,8 @@ describe('the client', () => {
     await eventually('the connection', () => received.includes('live') || undefined)
     other.closeSockets(1012)
     await eventually('the new connection', () => received.length === 3 || undefined)
+    // The client avoids a failed server for 15 s.
+    jest.spyOn(performance, 'now').mockReturnValue(performance.now() + 15_000)
     jest.spyOn(Math, 'random').mockReturnValue(0)
     mock.timers.tick(1_000)
     await eventually('the return', () => feeds(other) === 2 || undefined)

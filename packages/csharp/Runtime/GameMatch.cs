@@ -20,6 +20,12 @@ namespace Gamemesh
         private const int RejoinDelayMs = 2_000;
 
         /// <summary>
+        /// A move is retried for longer than other requests, because the player's turn outlasts an
+        /// outage.
+        /// </summary>
+        private const int MoveTimeoutMs = 120_000;
+
+        /// <summary>
         /// The first reports cover the default server timeout twice. Later reports back off.
         /// </summary>
         private const int FrequentReports = 15;
@@ -57,6 +63,7 @@ namespace Gamemesh
         internal GameMatch(
             MatchSnapshot snapshot,
             long ticketVersion,
+            MatchClock clock,
             Api api,
             string userId,
             Event<GameMatch> sessionMatch,
@@ -64,6 +71,7 @@ namespace Gamemesh
         {
             _snapshot = snapshot;
             _ticketVersion = ticketVersion;
+            Clock = clock;
             _api = api;
             _platform = api.Servers.Platform;
             _userId = userId;
@@ -167,6 +175,14 @@ namespace Gamemesh
         /// <summary>The match's phase.</summary>
         public MatchStatus Status => _snapshot.Status;
 
+        /// <summary>
+        /// The match time, which the rules know as <c>nowMs</c>. Use it for countdowns instead of
+        /// the device's clock. It stands still during an outage and after the match ends, and a
+        /// correction can move it backward. It is null in a lobby and in a match without rules.
+        /// </summary>
+        public long? NowMs => Clock.NowMs();
+
+        internal MatchClock Clock { get; }
         internal bool IsPlaying => !_ended.HasValue;
 
         /// <summary>
@@ -260,7 +276,11 @@ namespace Gamemesh
         /// <summary>
         /// Responses and feed messages can arrive in any order, so older data is ignored.
         /// </summary>
-        internal void Apply(MatchSnapshot snapshot) => Apply(snapshot, snapshot.State);
+        internal void Apply(MatchSnapshot snapshot, double? requestedAtMs = null)
+        {
+            Clock.Apply(snapshot.Clock, requestedAtMs);
+            Apply(snapshot, snapshot.State);
+        }
 
         private void Apply(MatchSnapshot snapshot, MatchState state)
         {
@@ -362,6 +382,7 @@ namespace Gamemesh
 
         private void Finish(MatchEndReason reason)
         {
+            Clock.Stop();
             ForgetServer();
             _placing.Clear();
             if (_sessionMatch.Value == this)
@@ -463,8 +484,11 @@ namespace Gamemesh
         private Task<GamemeshException?> SendMoveAsync(Json move, CancellationToken cancellation)
         {
             var body = new MoveRequest(move, _userId, _state.Version ?? 0, Guid.NewGuid());
-            return WriteOnceAsync(CallTo("POST", "moves", body), cancellation);
+            return WriteOnceAsync(CallTo("POST", "moves", body), cancellation, GetMoveTimeoutMs);
         }
+
+        private int GetMoveTimeoutMs() =>
+            _stopped.IsCancellationRequested ? RetryBudget.RetryTimeoutMs : MoveTimeoutMs;
 
         private async Task RunUpdaterAsync(
             Func<string?, string?> updater,
@@ -503,11 +527,15 @@ namespace Gamemesh
         /// </summary>
         private async Task<GamemeshException?> WriteOnceAsync(
             Call call,
-            CancellationToken cancellation)
+            CancellationToken cancellation,
+            Func<int>? timeoutMs = null)
         {
+            var write = new PendingWrite(_api, call);
+            var requestedAtMs = Time.NowMs;
             try
             {
-                await SendAsync(call, cancellation);
+                var response = await write.RunAsync(timeoutMs, cancellation);
+                Apply(new MatchSnapshot(response), requestedAtMs);
                 return null;
             }
             catch (GamemeshException error)
@@ -518,7 +546,7 @@ namespace Gamemesh
                     Apply(_snapshot, error.Problem.State);
                 }
 
-                if (MayHaveBeenApplied(call, error))
+                if (write.MayHaveBeenApplied(error))
                 {
                     throw new GamemeshException(
                         "outcome_unknown",
@@ -535,21 +563,14 @@ namespace Gamemesh
             }
         }
 
-        private static bool MayHaveBeenApplied(Call call, GamemeshException error)
-        {
-            // After a retry, only these errors guarantee that no earlier copy was applied.
-            var isConclusive = error.Code is "version_conflict" or "match_ended" or "forbidden";
-            var wasRetried = call.SentTo.Count > 1;
-            return error.IsTemporary || (wasRetried && !isConclusive);
-        }
-
         private Call CallTo(string method, string action, IJsonWritable body) =>
             new Call(method, $"/game/matches/{Id}/{action}", body);
 
         private async Task SendAsync(Call call, CancellationToken cancellation)
         {
+            var requestedAtMs = Time.NowMs;
             var response = await _api.SendAsync(call, cancellation);
-            Apply(new MatchSnapshot(response));
+            Apply(new MatchSnapshot(response), requestedAtMs);
         }
     }
 }

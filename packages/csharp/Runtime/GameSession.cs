@@ -54,7 +54,7 @@ namespace Gamemesh
 
             _context = servers.Platform.ClientContext;
             _watchlist = new Watchlist(_events);
-            _api = new Api(servers, new RetryBudget(), () => servers.Ranked(Region));
+            _api = new Api(servers, new RetryBudget(), () => servers.Ranked(RequestRegion));
             _tickets = new Tickets(_api, UserId, _events, _stop.Token);
             _connection = new Connection(this, _scores, _api);
             _outbox = new Outbox(_connection);
@@ -141,7 +141,13 @@ namespace Gamemesh
         public GameMatch? Match => _tickets.Joined.Value;
 
         internal string FeedPath => $"/game/sessions/{Id}/live?after={_version}";
+        internal bool IsInRunningMatch => _tickets.IsInRunningMatch;
         private bool IsStopped => _stop.IsCancellationRequested;
+
+        /// <summary>
+        /// Requests follow the socket, which leaves a server that has lost the store.
+        /// </summary>
+        private string RequestRegion => _connection.Server?.Region ?? Region;
 
         /// <summary>
         /// Joins a queue and completes when the match starts. If the player is already waiting or
@@ -271,6 +277,7 @@ namespace Gamemesh
             _isLive = true;
             _reconnectedAtMs = Time.NowMs;
             _stateChanged.Set(ConnectionState.Live);
+            HandleRecovery();
         }
 
         internal void HandleDrop(double atMs)
@@ -301,6 +308,9 @@ namespace Gamemesh
                     break;
                 case TicketMessage update:
                     _tickets.Apply(update.Ticket);
+                    break;
+                case ClockMessage clock:
+                    HandleClock(clock);
                     break;
                 case PlayersMessage players:
                     _watchlist.ApplyPlayers(players);
@@ -353,6 +363,23 @@ namespace Gamemesh
         {
             var spec = new TicketSpec(queue, lobby, options);
             return _context.RunAsync(() => _tickets.PlayAsync(spec, cancellation));
+        }
+
+        private void HandleClock(ClockMessage message)
+        {
+            _tickets.ApplyClock(message);
+            if (!message.IsOutage)
+            {
+                HandleRecovery();
+            }
+        }
+
+        private void HandleRecovery()
+        {
+            if (_connection.Server != null)
+            {
+                _api.ReportRecovery(_connection.Server);
+            }
         }
 
         private void Select(Selection selection)

@@ -31,6 +31,12 @@ export class Cluster extends ProcessCluster {
     return cluster
   }
 
+  static async startMainOnly(queues: object): Promise<Cluster> {
+    const cluster = new Cluster({ MATCH_QUEUES: queues })
+    cluster.#servers = { main: await cluster.addServer() }
+    return cluster
+  }
+
   get url(): string {
     return this.urlOf('main')
   }
@@ -58,6 +64,11 @@ export class Cluster extends ProcessCluster {
   /** Sends SIGKILL to a region's server, and keeps the server down. */
   kill(region: string): void {
     void this.#server(region).kill()
+  }
+
+  /** Starts a killed server again, and resolves when it is ready. */
+  async restart(name: string): Promise<void> {
+    this.#servers[name] = await this.addServer(this.#server(name).env)
   }
 
   /** Sends SIGSTOP to a region's server. */

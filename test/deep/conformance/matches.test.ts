@@ -105,6 +105,41 @@ scenario('[RULES-10] Lost response: a move is applied once', async (context) => 
 })
 
 scenario(
+  '[MATCH-283] Rejected move: reports the reason after a retry, and is not sent again',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel')
+    network.loseResponse('/moves')
+    await expectFailure(player.call('move', { move: 'illegal' }), 'illegal_move')
+
+    const sinceMs = performance.now()
+    await expectFailure(player.call('move', { move: 'throw' }), 'rules_failed')
+    // A slow response can cause a hedge, but retries would reach all three servers.
+    expect(network.requests(sinceMs).filter(({ path }) => path.endsWith('/moves')).length).toBeLessThan(3)
+  },
+)
+
+scenario(
+  '[MATCH-284] Server closes the socket with 1012: the socket and the moves go elsewhere',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel')
+    const oldServer = network.sockets().at(-1)?.server
+    const sinceMs = performance.now()
+    network.closeSockets(1012)
+    await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
+    await player.call('move', { move: 'mine' })
+
+    const move = network.requests(sinceMs).find(({ path }) => path.endsWith('/moves'))
+    expect([network.sockets(sinceMs)[0]?.server, move?.server]).not.toContain(oldServer)
+  },
+)
+
+scenario('[MATCH-280, MATCH-283] Shared state: has no clock and accepts no moves', async (context) => {
+  const { player } = await startMatch(context)
+  expect(await player.call('now')).toBeUndefined()
+  await expectFailure(player.call('move', { move: 'mine' }), 'invalid_request')
+})
+
+scenario(
   '[MATCH-10] Shared state: concurrent updates are applied once each and in order',
   async (context) => {
     const { player, opponent, append } = await startMatch(context)

@@ -5,6 +5,7 @@ import { freePorts } from '../../support/ports.ts'
 
 /** The first byte of a WebSocket text frame from a server. */
 const TEXT_FRAME = 0x81
+const CLOSE_FRAME = 0x88
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
 
 /** An HTTP request or a WebSocket handshake. */
@@ -35,6 +36,8 @@ export class FaultyProxy {
   readonly #sockets = new Set<Socket>()
   /** The connections that carry WebSockets. */
   readonly #feeds = new Set<Socket>()
+  /** The clients' ends of those connections. */
+  readonly #feedClients = new Set<Socket>()
   readonly #log: ProxiedRequest[] = []
   /** The delay of each server. */
   readonly #delaysMs: number[] = []
@@ -71,6 +74,12 @@ export class FaultyProxy {
   /** Silently stops all traffic on the existing WebSockets. New WebSockets still work. */
   silence(): void {
     for (const socket of this.#feeds) socket.removeAllListeners('data').removeAllListeners('close').resume()
+  }
+
+  /** Closes the existing WebSockets as a server would. */
+  closeSockets(code: number): void {
+    const frame = Buffer.from([CLOSE_FRAME, 2, code >> 8, code & 0xff])
+    for (const socket of this.#feedClients) socket.end(frame)
   }
 
   /** Closes the connection halfway through the next message from a server. */
@@ -116,7 +125,10 @@ export class FaultyProxy {
       if (path === undefined) return
       const request = { server: index, path, atMs: performance.now() }
       this.#log.push(request)
-      if (isHandshake(request)) this.#feeds.add(client).add(server)
+      if (isHandshake(request)) {
+        this.#feeds.add(client).add(server)
+        this.#feedClients.add(client)
+      }
       if (this.#nextLoss && path.endsWith(this.#nextLoss.pathEnd)) this.#lose(client, server, this.#nextLoss)
     })
     this.#forward(client, server, index, (data) => data)

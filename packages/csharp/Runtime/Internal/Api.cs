@@ -25,6 +25,9 @@ namespace Gamemesh.Internal
 
         /// <summary>The server of each copy that has been sent.</summary>
         public List<Server> SentTo { get; } = new();
+
+        /// <summary>Called each time one of those copies fails.</summary>
+        public Action<GamemeshException>? OnFailure { get; set; }
     }
 
     /// <summary>
@@ -32,13 +35,22 @@ namespace Gamemesh.Internal
     /// </summary>
     internal sealed record Api(Servers Servers, RetryBudget Budget, Func<List<Server>> Order)
     {
+        /// <summary>Raised for each sign that a server works again.</summary>
+        public event Action<Server>? Recovered;
+
+        public void ReportRecovery(Server server)
+        {
+            server.MarkHealthy();
+            Recovered?.Invoke(server);
+        }
+
         public Task<Json> SendAsync(Call call, CancellationToken cancellation) =>
             Budget.RetryAsync(() => SendRoundAsync(call, cancellation), cancellation);
 
         /// <summary>
         /// Tries each server at most once, and returns the first result.
         /// </summary>
-        private async Task<Json> SendRoundAsync(Call call, CancellationToken cancellation)
+        public async Task<Json> SendRoundAsync(Call call, CancellationToken cancellation)
         {
             var headers = new Dictionary<string, string>();
             if (call.IdempotencyKey != null)

@@ -103,6 +103,8 @@ namespace Gamemesh.Internal
                 return;
             }
 
+            _call.OnFailure?.Invoke(error);
+
             var isWrongAddress = !error.IsTemporary && error.Code == "unexpected_response";
             if (!error.IsTemporary && !isWrongAddress)
             {

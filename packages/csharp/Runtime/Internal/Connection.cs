@@ -68,7 +68,7 @@ namespace Gamemesh.Internal
             _scores = scores;
             _servers = api.Servers;
             _budget = api.Budget;
-            _dialer = new Dialer(this, _budget);
+            _dialer = new Dialer(this, _servers, _budget);
             _dialer.Search();
             Tick();
         }
@@ -79,6 +79,9 @@ namespace Gamemesh.Internal
         public bool IsStalled => _state == State.Stalled;
 
         public bool HasSocket => _link != null;
+
+        /// <summary>The server of the current socket.</summary>
+        public Server? Server => _link?.Server;
 
         private Server? RegionServer =>
             _servers.Ranked().Find(server => server.Region == _session.Region);
@@ -202,6 +205,11 @@ namespace Gamemesh.Internal
             if (_state == State.Live)
             {
                 return;
+            }
+
+            if (_state == State.Offline && _session.IsInRunningMatch)
+            {
+                _dialer.WatchForRestart(link.Server);
             }
 
             var pauseMs = code == CloseCodes.RateLimited ? RateLimitPauseMs : 0;
@@ -334,7 +342,7 @@ namespace Gamemesh.Internal
                 }
             }
 
-            if (Time.Random() < ReturnProbability)
+            if (Time.Random() < ReturnProbability && RegionServer?.HasFailedRecently == false)
             {
                 MoveToRegion();
             }

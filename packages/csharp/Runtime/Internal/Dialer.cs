@@ -14,6 +14,7 @@ namespace Gamemesh.Internal
         private const int MaxTrialPauseMs = 30_000;
 
         private readonly Connection _connection;
+        private readonly Servers _servers;
         private readonly RetryBudget _budget;
 
         /// <summary>The servers that have had their turn in this round.</summary>
@@ -21,10 +22,12 @@ namespace Gamemesh.Internal
 
         private readonly Alarm _next = new();
         private int _trialRounds;
+        private RestartWatch? _restartWatch;
 
-        public Dialer(Connection connection, RetryBudget budget)
+        public Dialer(Connection connection, Servers servers, RetryBudget budget)
         {
             _connection = connection;
+            _servers = servers;
             _budget = budget;
         }
 
@@ -50,6 +53,16 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>
+        /// If the server is down, connects to it as soon as it is back. The watch ends with the
+        /// search.
+        /// </summary>
+        public void WatchForRestart(Server server)
+        {
+            _restartWatch ??= new RestartWatch(_servers, TryRestarted);
+            _restartWatch.Add(server);
+        }
+
+        /// <summary>
         /// Takes a link that has succeeded out of the search, and marks the servers that it
         /// overtook as failed.
         /// </summary>
@@ -66,6 +79,8 @@ namespace Gamemesh.Internal
         public void Stop()
         {
             _next.Clear();
+            _restartWatch?.Stop();
+            _restartWatch = null;
             foreach (var link in Attempts)
             {
                 link.Close();
@@ -102,6 +117,32 @@ namespace Gamemesh.Internal
                 return;
             }
 
+            Open(server);
+        }
+
+        /// <summary>
+        /// This attempt is free, because the budget was spent on attempts that reached no server.
+        /// </summary>
+        private void TryRestarted(Server server)
+        {
+            if (Attempts.Any(link => link.IsQueued))
+            {
+                return;
+            }
+
+            // An attempt that began while the server was down can hang until it times out.
+            var stale = Attempts.Find(link => link.Server == server);
+            if (stale != null)
+            {
+                stale.Close();
+                Attempts.Remove(stale);
+            }
+
+            Open(server);
+        }
+
+        private void Open(Server server)
+        {
             _next.Set(NextServerAfterMs + 2 * server.LatencyMs, TryNext);
             _tried.Add(server);
             Attempts.Add(_connection.Open(server));

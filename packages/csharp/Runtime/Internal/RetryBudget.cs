@@ -55,9 +55,12 @@ namespace Gamemesh.Internal
         /// Retries transient failures. Each retry waits for its backoff, for Retry-After and for a
         /// token.
         /// </summary>
-        public async Task<T> RetryAsync<T>(Func<Task<T>> work, CancellationToken cancellation)
+        public async Task<T> RetryAsync<T>(
+            Func<Task<T>> work,
+            CancellationToken cancellation,
+            Func<int>? timeoutMs = null)
         {
-            var deadlineMs = Time.NowMs + RetryTimeoutMs;
+            var startMs = Time.NowMs;
             var attempt = 0;
             while (true)
             {
@@ -72,6 +75,7 @@ namespace Gamemesh.Internal
                     var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * jitter;
                     do
                     {
+                        var deadlineMs = startMs + (timeoutMs?.Invoke() ?? RetryTimeoutMs);
                         if (Math.Max(Time.NowMs, earliestMs) > deadlineMs)
                         {
                             throw;

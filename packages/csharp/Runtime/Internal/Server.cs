@@ -30,6 +30,7 @@ namespace Gamemesh.Internal
         public double FailedAtMs { get; private set; } = Never;
         public bool IsMeasuredRegion => Region != null && LatencyMs > 0;
         public bool HasFailed => FailedAtMs > Never;
+        public bool HasFailedRecently => Time.NowMs - FailedAtMs < Servers.MemoryMs;
 
         /// <summary>How long a healthy server can take to respond to a ping.</summary>
         public double SilenceMs => 1_000 + 2 * LatencyMs;

@@ -32,7 +32,7 @@ namespace Gamemesh.Internal
         private const int MaxMeasuredRegions = 32;
 
         /// <summary>How long a latency measurement or a recorded failure stays valid.</summary>
-        private const int MemoryMs = 15_000;
+        public const int MemoryMs = 15_000;
 
         private readonly List<Server> _servers;
 
@@ -107,11 +107,13 @@ namespace Gamemesh.Internal
 
         public async Task<bool> RespondsToPingAsync(
             Server server,
-            CancellationToken cancellation = default)
+            CancellationToken cancellation = default,
+            double? timeoutMs = null)
         {
             try
             {
-                await Platform.GetAsync(server.RegionsUrl, server.SilenceMs, cancellation);
+                var limitMs = timeoutMs ?? server.SilenceMs;
+                await Platform.GetAsync(server.RegionsUrl, limitMs, cancellation);
                 return true;
             }
             catch (GamemeshException)
@@ -187,7 +189,7 @@ namespace Gamemesh.Internal
 
             // A recent failure stays, because a server responds to this request even when it cannot
             // reach its store.
-            if (Time.NowMs - server.FailedAtMs > MemoryMs)
+            if (!server.HasFailedRecently)
             {
                 server.MarkHealthy();
             }

@@ -46,6 +46,13 @@ namespace Gamemesh.Internal
         /// <summary>Its value is the match that the player is in.</summary>
         public Event<GameMatch> Joined { get; }
 
+        /// <summary>
+        /// A match on a game server does not count, because it goes on without this client's
+        /// socket.
+        /// </summary>
+        public bool IsInRunningMatch =>
+            IsPlaying && _match!.Status == MatchStatus.Running && _ticket.Match?.JoinToken == null;
+
         private string Path => $"/game/players/{Uri.EscapeDataString(_userId)}/ticket";
         private bool IsWaiting => _ticket.Status == TicketStatus.Waiting;
         private bool IsPlaying => _match != null && _match.IsPlaying;
@@ -100,7 +107,7 @@ namespace Gamemesh.Internal
         /// <summary>
         /// Responses and feed messages can arrive in any order, so older snapshots are ignored.
         /// </summary>
-        public void Apply(TicketSnapshot ticket)
+        public void Apply(TicketSnapshot ticket, double? requestedAtMs = null)
         {
             if (ticket.IsOlderThan(_ticket))
             {
@@ -112,7 +119,7 @@ namespace Gamemesh.Internal
             _ticket = ticket;
             if (isSameTicket && ticket.Match != null && ticket.Match.Id == _match?.Id)
             {
-                _match.Apply(ticket.Match);
+                _match.Apply(ticket.Match, requestedAtMs);
             }
             else
             {
@@ -121,6 +128,14 @@ namespace Gamemesh.Internal
 
             SchedulePoll();
             _changed.Notify();
+        }
+
+        public void ApplyClock(ClockMessage message)
+        {
+            if (message.MatchId == _match?.Id)
+            {
+                _match.Clock.Apply(message.Reading);
+            }
         }
 
         private async Task<GameMatch> FindMatchAsync(
@@ -255,15 +270,16 @@ namespace Gamemesh.Internal
 
         private async Task<TicketSnapshot> SendAsync(Call call, CancellationToken cancellation)
         {
+            var requestedAtMs = Time.NowMs;
             try
             {
                 var response = await _api.SendAsync(call, cancellation);
-                Apply(new TicketSnapshot(response));
+                Apply(new TicketSnapshot(response), requestedAtMs);
                 return _ticket;
             }
             catch (GamemeshException error) when (error.Problem.Ticket != null)
             {
-                Apply(error.Problem.Ticket);
+                Apply(error.Problem.Ticket, requestedAtMs);
                 throw;
             }
         }
@@ -278,13 +294,17 @@ namespace Gamemesh.Internal
             }
 
             Joined.Clear();
-            _match = _ticket.Match == null
-                ? null
-                : new GameMatch(_ticket.Match, _ticket.Version, _api, _userId, Joined, _stopped);
+            _match = _ticket.Match == null ? null : CreateMatch(_ticket.Match);
             if (IsPlaying)
             {
                 Joined.Set(_match!);
             }
+        }
+
+        private GameMatch CreateMatch(MatchSnapshot snapshot)
+        {
+            var clock = new MatchClock(() => _api.Servers.Platform.ClientContext.Post(Poll));
+            return new GameMatch(snapshot, _ticket.Version, clock, _api, _userId, Joined, _stopped);
         }
 
         private void SchedulePoll()

@@ -130,6 +130,8 @@ internal static class Driver
                 return Adopt(await _session.JoinLobbyAsync(command.Code, command.Lobby, canceled));
             case "saved":
                 return await _session.WaitForSaveAsync(canceled);
+            case "now":
+                return _match.NowMs;
             case "end":
                 return Parse(await _match.EndAsync(command.ResultJson, canceled));
             default:

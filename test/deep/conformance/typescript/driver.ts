@@ -88,6 +88,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move),
+  now: () => match.nowMs(),
   start_match: () => match.start(),
   leave: () => match.leave(),
   remove: ({ user_id: userId }) => match.remove(userId),

@@ -28,6 +28,7 @@ namespace Gamemesh.Internal
                 .ToList()
                 .AsReadOnly();
             State = new MatchState(json);
+            Clock = ClockReading.Read(json);
             Status = ParseStatus(json["status"].AsString());
             EndReason = ParseEndReason(json["end_reason"].AsString());
             ResultJson = json["result"].Text;
@@ -49,6 +50,7 @@ namespace Gamemesh.Internal
         public IReadOnlyList<string> Left { get; }
         public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
         public MatchState State { get; }
+        public ClockReading? Clock { get; }
         public MatchStatus Status { get; }
         public MatchEndReason? EndReason { get; }
         public string? ResultJson { get; }
@@ -69,6 +71,16 @@ namespace Gamemesh.Internal
             "rules_failed" => MatchEndReason.RulesFailed,
             _ => MatchEndReason.Finished,
         };
+    }
+
+    /// <summary>The match time, and how much longer it stands still.</summary>
+    internal sealed record ClockReading(long NowMs, double PausedMs)
+    {
+        /// <summary>Returns null unless the match is running and has rules.</summary>
+        public static ClockReading? Read(Json json) =>
+            json["now_ms"].Kind == JsonKind.Number && json["paused_ms"].Kind == JsonKind.Number
+                ? new ClockReading((long)json["now_ms"].AsDouble(), json["paused_ms"].AsDouble())
+                : null;
     }
 
     /// <summary>A match's shared state, or this player's view of the rules' state.</summary>

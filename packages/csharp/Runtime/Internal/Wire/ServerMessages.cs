@@ -20,6 +20,10 @@ namespace Gamemesh.Internal
             {
                 "session" => new SessionMessage(new SessionSnapshot(json)),
                 "ticket" => new TicketMessage(new TicketSnapshot(json)),
+                "clock" => new ClockMessage(
+                    json["match_id"].AsString() ?? "",
+                    ClockReading.Read(json),
+                    json["outage"].IsTrue),
                 "players" => new PlayersMessage(
                     json["players"].Items.Select(ReadPlayer).ToArray(),
                     json["removed"].AsStrings()),
@@ -44,6 +48,9 @@ namespace Gamemesh.Internal
     internal sealed record SessionMessage(SessionSnapshot Session) : ServerMessage;
 
     internal sealed record TicketMessage(TicketSnapshot Ticket) : ServerMessage;
+
+    internal sealed record ClockMessage(string MatchId, ClockReading? Reading, bool IsOutage)
+        : ServerMessage;
 
     internal sealed record PlayersMessage(
         IReadOnlyList<PlayerScore> Players,

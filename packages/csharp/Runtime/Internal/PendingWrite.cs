@@ -1,0 +1,109 @@
+#nullable enable
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Gamemesh.Internal
+{
+    /// <summary>
+    /// Sends the copies of one move or update. An outage empties the retry budget, so in addition
+    /// to the usual retries, each sign of recovery triggers one resend.
+    /// </summary>
+    internal sealed class PendingWrite
+    {
+        /// <summary>
+        /// All players of a server learn of its recovery at once, so their resends are spread over
+        /// this time.
+        /// </summary>
+        private const int ResendJitterMs = 1_000;
+
+        private readonly Api _api;
+        private readonly Call _call;
+
+        /// <summary>The first resend that succeeds or fails permanently.</summary>
+        private readonly TaskCompletionSource<Task<Json>> _finalResend = new();
+
+        private CancellationToken _done;
+        private int _rejectedCopies;
+
+        /// <summary>When the last Retry-After ends.</summary>
+        private double _notBeforeMs;
+
+        public PendingWrite(Api api, Call call)
+        {
+            _api = api;
+            _call = call;
+            call.OnFailure = RecordFailure;
+        }
+
+        public async Task<Json> RunAsync(Func<int>? timeoutMs, CancellationToken cancellation)
+        {
+            using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            _done = done.Token;
+            _api.Recovered += Resend;
+            try
+            {
+                var retries = _api.Budget.RetryAsync(() => SendRoundAsync(_api), _done, timeoutMs);
+                var first = await Task.WhenAny(retries, _finalResend.Task.Unwrap());
+                return await first;
+            }
+            catch (OperationCanceledException)
+            {
+                // The game expects its own token in the exception.
+                throw new OperationCanceledException(cancellation);
+            }
+            finally
+            {
+                _api.Recovered -= Resend;
+                done.Cancel();
+            }
+        }
+
+        public bool MayHaveBeenApplied(GamemeshException error)
+        {
+            // The server responds with these codes only after it has found that no earlier copy
+            // was applied.
+            var isConclusive = error.Code is "version_conflict" or "match_ended" or "forbidden"
+                or "illegal_move" or "rules_failed";
+            return _call.SentTo.Count > _rejectedCopies && !isConclusive;
+        }
+
+        private async void Resend(Server server)
+        {
+            await Time.SleepAsync(Time.Random() * ResendJitterMs, _done);
+
+            var resend = SendRoundAsync(_api with { Order = () => new List<Server> { server } });
+            await Time.SettleAsync(resend);
+
+            var error = resend.Exception?.InnerException as GamemeshException;
+            if (error?.IsTemporary != true && !_done.IsCancellationRequested)
+            {
+                _finalResend.TrySetResult(resend);
+            }
+        }
+
+        /// <summary>Makes the retries and the resends honor each other's Retry-After.</summary>
+        private async Task<Json> SendRoundAsync(Api api)
+        {
+            var waitMs = Math.Min(_notBeforeMs - Time.NowMs, RetryBudget.RetryTimeoutMs);
+            await Time.SleepAsync(waitMs, _done);
+            _done.ThrowIfCancellationRequested();
+            return await api.SendRoundAsync(_call, _done);
+        }
+
+        private void RecordFailure(GamemeshException error)
+        {
+            // A proxy can respond with 408 after it has forwarded the request.
+            if (error.Status is >= 400 and < 500 and not 408)
+            {
+                _rejectedCopies++;
+            }
+
+            if (error.RetryAfter > TimeSpan.Zero)
+            {
+                _notBeforeMs = Time.NowMs + error.RetryAfter.TotalMilliseconds;
+            }
+        }
+    }
+}

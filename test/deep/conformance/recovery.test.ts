@@ -1,0 +1,101 @@
+// A match with rules during and after an outage of its only server.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect } from '@jest/globals'
+import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
+import type { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
+import { eventually } from '../../support/eventually.ts'
+import { SECRET_RULES } from '../../support/queues.ts'
+import type { View } from '../../support/secret-rules.ts'
+import { Cluster, DUEL, retryBudget } from './cluster.ts'
+import { type Context, type Player, scenario } from './scenario.ts'
+
+const DOWNTIME_MS = 5_000
+const MIN_PROBE_INTERVAL_MS = 600
+const GRACE_MS = 5_000
+
+async function startMatch({ together, cleanup, join, unique: pool }: Context) {
+  const queues = { duel: { ...DUEL, rules: SECRET_RULES } }
+  const cluster = await together(async () => cleanup.use(await Cluster.startMainOnly(queues)))
+  const network = await cluster.openNetwork(cleanup)
+  const [player, opponent] = await Promise.all([join(network.url), cluster.startOpponent(cleanup)])
+  await Promise.all([player.call('play', { queue: 'duel', pool }), opponent.play('duel', { pool })])
+  return { cluster, network, player }
+}
+
+async function isClockRunning(player: Player): Promise<boolean> {
+  const beforeMs = await player.call('now')
+  await sleep(100)
+  return (await player.call('now')) !== beforeMs
+}
+
+async function expectOneMove(player: Player): Promise<void> {
+  await player.call('move', { move: { outcome: { result: 'over' } } })
+  await player.event('match_ended')
+  const { events } = player.events('change').at(-1)?.['state'] as View
+  // The second move is the one that ended the match.
+  expect(events.filter((event) => event.startsWith('move'))).toHaveLength(2)
+}
+
+const requestsTo = (network: FaultyProxy, pathEnd: string, sinceMs?: number) =>
+  network.requests(sinceMs).filter(({ path }) => path.endsWith(pathEnd))
+const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`
+
+scenario(
+  '[MATCH-280, MATCH-281] Stalled store: stops the match clock, and resends a move after the recovery',
+  async (context) => {
+    const { cluster, network, player } = await startMatch(context)
+    await eventually('the clock runs', () => isClockRunning(player))
+
+    const resume = await context.together(() => cluster.stallStore())
+    await eventually('the clock stands still', async () => !(await isClockRunning(player)))
+
+    // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
+    network.loseResponse('/moves', () => new Promise(() => {}))
+    await context.together(() => {})
+    const move = player.call('move', { move: 'mine' })
+    await player.waitFor('the first copy', () => requestsTo(network, '/moves')[0])
+    await context.together(resume)
+    const recoveredAtMs = performance.now()
+    await move
+    const measurement = secondsSince(recoveredAtMs)
+
+    const [first, second] = requestsTo(network, '/moves')
+    expect(Number(second?.atMs) - Number(first?.atMs)).toBeLessThan(ATTEMPT_TIMEOUT_MS)
+
+    await eventually('the clock runs again', () => isClockRunning(player))
+    expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
+    await expectOneMove(player)
+    expect(await isClockRunning(player)).toBe(false)
+    return measurement
+  },
+)
+
+scenario(
+  '[MATCH-281, MATCH-282] Restarted server: is probed while it is down, and receives the pending move',
+  async (context) => {
+    const { cluster, network, player } = await startMatch(context)
+    await context.together(() => cluster.kill('main'))
+    await player.event('state', ({ now }) => now === 'reconnecting')
+    const killedAtMs = performance.now()
+    const move = player.call('move', { move: 'mine' })
+    await sleep(DOWNTIME_MS)
+
+    await context.together(() => cluster.restart('main'))
+    const recoveredAtMs = performance.now()
+    await player.waitFor('a reconnect', () => player.history.at(-1) === 'live')
+    const reconnect = secondsSince(recoveredAtMs)
+    await move
+    const measurement = `socket ${reconnect}, move ${secondsSince(recoveredAtMs)}`
+
+    const elapsedMs = performance.now() - killedAtMs
+    const probes = requestsTo(network, '/regions', killedAtMs).length
+    const attempts = network.sockets(killedAtMs).length + requestsTo(network, '/moves').length
+    expect(probes).toBeGreaterThan(2)
+    // Each slow attempt has a probe of its own.
+    expect(probes).toBeLessThanOrEqual(elapsedMs / MIN_PROBE_INTERVAL_MS + attempts)
+    // The move's first attempt, the socket after the probe, and the resend are free.
+    expect(attempts).toBeLessThanOrEqual(retryBudget(elapsedMs) + 3)
+    await expectOneMove(player)
+    return measurement
+  },
+)
