@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean }} Seat
+ * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, skips?: number }} Seat
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
@@ -11,6 +11,7 @@ const TURN_MS = 20_000
 const REPLACEMENT_MS = 60_000
 const HAND_SIZE = 5
 const MAX_MISSES = 3
+const MAX_PENALTY_CARDS = 3
 const SUITS = ['spades', 'hearts', 'clubs', 'diamonds']
 const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
@@ -73,7 +74,7 @@ function onStart(context) {
 function onJoin(state, userId, context) {
   const wasPaused = isPaused(state)
   const openSeat = seatOf(state, userId) ?? state.seats.find((seat) => seat.isOpen)
-  if (openSeat) Object.assign(openSeat, { userId, misses: 0, isOpen: false })
+  if (openSeat) takeSeat(state, openSeat, userId, context)
   else addSeat(state, userId, context)
   state.last = { userId, action: 'joined the game' }
 
@@ -88,6 +89,7 @@ function onLeave(state, userId, context) {
   if (!seat) return NO_SEAT
 
   seat.isOpen = true
+  seat.skips = userId === state.turn ? 1 : 0
   state.last = { userId, action: 'left the game' }
 
   if (userId === state.turn) passTurn(state, context)
@@ -167,6 +169,15 @@ function addSeat(state, userId, context) {
 }
 
 /**
+ * A skipped turn costs a card, as a pass does. Otherwise, a player could pass for free by leaving and rejoining.
+ * @type {(state: State, seat: Seat, userId: string, context: Context) => void}
+ */
+function takeSeat(state, seat, userId, context) {
+  drawInto(state, seat.hand, Math.min(seat.skips ?? 0, MAX_PENALTY_CARDS), context)
+  Object.assign(seat, { userId, misses: 0, skips: 0, isOpen: false })
+}
+
+/**
  * Moves random cards from the deck to `target`. The pile refills an empty deck, but keeps its top card.
  * @type {(state: State, target: string[], count: number, context: Context) => void}
  */
@@ -182,6 +193,11 @@ function drawInto(state, target, count, { random }) {
 
 /** @type {(state: State, context: Context) => void} */
 function passTurn(state, context) {
+  for (const seat of seatsAfter(state, state.turn)) {
+    if (!seat.isOpen) break
+    seat.skips = (seat.skips ?? 0) + 1
+  }
+
   state.turn = nextSeat(state)?.userId ?? ''
   restartClock(state, context)
 }

@@ -138,6 +138,21 @@ describe('the card game', () => {
     expect(game.send({ type: 'join', userId: 'cat' })).toMatchObject({ timerAtMs })
   })
 
+  it.each(['ann', 'second account'])(
+    'deals %s a card for each turn that Ann skipped by leaving',
+    (userId) => {
+      const game = new Game(['ann', 'bob', 'cat'])
+      game.send({ type: 'leave', userId: 'ann' })
+      game.send({ type: 'join', userId })
+      expect(game.hand(userId)).toHaveLength(6)
+
+      game.send({ type: 'leave', userId })
+      for (const other of ['bob', 'cat']) game.move('draw', other)
+      game.send({ type: 'join', userId })
+      expect(game.hand(userId)).toHaveLength(7)
+    },
+  )
+
   it('lets the last player win if no replacement joins', () => {
     const game = new Game(['ann', 'bob'])
     game.send({ type: 'leave', userId: 'ann' })

@@ -24,6 +24,7 @@ export const DUEL: Queue = {
   ticketsBy: 'player',
   allowsLobbies: true,
   backfill: false,
+  backfillsPrivate: false,
   rules: undefined,
   allocator: undefined,
   allocatorTimeoutMs: 5_000,

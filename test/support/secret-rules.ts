@@ -19,6 +19,8 @@ export function reduce(
   const move = event.type === 'move' ? event.move : undefined
   if (move === 'illegal') return { error: 'That move is illegal.' }
   if (move === 'throw') throw new Error('a bug in the rules')
+  const reject = players.filter(({ data }) => data === 'banned').map(({ userId }) => userId)
+  if (reject.length > 0) return { error: 'That deck is banned.', reject }
   const name = 'userId' in event ? `${event.type} ${event.userId}` : event.type
   const secrets = Object.fromEntries(
     players.map(({ userId }) => [userId, state?.secrets[userId] ?? random()]),

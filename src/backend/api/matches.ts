@@ -7,7 +7,7 @@ import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/ex
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { type Actor, isSuperseded } from '../matches/match-access.ts'
+import { type Actor, isRevoked, isSuperseded } from '../matches/match-access.ts'
 import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
@@ -255,7 +255,7 @@ function memberId(caller: Caller, requested: string | undefined): string {
   return userId
 }
 
-/** Returns the member who leaves, and who requests it: that member, the lobby's host or the game server. */
+/** Returns the member who leaves, and who requests it: that member, the lobby's host, the game server or a backend. */
 function parseLeave(
   req: Request,
   caller: Caller,
@@ -263,6 +263,8 @@ function parseLeave(
 ): { userId: string; sender: Actor } {
   if (getServerToken(req) !== undefined)
     return { userId: memberId(caller, body.user_id), sender: toAllocatedServer(req) }
+  if (actsForAnyUser(caller) && body.removed_by === undefined)
+    return { userId: memberId(caller, body.user_id), sender: toActor(req, caller) }
   const senderId = memberId(caller, body.removed_by ?? (caller.kind === 'player' ? undefined : body.user_id))
   return { userId: body.user_id ?? senderId, sender: { kind: 'player', userId: senderId } }
 }
@@ -271,6 +273,7 @@ function toView(match: Match, actor: Actor, viewer: MatchViewer) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewer)
   // A replaced game server gets here only by retrying a save. It must not learn its successor's address, state or result.
   if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
+  if (isRevoked(match, actor)) return memberMatchView(match, undefined, viewer)
   if (actor.kind === 'allocated-server') return serverMatchView(match, viewer)
   return actor.kind === 'anonymous' ? publicMatchView(match, viewer) : fullMatchView(match, viewer)
 }

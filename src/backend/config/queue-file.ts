@@ -109,6 +109,7 @@ function parseQueue(
     ticketsBy,
     allowsLobbies: read('lobbies', BOOLEAN, ticketsBy === 'player'),
     backfill: read('backfill', BOOLEAN, false),
+    backfillsPrivate: read('backfill_private', BOOLEAN, false),
     rules: rulesPath === undefined ? undefined : loadRules(resolve(folder, rulesPath), report),
     allocator: read('allocator', ALLOCATOR_URL, undefined),
     allocatorTimeoutMs: readMs('allocator_timeout_seconds', number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS), 5),

@@ -70,7 +70,7 @@ export function checkEpoch(match: Match, actor: Actor): void {
 
 /** Like `checkEpoch`, but also accepts a game server that is still starting. */
 export function checkCurrentServer(match: Match, actor: Actor): void {
-  if (isSuperseded(match, actor) || !isActive(match)) throw superseded()
+  if (isRevoked(match, actor)) throw superseded()
 }
 
 export function superseded(): MatchRejectedError {
@@ -83,6 +83,11 @@ export function superseded(): MatchRejectedError {
 export function isSuperseded(match: Match, actor: Actor): boolean {
   if (actor.kind !== 'allocated-server') return false
   return match.status === 'lobby' || serverEpoch(match, actor.token) !== currentEpoch(match)
+}
+
+/** A failover or the end of the match revokes a server token. */
+export function isRevoked(match: Match, actor: Actor): boolean {
+  return actor.kind === 'allocated-server' && (isSuperseded(match, actor) || !isActive(match))
 }
 
 export function checkNotLeft(match: Match, actor: Actor): void {

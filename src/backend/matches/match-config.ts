@@ -16,6 +16,10 @@ export interface MatchConfig {
   readonly minPlayers: number
   /** A queue with neither rules nor an allocator uses shared-state mode. */
   readonly rules: RulesModule | undefined
+  /** True if the queue's public matches start with backfill on. */
+  readonly backfill: boolean
+  /** True if the matcher can also fill private matches. */
+  readonly backfillsPrivate: boolean
   /** The allocator's URL, which can contain `{region}`. */
   readonly allocator: string | undefined
   readonly allocatorTimeoutMs: number

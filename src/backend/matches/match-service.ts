@@ -12,7 +12,7 @@ import {
   checkHost,
   checkNotLeft,
   checkReader,
-  isSuperseded,
+  isRevoked,
   superseded,
 } from './match-access.ts'
 import type { MatchConfigs } from './match-config.ts'
@@ -28,7 +28,7 @@ type AllocatedServer = Extract<Actor, { kind: 'allocated-server' }>
 
 export interface Leave {
   readonly userId: string
-  /** The lobby's host or the game server, unless the member is leaving voluntarily. */
+  /** The lobby's host, the game server or the studio's backend, unless the member is leaving voluntarily. */
   readonly remover?: Actor | undefined
   /** Identifies the member's seat, so that a delayed request cannot affect a player who has rejoined. */
   readonly ticketVersion?: number | undefined
@@ -52,7 +52,7 @@ export class MatchService {
 
   async get(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
     const match = checkReader(await this.#read(matchId, 'serial', deadline), matchId, actor)
-    if (isSuperseded(match, actor)) throw superseded()
+    if (isRevoked(match, actor)) throw superseded()
     return match
   }
 
@@ -79,7 +79,13 @@ export class MatchService {
 
   setBackfill(matchId: string, actor: Actor, isOpen: boolean, { deadline }: RequestContext): Promise<Match> {
     return this.#change(matchId, actor, deadline, (match) =>
-      updateBackfill(match, actor, isOpen, this.#deps.runtime.wallNowMs()),
+      updateBackfill(
+        match,
+        actor,
+        isOpen,
+        this.#deps.queues.get(match.queue),
+        this.#deps.runtime.wallNowMs(),
+      ),
     )
   }
 
@@ -89,7 +95,9 @@ export class MatchService {
     { deadline }: RequestContext,
   ): Promise<Match> {
     const { rules, runtime } = this.#deps
-    const actor = remover ?? { kind: 'player', userId }
+    // A backend acts as the member, so that a wrong user ID is an error.
+    const isBackend = remover?.kind === 'operator' || remover?.kind === 'game-server'
+    const actor: Actor = remover && !isBackend ? remover : { kind: 'player', userId }
     return this.#change(matchId, actor, deadline, (match) => {
       checkEpoch(match, actor)
       if (remover?.kind === 'player') {

@@ -9,6 +9,7 @@ import {
   isSuperseded,
   superseded,
 } from './match-access.ts'
+import type { MatchConfig } from './match-config.ts'
 import { isActive, type Match, setBackfill, withState } from './match.ts'
 
 export const UPDATES_PER_SECOND = 5
@@ -50,7 +51,13 @@ export function finishMatch(match: Match, actor: Actor, resultJson: string, nowM
   return closeMatch(match, 'finished', nowMs, resultJson)
 }
 
-export function updateBackfill(match: Match, actor: Actor, isOpen: boolean, nowMs: number): Match {
+export function updateBackfill(
+  match: Match,
+  actor: Actor,
+  isOpen: boolean,
+  config: MatchConfig | undefined,
+  nowMs: number,
+): Match {
   checkWriter(match, actor)
   checkEpoch(match, actor)
   checkStarted(match)
@@ -58,6 +65,12 @@ export function updateBackfill(match: Match, actor: Actor, isOpen: boolean, nowM
   if (!isActive(match)) throw matchEnded()
   const next = setBackfill(match, isOpen)
   if (next === match || match.hosting) return next
+  // Open matches are filled first, so an idle member could otherwise catch every new player.
+  if (isOpen && !match.lobby && !config?.backfill && actor.kind !== 'operator')
+    throw new MatchRejectedError(
+      'forbidden',
+      'A member can open a public match only if its queue has "backfill": true.',
+    )
   // A member could otherwise crowd out the others' updates by opening and closing the match.
   checkRate(match, nowMs)
   return { ...next, updateTimesMs: withUpdateTime(match, nowMs) }

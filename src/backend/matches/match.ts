@@ -170,6 +170,8 @@ export interface Lobby {
   readonly code: string
   /** When the lobby ends unless it has started. */
   readonly expiresAtMs: number
+  /** True if backfill also seats players from the queue, who do not have the code. */
+  readonly admitsStrangers: boolean
   /** Why the last start failed. */
   readonly startError?: StartError | undefined
 }
@@ -199,6 +201,8 @@ export interface Wait {
   readonly waitedMs: number
   /** The number of consecutive failed allocations. */
   readonly failures: number
+  /** True if any allocation in the current round has failed. */
+  readonly hasFailed?: true
   /** The number of rounds that found no capacity. */
   readonly rounds: number
   /** The regions that the current round has tried. */

@@ -92,7 +92,7 @@ export type Allocation =
   | { readonly kind: 'ready'; readonly server: unknown }
   | { readonly kind: 'starting' }
   | { readonly kind: 'no_capacity'; readonly retryAfterMs: number }
-  | { readonly kind: 'rejected' }
+  | { readonly kind: 'rejected'; readonly userIds?: readonly string[] | undefined }
 
 export type AllocatorOutcome = 'ok' | 'timeout' | 'error' | Exclude<Allocation['kind'], 'ready'>
 

@@ -2,6 +2,7 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { BackgroundTasks } from '../matches/background-tasks.ts'
 import { MatchRejectedError, RulesBusyError, RulesRejectedError } from '../matches/errors.ts'
+import type { FailedStarts } from '../matches/failed-starts.ts'
 import { beginHosting } from '../matches/hosting/epochs.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import {
@@ -29,6 +30,7 @@ export interface MatchStarterDeps {
   readonly ticketRows: Pick<TicketRows, 'claimOffer' | 'readRow' | 'write'>
   readonly gameServers: Pick<GameServers, 'allocate'>
   readonly rules: Pick<RulesEngine, 'apply' | 'join'>
+  readonly failedStarts: FailedStarts
   readonly tasks: BackgroundTasks
   readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
@@ -118,13 +120,20 @@ export class MatchStarter {
   }
 
   #tryActivate(draft: MatchDraft, queue: Queue): Match {
+    const { failedStarts } = this.#deps
     try {
-      return this.activate(draft, queue)
+      const match = this.activate(draft, queue)
+      if (match.status === 'running') failedStarts.succeeded(match)
+      return match
     } catch (error) {
       if (error instanceof RulesBusyError) return voidMatch(draft)
+      if (error instanceof RulesRejectedError)
+        return rejectMatch(draft, { userIds: error.userIds, reason: error.message })
       if (!(error instanceof MatchRejectedError)) throw error
-      const userIds = error instanceof RulesRejectedError ? error.userIds : []
-      return rejectMatch(draft, { userIds, reason: error.message })
+
+      const voided = failedStarts.giveUp(draft)
+      failedStarts.failed(draft)
+      return voided
     }
   }
 

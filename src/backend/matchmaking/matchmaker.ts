@@ -1,4 +1,5 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
+import type { FailedStarts } from '../matches/failed-starts.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { backfillRound } from './matcher/backfill.ts'
@@ -29,6 +30,7 @@ export interface MatchmakerDeps {
   readonly queues: Queues
   readonly starter: Pick<MatchStarter, 'start' | 'fill'>
   readonly gameServers: Pick<GameServers, 'usableRegions' | 'isFull'>
+  readonly failedStarts: Pick<FailedStarts, 'isBackingOff'>
   /** Returns the available regions, whether or not their allocators work. */
   readonly regions: () => readonly string[]
   /** The number of calls that the store can handle at once. */
@@ -141,10 +143,11 @@ export class Matchmaker {
   }
 
   async #startMatches(state: QueueState): Promise<number> {
-    const { starter, gameServers, metrics, runtime } = this.#deps
+    const { starter, gameServers, failedStarts, metrics, runtime } = this.#deps
     const { queue } = state
     const offers = this.waiting(queue.name).filter(
-      ({ request }) => !gameServers.isFull(queue.name, request.pool),
+      ({ userId, request }) =>
+        !gameServers.isFull(queue.name, request.pool) && !failedStarts.isBackingOff(queue.name, userId),
     )
     const regions = offers.length > 0 ? gameServers.usableRegions(queue.name) : []
     if (regions.length === 0 || this.#availableClaims <= 0) return 0

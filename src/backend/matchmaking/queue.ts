@@ -16,8 +16,6 @@ export interface Queue extends MatchConfig {
   readonly timeoutMs: number
   readonly ticketsBy: 'player' | 'operator'
   readonly allowsLobbies: boolean
-  /** True if the queue's public matches start with backfill on. */
-  readonly backfill: boolean
 }
 
 export type Queues = ReadonlyMap<string, Queue>

@@ -26,6 +26,9 @@ export type Vacancy = z.infer<typeof vacancySchema>
 /** Returns undefined unless the match has a seat to offer. */
 export function toVacancy(match: Match | undefined): Vacancy | undefined {
   if (!match || !acceptsBackfill(match)) return undefined
+  // Friends could otherwise prepare a losing seat for a stranger.
+  if (match.lobby && !match.lobby.admitsStrangers) return undefined
+
   const free = freeSeats(match)
   const largestGroup = Math.max(...free)
   if (largestGroup === 0 || match.members.length + largestGroup > MAX_MEMBERS) return undefined

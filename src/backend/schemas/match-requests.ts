@@ -151,7 +151,8 @@ export const leaveRequest = z
         'The `version` of the member’s ticket. With it, a delayed request cannot affect a player who has rejoined.',
     }),
     removed_by: userId.optional().meta({
-      description: 'The host who removes the member from a lobby. It defaults to the user in a player token.',
+      description:
+        'The host who removes the member from a lobby. It defaults to the user in a player token. To leave on a player’s behalf instead of removing them, a backend sets it to `user_id`.',
     }),
   })
   .meta({ id: 'LeaveRequest' })

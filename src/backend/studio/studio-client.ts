@@ -8,7 +8,7 @@ import { JSON_TYPE } from '../../platform/http/headers.ts'
 import { MAX_SERVER_BYTES } from '../matches/match-config.ts'
 import type { Allocation, AllocationRequest, Allocator, WebhookClient } from '../matches/ports.ts'
 
-/** Leaves room for whitespace and extra fields. Only the `server` field of the response is used. */
+/** Leaves room for whitespace and extra fields. */
 const MAX_RESPONSE_BYTES = 16 * 1024
 const EXPECTED_RESPONSE = 'respond with JSON such as {"server": {"url": "wss://game.example"}}'
 /** A longer `Retry-After` is shortened, so that one bad response cannot pause a queue for hours. */
@@ -88,11 +88,20 @@ async function post<T>(
 
 async function readAllocation({ statusCode: status, headers, body }: Response): Promise<Allocation> {
   if (status === 202) return { kind: 'starting' }
-  if (status === 400 || status === 422) return { kind: 'rejected' }
+  if (status === 400 || status === 422) return { kind: 'rejected', userIds: await readRejected(body) }
   if (status === 429 || status === 503)
     return { kind: 'no_capacity', retryAfterMs: parseRetryAfter(String(headers['retry-after'])) }
   checkStatus(status)
   return { kind: 'ready', server: parseServer(await readBody(body)) }
+}
+
+/** The status alone is a valid rejection, so any other body names nobody. */
+async function readRejected(body: AsyncIterable<Buffer>): Promise<string[] | undefined> {
+  const response = await readBody(body)
+    .then(parseResponse)
+    .catch(() => undefined)
+  const reject = isObject(response) && response['reject']
+  return Array.isArray(reject) ? reject.filter((userId) => typeof userId === 'string') : undefined
 }
 
 /** The header has either a number of seconds or a date. */

@@ -7,6 +7,7 @@ import type { TicketPosition } from '../live/tickets/ticket-position.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { MatchClock } from '../matches/rules/match-clock.ts'
 import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
+import { FailedStarts } from '../matches/failed-starts.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
 import { MatchRows } from '../matches/match-rows.ts'
@@ -100,9 +101,19 @@ export function composeMatchmaking(
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
-  const gameServers = new GameServers({ ...deps, rows, tasks, regions })
-  const starter = new MatchStarter({ rows, ticketRows, gameServers, rules, tasks, metrics, runtime })
-  const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, regions })
+  const failedStarts = new FailedStarts(runtime)
+  const gameServers = new GameServers({ ...deps, rows, failedStarts, tasks, regions })
+  const starter = new MatchStarter({
+    rows,
+    ticketRows,
+    gameServers,
+    rules,
+    failedStarts,
+    tasks,
+    metrics,
+    runtime,
+  })
+  const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, failedStarts, regions })
   const lobbies = new LobbyService({ queues, rows, ticketRows, starter, gameServers, rules, runtime })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const leases: TicketLeases = {

@@ -69,6 +69,16 @@ describe('a lobby', () => {
     expect(guardTicket.mock.lastCall?.slice(0, 2)).toMatchObject(['bob', { queue: 'duel', pool: 'v2' }])
   })
 
+  it.each([
+    ['was removed by an operator', 409, { user_id: 'bob' }],
+    ['left through a backend', 201, { user_id: 'bob', removed_by: 'bob' }],
+  ])('[MATCH-268] responds to the return of a player who %s with %i', async (_how, status, body) => {
+    const { send, code, path } = await createLobby('duel')
+    await send(BOB, ticket('bob'), { lobby: code }).expect(201)
+    await send(OPERATOR, `POST ${path}/leave`, body).expect(200)
+    await send(BOB, ticket('bob'), { lobby: code }).expect(status)
+  })
+
   it('[LOBBY-3] lets only its host remove a member, who then sees no state', async () => {
     const { send, code, path } = await createLobby('duel')
     await send(BOB, ticket('bob'), { lobby: code }).expect(201)

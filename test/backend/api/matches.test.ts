@@ -287,3 +287,21 @@ it('[MATCH-47] forged server tokens cost no store read, and do not use up a real
   for (let count = 0; count < 100; count++) await send(hostToken, `GET ${path}`).expect(200)
   await send(hostToken, `GET ${path}`).expect(429)
 })
+
+it('[MATCH-269] a server token cannot read an ended match, even by retrying a write', async () => {
+  const { send, startMatch, allocations } = matchServer()
+  const path = await startMatch('hosted')
+  const token = allocations[0]?.server_token
+  const save = () => send(token, `PUT ${path}/state`, { state_version: 0, state: 'plans', update_id: 'a' })
+  await save().expect(200)
+  await send(OPERATOR, `POST ${path}/end`).expect(200)
+
+  const responses = [
+    await send(token, `GET ${path}`).expect(409),
+    await save().expect(200),
+    await send(token, `POST ${path}/end`).expect(200),
+    await send(token, `PUT ${path}/state`, { state_version: 0, state: 1 }).expect(409),
+    await send(token, `POST ${path}/leave`, { user_id: 'bob' }).expect(409),
+  ]
+  for (const { text } of responses) expect(text).not.toMatch(/plans|join_token/)
+})

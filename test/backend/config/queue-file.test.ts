@@ -36,6 +36,7 @@ describe('the MATCH_QUEUES file', () => {
       ticketsBy: 'player',
       allowsLobbies: true,
       backfill: false,
+      backfillsPrivate: false,
       rules: undefined,
       allocator: undefined,
       allocatorTimeoutMs: 5_000,
@@ -110,6 +111,7 @@ describe('the MATCH_QUEUES file', () => {
     ['max_minutes', 1441],
     ['lobbies', 'no'],
     ['backfill', 1],
+    ['backfill_private', 1],
     ['rules', ''],
   ])('[MATCH-20] cannot set %s to %j', (key, value) => {
     const errors = errorsFor(environmentWith({ duel: { ...DUEL, [key]: value } }))

@@ -144,7 +144,7 @@ export function createCluster(
     remove: (hostId: string, userId: string) =>
       matches.leave(matchId, { userId, remover: player(hostId) }, context()),
     start: (userId: string) => lobbies.start(matchId, player(userId), context()),
-    backfill: (actor: Actor) => matches.setBackfill(matchId, actor, true, context()),
+    backfill: (actor: Actor, isOpen = true) => matches.setBackfill(matchId, actor, isOpen, context()),
     move: (userId: string, move: unknown, updateId?: string, stateVersion = 0) =>
       matches.move(matchId, { userId, moveJson: JSON.stringify(move), stateVersion, updateId }, context()),
     ready: (actor: ReturnType<typeof host>, server: unknown) =>
@@ -181,6 +181,7 @@ export function createCluster(
     /** The fields of each error in the log. */
     errors,
     matchOf,
+    context,
     history: (userId: string) => tickets.listMatches(userId, context()),
     runtime,
     advance,

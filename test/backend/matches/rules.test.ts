@@ -238,16 +238,17 @@ describe('the roster', () => {
   })
 })
 
-it('[RULES-4] a start that fails rejects its tickets or leaves its lobby open, and the queue continues', async () => {
-  const { play, lobby: createLobby, get, failures } = withRules()
+it('[RULES-4] a start that fails returns its tickets to the queue or leaves its lobby open, and the queue continues', async () => {
+  const { play, lobby: createLobby, get, advance, failures } = withRules()
   failures['start'] = fail
   await play('ann', 'bob')
-  expect((await get('ann')).status).toBe('rejected')
+  expect((await get('ann')).status).toBe('waiting')
   const lobby = await createLobby('cat', 'dan')
   await expect(lobby.start('cat')).rejects.toMatchObject({ code: 'rules_failed' })
   delete failures['start']
   expect(stateOf(await lobby.start('cat')).events).toEqual(['start'])
-  expect((await (await play('ann', 'bob')).get()).status).toBe('running')
+  await advance(3_000)
+  expect((await get('ann')).status).toBe('matched')
 })
 
 it('[RULES-2] a failing view or a missing module reveals nothing', async () => {

@@ -21,7 +21,7 @@ it('[LOBBY-6] a match is filled only while backfill is on, and before a new matc
   await put('cat')
   await advance(5_000)
   expect(await cancel('cat')).toMatchObject({ status: 'canceled' })
-  await match.backfill(player('ann'))
+  await match.backfill({ kind: 'operator' })
   await advance(1_000)
   await Promise.all([put('cat'), put('dan')])
   await advance(500)
@@ -39,7 +39,8 @@ it('[LOBBY-6] the matcher never returns a player to a match that they left', asy
 })
 
 it('[MATCH-9] opening and closing a match counts against its five updates per second', async () => {
-  const { match } = await matchWithFreeSeat({})
+  const match = await createCluster().lobby('ann', 'bob')
+  await match.start('ann')
   for (let stateVersion = 0; stateVersion < 5; stateVersion++)
     await match.update(player('ann'), { stateVersion, state: 0 })
   await expect(match.backfill(player('ann'))).rejects.toMatchObject({ code: 'rate_limited' })
@@ -118,4 +119,56 @@ it('[LOBBY-3, MATCH-98] backfill makes a code valid again, and a player’s hist
   expect((await history('bob')).map(({ matchId }) => matchId)).toEqual(
     [lobby, between, earlier].map(({ matchId }) => matchId),
   )
+})
+
+it.each([
+  [false, 'waiting'],
+  [true, 'matched'],
+])(
+  '[MATCH-265] with backfill_private %s, a stranger who could fill a private match is %s',
+  async (backfillsPrivate, status) => {
+    const {
+      lobby: createLobby,
+      connect,
+      put,
+      get,
+      advance,
+    } = createCluster({ teams: 4, backfill: true, backfillsPrivate })
+    connect('eve')
+    const lobby = await createLobby('eve', 'mallory')
+    await lobby.start('eve')
+    await lobby.backfill(player('eve'))
+
+    await put('stranger')
+    await advance(5_000)
+    expect(await get('stranger')).toMatchObject({ status })
+    expect(await lobby.join('friend')).toMatchObject({ status: 'matched' })
+  },
+)
+
+it('[MATCH-266] a member can open a public match only if its queue has backfill', async () => {
+  const { match: closed } = await matchWithFreeSeat({})
+  for (const actor of [player('ann'), { kind: 'anonymous' } as const])
+    await expect(closed.backfill(actor)).rejects.toMatchObject({ code: 'forbidden' })
+
+  const { match } = await matchWithFreeSeat()
+  expect(await match.backfill(player('ann'), false)).toMatchObject({ backfill: false })
+  expect(await match.backfill(player('ann'))).toMatchObject({ backfill: true })
+})
+
+it('[MATCH-267] a player who rejoins a running match returns to their team, even if a friend takes its last seat', async () => {
+  const { lobby: createLobby, put, advance } = createCluster({ teamSize: 2 })
+  const lobby = await createLobby('ann', 'eve')
+  const join = (userId: string, team: number) => put(userId, undefined, { lobby: lobby.code, team })
+  await join('bob', 1)
+  await lobby.start('ann')
+  await lobby.backfill(player('eve'))
+  await advance(30_000)
+
+  await lobby.leave('eve')
+  expect((await join('eve', 0)).match?.members.at(-1)).toMatchObject({ userId: 'eve', team: 1 })
+
+  await lobby.leave('eve')
+  await join('mallory', 1)
+  await expect(lobby.join('eve')).rejects.toMatchObject({ code: 'lobby_full' })
 })

@@ -113,6 +113,20 @@ describe('a start', () => {
     expect(await statuses('ann', 'bob')).toEqual(['matched', 'matched'])
   })
 
+  it('[MATCH-263] that keeps failing because of one ticket rejects only that ticket', async () => {
+    const { connect, put, play, advance, statuses } = withRules()
+    connect('eve')
+    await put('eve', 1, MALFORMED)
+    const others = Array.from({ length: 20 }, (_, index) => `player-${index}`)
+    for (const userId of others) {
+      connect(userId)
+      await play(userId)
+      await advance(1_500)
+    }
+
+    expect(await statuses('eve', ...others)).toEqual(['rejected', ...others.map(() => 'matched')])
+  })
+
   it('[MATCH-262] rejects the whole party of a named player', async () => {
     const { put, play, statuses } = withRules({ teamSize: 2, minPlayers: 4 })
     const party = toParty(['eve', 'friend'])

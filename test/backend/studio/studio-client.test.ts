@@ -156,6 +156,16 @@ describe('the response', () => {
   )
 
   it.each([
+    ['{"reject": ["eve", 7]}', ['eve']],
+    ['{"reject": "eve"}', undefined],
+    ['null', undefined],
+    ['Bad Request', undefined],
+  ])('[MATCH-92] with the status 422 and the body %s names the players %j', async (body, userIds) => {
+    const { url } = await startAllocator((response) => response.writeHead(422).end(body))
+    expect(await allocate(url)).toEqual({ kind: 'rejected', userIds })
+  })
+
+  it.each([
     ['before the headers', ''],
     ['in the middle of the body', 'HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"server":'],
     // Without a content length, closing the connection would normally complete the body.

@@ -18,7 +18,7 @@ beforeAll(async () => {
       response.end(JSON.stringify({ server: { host: `server-${epoch}` } })),
     ),
   )
-  const party = { ...DUEL, teams: 4, min_players: 2 }
+  const party = { ...DUEL, teams: 4, min_players: 2, backfill_private: true }
   cluster = services.use(
     await Cluster.start({
       duel: DUEL,
@@ -304,3 +304,19 @@ scenario(
     await host.event('roster', ({ teams }) => (teams as string[][]).flat().includes(replacement.userId))
   },
 )
+
+scenario('[MATCH-262] Ticket: the rules reject one player, and the other gets a match', async (context) => {
+  const { cleanup, join, unique: pool } = context
+  const [player, first, second] = await Promise.all([
+    join(cluster.url),
+    cluster.startOpponent(cleanup),
+    cluster.startOpponent(cleanup),
+  ])
+  const waiting = first.play('secret-duel', { pool })
+
+  await expect(player.call('play', { queue: 'secret-duel', pool, data: 'banned' })).rejects.toMatchObject({
+    code: 'ticket_rejected',
+    message: 'That deck is banned.',
+  })
+  expect((await second.play('secret-duel', { pool })).id).toBe((await waiting).id)
+})

@@ -68,6 +68,26 @@ const BUGS: readonly PlantedBug[] = [
     plan: lobbyPlan('game_server'),
   },
   {
+    name: 'a private match offers its seats to the queue',
+    rule: 'a stranger was seated in a private match',
+    plant: () =>
+      onWrite<Match>('matches', ({ value, send }) =>
+        value.lobby ? send({ ...value, lobby: { ...value.lobby, admitsStrangers: true } }) : undefined,
+      ),
+    plan: lobbyPlan('shared_state'),
+  },
+  {
+    name: 'a rejection at the start includes the opponents',
+    rule: 'a valid ticket was rejected',
+    plant: () =>
+      onWrite<Match>('matches', ({ value, send }) => {
+        if (value.status !== 'void' || !value.rejection) return undefined
+        const userIds = value.members.map(({ userId }) => userId)
+        return send({ ...value, rejection: { ...value.rejection, userIds } })
+      }),
+    plan: lobbyPlan('rules'),
+  },
+  {
     name: 'a retried move is applied again',
     rule: 'an update was applied twice',
     plant: () =>

@@ -255,7 +255,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     acceptsServerToken: true,
     operationId: 'setBackfill',
     summary: 'Open or close a running match’s free seats',
-    description: `The matcher fills the free seats from the queue, and a private match’s code works again. ${WRITERS}`,
+    description: `The matcher fills a public match from the queue, and a private match’s code works again. A member can open a public match only if its queue has backfill. ${WRITERS}`,
     requestBody: jsonBody(backfillRequest),
     responses: {
       ...MATCH_RESPONSES,
@@ -274,7 +274,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'leaveMatch',
     summary: 'Leave a match, or remove a member',
     description:
-      'The match ends when its last member leaves, but a game server has 30 more seconds to send the result. The game server can remove any member, and so can the host of a lobby that has not started. Safe to retry.',
+      'The match ends when its last member leaves, but a game server has 30 more seconds to send the result. A game server or an operator can remove any member, and so can the host of a lobby that has not started. A removed member cannot rejoin. Safe to retry.',
     requestBody: { ...jsonBody(leaveRequest), required: false },
     responses: { ...MATCH_RESPONSES, ...BODY_ERRORS, 409: SUPERSEDED },
   },

@@ -98,7 +98,9 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
   if (event.kind === 'ready') return runOnGameServer(match, JSON.stringify(event.server), nowMs)
   if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
   if (event.kind === 'rejected' && !hasStarted(match))
-    return match.lobby ? giveUp('rejected') : rejectMatch(match, { userIds: [], reason: REJECTED })
+    return match.lobby
+      ? giveUp('rejected')
+      : rejectMatch(match, { userIds: event.userIds ?? [], reason: REJECTED })
   if (step === 'starting') return giveUp()
   if (step === 'backing-off')
     return beginEpoch(match, { ...NEW_WAIT, waitedMs: current.waitedMs, rounds }, available, nowMs)
@@ -108,6 +110,7 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
   const wait: Wait = {
     ...current,
     tried: [...new Set([...tried, currentRegion(match)])],
+    ...(event.kind === 'failed' && { hasFailed: true }),
     ...(event.kind === 'no_capacity'
       ? { failures: 0, retryAfterMs: Math.max(retryAfterMs ?? 0, event.retryAfterMs) }
       : { failures: isUnknown ? failures : failures + 1 }),

@@ -4,6 +4,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { MatchRejectedError } from '../errors.ts'
+import type { FailedStarts } from '../failed-starts.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import type { MatchRows } from '../match-rows.ts'
 import {
@@ -28,6 +29,7 @@ export interface GameServersDeps {
   readonly queues: MatchConfigs
   readonly rows: MatchRows
   readonly allocator: Allocator
+  readonly failedStarts: FailedStarts
   readonly tokenKey: string
   /** Returns the regions that can host a match now. The list is never empty. */
   readonly regions: () => readonly string[]
@@ -101,21 +103,31 @@ export class GameServers {
 
   /** Ends the step that `seen` is in, unless the match has moved on in the meantime. */
   async advance(seen: PlacingMatch, event: WaitEvent, elapsedMs: number, deadline: Deadline): Promise<void> {
-    const { queues, runtime } = this.#deps
+    const { queues, failedStarts, runtime } = this.#deps
+    const isFailingStart = !hasStarted(seen) && (event.kind === 'failed' || seen.wait.hasFailed)
+
     const next = await this.#change(seen.matchId, deadline, (match) => {
       if (match.status !== 'placing' || !isSameStep(match, seen)) return match
-      return advanceWait(match, event, {
+      const advanced = advanceWait(match, event, {
         available: this.#availableRegions(match),
         limitMs: queues.get(match.queue)?.allocationWaitMs ?? 0,
         elapsedMs,
         jitter: runtime.random('allocation').next(),
         nowMs: runtime.wallNowMs(),
       })
+      const hasGivenUp = isFailingStart && advanced.status === 'void' && !advanced.rejection
+      return hasGivenUp ? failedStarts.giveUp(match) : advanced
     })
+
     const isRoundOver = next?.status !== 'placing' || next.wait.step === 'backing-off'
     const retryAfterMs = event.kind === 'no_capacity' ? event.retryAfterMs : seen.wait.retryAfterMs
-    if (event.kind === 'ready' || event.kind === 'starting') this.#fullPools.reset(seen)
-    else if (isRoundOver && retryAfterMs !== undefined) this.#fullPools.add(seen, retryAfterMs)
+    if (event.kind === 'ready' || event.kind === 'starting') {
+      this.#fullPools.reset(seen)
+      failedStarts.succeeded(seen)
+    } else if (isFailingStart) {
+      // The pool does not pause, because the region that failed may have capacity for other tickets.
+      if (next?.status === 'void') failedStarts.failed(seen)
+    } else if (isRoundOver && retryAfterMs !== undefined) this.#fullPools.add(seen, retryAfterMs)
   }
 
   /** Replaces the game server if the epoch is still running. Returns the current match. */
@@ -149,6 +161,7 @@ export class GameServers {
     const queue = queues.get(match.queue)
     const request = allocationRequest(match, tokenKey)
     const { region, epoch } = request
+    const userIds = request.teams.flat().map((member) => member.user_id)
     const fields = { match_id: match.matchId, epoch, queue: match.queue, region }
     const span = tasks.startSpan('call allocator', match)
     let outcome: AllocatorOutcome = 'error'
@@ -157,7 +170,7 @@ export class GameServers {
       const url = queue.allocator.replaceAll('{region}', region)
       const allocation = await withDeadline(runtime, queue.allocatorTimeoutMs, (deadline) =>
         this.#breakers
-          .run(queue.name, region, () =>
+          .run(queue.name, region, userIds, () =>
             allocator.allocate(url, request, deadline, span?.trace ?? match.trace),
           )
           .finally(() => deadline.expired && (outcome = 'timeout')),

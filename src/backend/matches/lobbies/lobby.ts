@@ -17,7 +17,11 @@ export function createLobby(
   host: Member,
 ): LobbyMatch {
   const draft = draftMatch(lobbyMatchId(code), config, pool, regions, [host])
-  return openLobby(draft, { code, expiresAtMs: host.joinedAtMs + LOBBY_DURATION_MS })
+  return openLobby(draft, {
+    code,
+    expiresAtMs: host.joinedAtMs + LOBBY_DURATION_MS,
+    admitsStrangers: config.backfillsPrivate,
+  })
 }
 
 export function checkLobby(match: Match | undefined): Match {
@@ -36,7 +40,8 @@ export function lobbyNotFound(): MatchRejectedError {
 export function admit(match: Match, userId: string, requestedTeam: number | undefined): number {
   if (match.status !== 'lobby' && !acceptsBackfill(match))
     throw new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
-  if (findMember(match, userId)?.departure?.isRemoved)
+  const earlier = findMember(match, userId)
+  if (earlier?.departure?.isRemoved)
     throw new MatchRejectedError('lobby_closed', 'The player was removed from this match and cannot rejoin.')
   if (
     match.members.length >= MAX_MEMBERS ||
@@ -46,11 +51,14 @@ export function admit(match: Match, userId: string, requestedTeam: number | unde
       'lobby_closed',
       'This match has been joined too many times. Create a new lobby.',
     )
-  const team = findTeam(match, 1, requestedTeam)
+
+  // A player who has played returns to the same team. Otherwise, they could switch to the winning team.
+  const requiredTeam = earlier && !earlier.departure?.isFromLobby ? earlier.team : requestedTeam
+  const team = findTeam(match, 1, requiredTeam)
   if (team !== undefined) return team
   throw new MatchRejectedError(
     'lobby_full',
-    requestedTeam === undefined ? 'The lobby is full.' : 'The team is full.',
+    requiredTeam === undefined ? 'The lobby is full.' : 'The team is full.',
   )
 }
 

@@ -10,7 +10,7 @@ import {
 import { currentMembers, findHost, isCurrentMember } from '../../../../src/backend/matches/roster.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
 import type { MatchHistory } from './match-history.ts'
-import type { GameState } from './sim-rules.ts'
+import { BANNED_DATA, type GameState } from './sim-rules.ts'
 
 /** A player can be matched this many times without a cooldown. */
 const MATCH_BURST = 5
@@ -21,6 +21,8 @@ export class RosterHistory {
   readonly #ticketVersions = new Map<string, Ticket>()
   /** The host of each attempt to start a lobby. */
   readonly #starters: (string | undefined)[] = []
+  /** The player of each join that the rules rejected. */
+  readonly #rejectedJoiners: string[] = []
 
   constructor(history: MatchHistory) {
     this.#history = history
@@ -30,6 +32,7 @@ export class RosterHistory {
     this.#ticketVersions.set(`${ticket.userId} ${ticket.version}`, ticket)
     if (ticket.closed === 'canceled' && ticket.rosterVersion)
       this.#history.count('ticket canceled while being added')
+    if (ticket.closed === 'rejected') this.#checkRejection(ticket)
   }
 
   matchCommitted(match: Match, previous: Match | undefined): void {
@@ -63,7 +66,7 @@ export class RosterHistory {
 
   /** Returns true if the player has been in enough matches, or was the first to leave one. */
   canHaveCooldown(userId: string): boolean {
-    let count = this.#starters.filter((host) => host === userId).length
+    let count = [...this.#starters, ...this.#rejectedJoiners].filter((other) => other === userId).length
     for (const match of this.#history.matches.values()) {
       const played = match.members.filter(({ departure }) => !departure?.isFromLobby)
       const firstOrder = Math.min(...played.map(({ departure }) => departure?.order ?? Infinity))
@@ -72,6 +75,14 @@ export class RosterHistory {
       if (hasStarted(match) || rejectionReason(match, userId)) count += claims.length
     }
     return count >= MATCH_BURST
+  }
+
+  /** The simulated allocator rejects matches at random, but the rules reject only banned tickets. */
+  #checkRejection({ userId, request, matchId = '', rosterVersion }: Ticket): void {
+    const match = this.#history.matches.get(matchId)
+    if (match && !match.hosting && request?.dataJson !== JSON.stringify(BANNED_DATA))
+      this.#history.fail('a valid ticket was rejected', `${userId}: ${matchId}`)
+    if (rosterVersion) this.#rejectedJoiners.push(userId)
   }
 
   /** The matcher saw the version before the claim. A lobby ticket has its claim from its first version on. */
@@ -92,6 +103,9 @@ export class RosterHistory {
     const earlier = members.slice(0, members.indexOf(member)).findLast((other) => other.userId === userId)
     if (earlier && (!lobby || !earlier.departure || earlier.departure.isRemoved))
       history.fail('a player was seated again without being allowed to rejoin', detail)
+    if (earlier && !earlier.departure?.isFromLobby && earlier.team !== team)
+      history.fail('a player changed teams during a match', detail)
+    if (ticket && match.lobby && !lobby) history.fail('a stranger was seated in a private match', detail)
     if (earlier) history.count('player rejoined')
     for (const other of history.matches.values()) {
       const isOngoing = isVisible(other) && isActive(other) && history.nowMs < other.expiresAtMs

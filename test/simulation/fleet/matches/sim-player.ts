@@ -3,6 +3,7 @@ import { SimSocket } from '../../world/sim-socket.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
 import { type MatchView, rowId, type TicketView, toLog } from './match-history.ts'
 import { type Friends, SimFriend } from './sim-friend.ts'
+import { BANNED_DATA } from './sim-rules.ts'
 import type { SimStudio } from './sim-studio.ts'
 
 const MOVES_PER_MATCH = 5
@@ -29,6 +30,7 @@ const ACTION_PROBABILITIES = {
   cancelAfterUnknownPut: 0.5,
   putWhileOpen: 0.03,
   privatePool: 0.04,
+  bannedData: 0.15,
   leave: 0.02,
   leaveAfterAnother: 0.3,
   endEarly: 0.08,
@@ -170,6 +172,9 @@ export class SimPlayer {
     const choice = this.#friend ? this.#friend.chooseLobby() : {}
     if (!choice) return
     const { lobby } = choice
+    const hasRules = this.#run.world.plan.matches?.openSeats === 'rules'
+    const isBanned =
+      hasRules && !lobby && party?.length === 1 && client.misbehaves(ACTION_PROBABILITIES.bannedData)
     const body = {
       ...choice,
       number,
@@ -178,7 +183,7 @@ export class SimPlayer {
       pool: !lobby && client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
       skill: 1_000 + integerBelow(client.random, 150),
       latencies_ms: this.#latenciesMs,
-      data: { character: this.name },
+      data: isBanned ? BANNED_DATA : { character: this.name },
     }
     if (lobby && client.misbehaves(ACTION_PROBABILITIES.cancelWhileJoining))
       void client.pause(0, LONGEST_JOIN_MS).then(() => this.#cancel(number))

@@ -4,6 +4,9 @@ const EVENTS_PER_MATCH = 16
 const TIMER_MS = 1_000
 const SECRET = /secret of ([\w-]+)/g
 
+/** The rules reject every ticket that has this `data`. */
+export const BANNED_DATA = 'banned'
+
 export interface GameState {
   /** One entry per event. Two entries are equal only if the same event was applied twice. */
   readonly log: readonly string[]
@@ -30,6 +33,9 @@ const INITIAL: GameState = { log: [], secrets: {}, timerSetBy: '', hasTimer: fal
 export const SIM_RULES: Rules<GameState | null, GameMove, GameView> = {
   reduce(previous, event, { players, nowMs, random }) {
     if (event.type === 'move' && event.move.isIllegal) return { error: 'The move is illegal.' }
+    const reject = players.filter(({ data }) => data === BANNED_DATA).map(({ userId }) => userId)
+    if (reject.length > 0) return { error: 'The ticket is banned.', reject }
+
     const state = previous ?? INITIAL
     const secrets = { ...state.secrets }
     const deal = (userId: string) => (secrets[userId] = `secret of ${userId}: ${random()}`)

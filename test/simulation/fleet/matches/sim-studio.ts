@@ -66,6 +66,7 @@ export class SimStudio implements Studio {
       ticketsBy: 'player',
       allowsLobbies: false,
       backfill: false,
+      backfillsPrivate: false,
       rules: undefined,
       allocator: undefined,
       allocatorTimeoutMs: ALLOCATOR_TIMEOUT_MS,
