@@ -30,6 +30,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['gossip', './gossip/main.ts'],
   ['epidemic', './epidemic.ts'],
   ['cluster', './cluster.ts'],
+  ['contention', './contention/main.ts'],
   ['active-list', './active-list.ts'],
 ])
 

@@ -62,8 +62,9 @@ export async function inParallel<T>(
 }
 
 /** Adds up the series whose name and labels match the pattern. */
-export async function sumMetric({ url }: ServerProcess, pattern: RegExp): Promise<number> {
-  const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n')
+export async function sumMetric({ url }: ServerProcess, pattern: RegExp, token?: string): Promise<number> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+  const lines = (await (await fetch(`${url}/metrics`, { headers })).text()).split('\n')
   return lines
     .filter((line) => !line.startsWith('#') && pattern.test(line))
     .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)

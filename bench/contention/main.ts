@@ -1,0 +1,26 @@
+// `npm run bench -- contention [burst] [floods] [sites]` measures concurrent requests for one row on Cassandra.
+import { createReport, type Row } from '../matches/report.ts'
+import { measureBurst, measureFloods } from './one-site.ts'
+import { measureSites } from './three-sites.ts'
+
+const SCENARIOS = new Map([
+  ['burst', measureBurst],
+  ['floods', measureFloods],
+  ['sites', measureSites],
+])
+
+const names = process.argv.slice(2)
+const rows: Row[] = []
+for (const name of names.length > 0 ? names : SCENARIOS.keys()) {
+  const measure = SCENARIOS.get(name)
+  if (!measure) throw new Error(`unknown scenario "${name}"; choose from ${[...SCENARIOS.keys()].join(', ')}`)
+
+  for await (const row of measure()) {
+    console.error(`${row.scenario}: ${row.result}`)
+    rows.push(row)
+  }
+}
+
+const { markdown, meetsTargets } = createReport(rows)
+console.log(markdown)
+if (!meetsTargets) process.exitCode = 1
