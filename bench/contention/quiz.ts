@@ -52,8 +52,9 @@ export class QuizTable implements Disposable {
     const { round, deadlineMs } = await promise
     stopListening()
 
-    if (previous) this.timerDelaysMs.push(Date.now() - previous.deadlineMs)
-    await sleep(Math.max(0, deadlineMs - ANSWER_LEAD_MS - Date.now()))
+    const nowMs = match.nowMs() ?? 0
+    if (previous) this.timerDelaysMs.push(nowMs - previous.deadlineMs)
+    await sleep(Math.max(0, deadlineMs - ANSWER_LEAD_MS - nowMs))
     return round
   }
 

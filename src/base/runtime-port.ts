@@ -139,6 +139,8 @@ export class Deadline {
   #abortReason: DeadlineExceededError | undefined
   readonly #listeners: AbortListener[] = []
   #controller: AbortController | undefined
+  #shields = 0
+  #deferredCancel: string | undefined
 
   constructor(nowMs: () => number, ms: number, setTimer: SetTimer) {
     this.#nowMs = nowMs
@@ -189,8 +191,24 @@ export class Deadline {
    * effect.
    */
   cancel(reason: string): void {
+    if (this.#shields > 0) {
+      this.#deferredCancel = reason
+      return
+    }
+
     this.dispose()
     this.#abort(new DeadlineExceededError(reason))
+  }
+
+  /** Defers any cancellation until `work` has finished. The deadline can still expire. */
+  async shield<T>(work: () => Promise<T>): Promise<T> {
+    this.#shields += 1
+    try {
+      return await work()
+    } finally {
+      this.#shields -= 1
+      if (this.#deferredCancel !== undefined) this.cancel(this.#deferredCancel)
+    }
   }
 
   throwIfExpired(operation: string): void {

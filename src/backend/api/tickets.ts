@@ -29,7 +29,7 @@ type TicketBody = z.output<typeof ticketRequest>
 export interface TicketsRouterDeps {
   /** Empty if matchmaking is off. */
   readonly queues: Queues
-  readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel'>
+  readonly tickets: Pick<TicketService, 'create' | 'get' | 'find' | 'cancel'>
   readonly lobbies: Pick<LobbyService, 'find'>
   readonly viewer: MatchViewer
 }
@@ -69,9 +69,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { keep_alive: keepAlive } = validate(ticketQuery, req.query)
       // A poll by a read-only operator must not keep the ticket alive or reveal the player's join token.
       const isReadOnly = keepAlive === 'false' || (caller.kind === 'operator' && caller.readOnly)
-      const state = await (isReadOnly
-        ? tickets.read(userId, 'serial', context.deadline)
-        : tickets.get(userId, context))
+      const state = await (isReadOnly ? tickets.find(userId, context.deadline) : tickets.get(userId, context))
       if (!state) throw ticketNotFound(userId)
       sendJson(res, ticketView(state, viewer, !isReadOnly))
     })

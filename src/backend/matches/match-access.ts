@@ -17,6 +17,10 @@ export type Actor =
   | { readonly kind: 'allocated-server'; readonly token: string }
   | { readonly kind: 'operator' }
 
+export function playerId(actor: Actor): string | undefined {
+  return actor.kind === 'player' ? actor.userId : undefined
+}
+
 /** Returns the match if the actor may read it, and throws otherwise. */
 export function checkReader(match: Match | undefined, matchId: string, actor: Actor): Match {
   if (actor.kind === 'allocated-server') {

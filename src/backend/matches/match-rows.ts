@@ -1,56 +1,74 @@
-import { OverloadedError } from '../../base/errors.ts'
-import { between } from '../../base/rng.ts'
-import type { Deadline, Runtime } from '../../base/runtime-port.ts'
-import type { MatchClock } from './rules/match-clock.ts'
+import type { Deadline } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
-import { expireMatch } from './life-cycle.ts'
 import type { EndedMatch, Match } from './match.ts'
-import type { MatchListener, MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
-import type { RulesEngine } from './rules/rules-engine.ts'
-import { type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
-import { addReminder, reminderBefore } from './webhooks/reminders.ts'
+import type { MatchReadLevel, MatchTable } from './ports.ts'
+import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
+import { isBehind } from './writes/catch-up.ts'
+import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
+import { MatchQueue, type MatchQueueDeps } from './writes/match-queue.ts'
+import type { MatchChange } from './writes/queued-request.ts'
+import { type Turn, Turns } from './writes/turns.ts'
+import { matchWrite, tryWriteMatch } from './writes/write-match.ts'
 
-const MAX_ATTEMPTS = 10
-/** The first retry is immediate. Later retries wait a random time, up to this value multiplied by the retry count. */
-const BACKOFF_STEP_MS = 20
+export type MatchRowsDeps = MatchQueueDeps
 
-export interface MatchRowsDeps {
-  readonly store: MatchStore
-  readonly listener: MatchListener
-  readonly rules: Pick<RulesEngine, 'fireTimer'>
-  readonly clock: MatchClock
-  readonly runtime: Runtime
-}
+/** Every batch fires due timers, so this change needs to do nothing itself. */
+const CATCH_UP: MatchChange = { decide: (match) => match, isIdempotent: true }
 
 class ConflictError extends Error {}
 
 /** Runs read-modify-write operations on tickets and matches, and restarts an operation after a conflict. */
 export class MatchRows {
   readonly #deps: MatchRowsDeps
+  readonly #turns: Turns
+  readonly #queues = new Map<string, MatchQueue>()
 
   constructor(deps: MatchRowsDeps) {
     this.#deps = deps
+    this.#turns = new Turns(deps.runtime)
+  }
+
+  /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
+  async readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
+    const { store, runtime } = this.#deps
+    // Serial reads contend with writes in the store, so they wait in the queue.
+    if (level === 'serial') return this.#queueOf(matchId).add(undefined, deadline)
+
+    const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
+    if (!match || !isBehind(this.#deps, match, runtime.wallNowMs())) return match
+    return this.changeMatch(matchId, CATCH_UP, deadline)
+  }
+
+  /** Commits the change together with the match's other queued changes. Returns undefined if the match does not exist. */
+  changeMatch(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
+    return this.#queueOf(matchId).add(change, deadline)
+  }
+
+  /** Queues an operation that cannot be part of a batch, because it uses several rows or has side effects. */
+  inTurn<T>(turn: Turn, deadline: Deadline, operation: () => Promise<T>): Promise<T> {
+    return this.#turns.take(turn, deadline, operation)
   }
 
   /**
-   * Runs `work` with local reads first. A stale read cannot cause a wrong write, because every write is a
+   * Runs `work` in its turn, with local reads first. A stale read cannot cause a wrong write, because every write is a
    * compare-and-set. However, if `work` rejects the request or writes nothing, a stale read would go undetected. In
    * that case, `work` runs again with serial reads.
    */
-  change<T>(deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
-    return this.read('local', deadline, async (attempt) => {
+  change<T>(turn: Turn, deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    const confirmedWork = async (attempt: Attempt) => {
       const isConfirmed = attempt.level === 'serial'
       const result = await work(attempt).catch((error: unknown) => {
         throw error instanceof MatchRejectedError && !isConfirmed ? new ConflictError() : error
       })
       if (!attempt.hasWritten && !isConfirmed) throw new ConflictError()
       return result
-    })
+    }
+    return this.inTurn(turn, deadline, () => this.read('local', deadline, confirmedWork))
   }
 
   /**
    * Runs `work` at the given consistency level. Even a read can cause a write conflict, because reading an expired
-   * ticket or match saves its final status, and reading a match fires its timer.
+   * ticket saves its final status.
    */
   async read<T>(
     level: MatchReadLevel,
@@ -59,16 +77,14 @@ export class MatchRows {
   ): Promise<T> {
     const { runtime } = this.#deps
     for (let retries = 0; retries < MAX_ATTEMPTS; retries++) {
-      if (retries > 1) await runtime.sleep(between(runtime.random('matches'), 0, retries * BACKOFF_STEP_MS))
+      if (retries > 0) await backOff(runtime, retries)
       try {
-        return await work(new Attempt(this.#deps, retries === 0 ? level : 'serial', deadline))
+        return await work(new Attempt(this.#deps, this, retries === 0 ? level : 'serial', deadline))
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error
       }
     }
-    throw new OverloadedError(
-      `failed to update a ticket or match after ${MAX_ATTEMPTS} attempts because of concurrent writes`,
-    )
+    throw tooManyConflicts()
   }
 
   /**
@@ -84,6 +100,13 @@ export class MatchRows {
     const next: EndedMatch = { ...match, webhook: 'delivered' }
     await tryWriteRow(this.#deps.store, matchWrite(match, next), deadline)
   }
+
+  #queueOf(matchId: string): MatchQueue {
+    const queue =
+      this.#queues.get(matchId) ?? new MatchQueue(this.#deps, matchId, () => this.#queues.delete(matchId))
+    this.#queues.set(matchId, queue)
+    return queue
+  }
 }
 
 /** One attempt at an operation. A failed compare-and-set throws an error, and the operation then restarts. */
@@ -91,23 +114,18 @@ export class Attempt {
   readonly level: MatchReadLevel
   hasWritten = false
   readonly #deps: MatchRowsDeps
+  readonly #rows: MatchRows
   readonly #deadline: Deadline
 
-  constructor(deps: MatchRowsDeps, level: MatchReadLevel, deadline: Deadline) {
+  constructor(deps: MatchRowsDeps, rows: MatchRows, level: MatchReadLevel, deadline: Deadline) {
     this.#deps = deps
+    this.#rows = rows
     this.level = level
     this.#deadline = deadline
   }
 
-  /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
-  async readMatch(matchId: string): Promise<Match | undefined> {
-    const { rules, clock, runtime } = this.#deps
-    const match = await this.readRow<Match>('matches', matchId)
-    if (!match) return undefined
-
-    // Timers use the same time as moves do. After a clock jump, `expiryNowMs` would stall them for minutes.
-    const afterTimer = rules.fireTimer(match, runtime.wallNowMs())
-    return this.writeMatch(match, expireMatch(clock.settleIfUrgent(afterTimer), this.expiryNowMs()))
+  readMatch(matchId: string): Promise<Match | undefined> {
+    return this.#rows.readMatch(matchId, this.level, this.#deadline)
   }
 
   /** Returns the match with its new version. Writes nothing if `next` is the same object as `previous`. */
@@ -116,9 +134,8 @@ export class Attempt {
     return this.#checkWrite(await tryWriteMatch(this.#deps, previous, next, this.#deadline))
   }
 
-  async readRow<T extends Versioned>(table: MatchTable, key: string): Promise<T | undefined> {
-    const row = await this.#deps.store.read(table, key, this.level, this.#deadline)
-    return row && { ...JSON.parse(row.data), version: row.version }
+  readRow<T extends Versioned>(table: MatchTable, key: string): Promise<T | undefined> {
+    return readRow(this.#deps.store, table, key, this.level, this.#deadline)
   }
 
   async writeRow<T extends Versioned>(write: RowWrite<T>): Promise<T> {
@@ -144,23 +161,4 @@ export class Attempt {
     this.hasWritten = true
     return result
   }
-}
-
-async function tryWriteMatch(
-  { store, listener }: MatchRowsDeps,
-  previous: Match | undefined,
-  next: Match,
-  deadline: Deadline,
-): Promise<Match | undefined> {
-  // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
-  const dueAtMs = reminderBefore(previous, next)
-  if (dueAtMs !== undefined) await addReminder(store, next, dueAtMs, deadline)
-
-  const written = await tryWriteRow(store, matchWrite(previous, next), deadline)
-  if (written) listener.matchChanged(written, previous)
-  return written
-}
-
-function matchWrite(previous: Match | undefined, next: Match): RowWrite<Match> {
-  return { table: 'matches', key: next.matchId, previous, next }
 }

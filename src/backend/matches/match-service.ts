@@ -13,6 +13,7 @@ import {
   checkNotLeft,
   checkReader,
   isRevoked,
+  playerId,
   superseded,
 } from './match-access.ts'
 import type { MatchConfigs } from './match-config.ts'
@@ -23,6 +24,7 @@ import type { MatchReadLevel } from './ports.ts'
 import { findMember } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
+import type { MatchChange } from './writes/queued-request.ts'
 
 type AllocatedServer = Extract<Actor, { kind: 'allocated-server' }>
 
@@ -58,34 +60,25 @@ export class MatchService {
 
   /** Applies a state update and returns the current match. After a retry, the result can include later updates. */
   update(matchId: string, actor: Actor, update: StateUpdate, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, actor, deadline, (match) =>
-      updateState(match, actor, update, this.#deps.runtime.wallNowMs()),
-    )
+    return this.#change(matchId, actor, deadline, (match, nowMs) => updateState(match, actor, update, nowMs))
   }
 
   end(matchId: string, actor: Actor, resultJson: string, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, actor, deadline, (match) =>
-      finishMatch(match, actor, resultJson, this.#deps.runtime.wallNowMs()),
+    return this.#change(matchId, actor, deadline, (match, nowMs) =>
+      finishMatch(match, actor, resultJson, nowMs),
     )
   }
 
   /** Applies a move and returns the current match. After a conflict, the rules run again on the newer state. */
   move(matchId: string, move: Move, { deadline }: RequestContext): Promise<Match> {
-    const { rules, runtime } = this.#deps
-    return this.#change(matchId, { kind: 'player', userId: move.userId }, deadline, (match) =>
-      applyMove(match, move, rules, runtime.wallNowMs()),
-    )
+    const actor = { kind: 'player', userId: move.userId } as const
+    const decide = (match: Match, nowMs: number) => applyMove(match, move, this.#deps.rules, nowMs)
+    return this.#change(matchId, actor, deadline, decide, { isIdempotent: move.updateId !== undefined })
   }
 
   setBackfill(matchId: string, actor: Actor, isOpen: boolean, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, actor, deadline, (match) =>
-      updateBackfill(
-        match,
-        actor,
-        isOpen,
-        this.#deps.queues.get(match.queue),
-        this.#deps.runtime.wallNowMs(),
-      ),
+    return this.#change(matchId, actor, deadline, (match, nowMs) =>
+      updateBackfill(match, actor, isOpen, this.#deps.queues.get(match.queue), nowMs),
     )
   }
 
@@ -94,11 +87,11 @@ export class MatchService {
     { userId, remover, ticketVersion }: Leave,
     { deadline }: RequestContext,
   ): Promise<Match> {
-    const { rules, runtime } = this.#deps
+    const { rules } = this.#deps
     // A backend acts as the member, so that a wrong user ID is an error.
     const isBackend = remover?.kind === 'operator' || remover?.kind === 'game-server'
     const actor: Actor = remover && !isBackend ? remover : { kind: 'player', userId }
-    return this.#change(matchId, actor, deadline, (match) => {
+    const decide = (match: Match, nowMs: number) => {
       checkEpoch(match, actor)
       if (remover?.kind === 'player') {
         checkHost(match, remover)
@@ -107,8 +100,9 @@ export class MatchService {
       }
       if (ticketVersion !== undefined && ticketVersion !== findMember(match, userId)?.ticketVersion)
         return match
-      return rules.leave(match, userId, runtime.wallNowMs(), remover !== undefined)
-    })
+      return rules.leave(match, userId, nowMs, remover !== undefined)
+    }
+    return this.#change(matchId, actor, deadline, decide, { sender: remover ?? actor })
   }
 
   /** Starts or resumes the match on a game server that has finished starting. Safe to retry. */
@@ -118,10 +112,9 @@ export class MatchService {
     serverJson: string,
     { deadline }: RequestContext,
   ): Promise<Match> {
-    return this.#change(matchId, server, deadline, (match) => {
+    return this.#change(matchId, server, deadline, (match, nowMs) => {
       checkCurrentServer(match, server)
-      if (match.status === 'placing')
-        return runOnGameServer(match, serverJson, this.#deps.runtime.wallNowMs())
+      if (match.status === 'placing') return runOnGameServer(match, serverJson, nowMs)
       if (!isRunningOnGameServer(match) || match.serverJson !== serverJson) throw superseded()
       return match
     })
@@ -177,18 +170,22 @@ export class MatchService {
   }
 
   #read(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
-    return this.#deps.rows.read(level, deadline, (attempt) => attempt.readMatch(matchId))
+    return this.#deps.rows.readMatch(matchId, level, deadline)
   }
 
-  #change(
+  async #change(
     matchId: string,
     actor: Actor,
     deadline: Deadline,
-    decide: (match: Match) => Match,
+    decide: MatchChange['decide'],
+    { isIdempotent = false, sender = actor } = {},
   ): Promise<Match> {
-    return this.#deps.rows.change(deadline, async (attempt) => {
-      const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
-      return attempt.writeMatch(match, decide(match))
-    })
+    const change: MatchChange = {
+      userId: playerId(sender),
+      isIdempotent,
+      decide: (match, nowMs) => decide(checkReader(match, matchId, actor), nowMs),
+    }
+    const changed = await this.#deps.rows.changeMatch(matchId, change, deadline)
+    return changed ?? checkReader(undefined, matchId, actor)
   }
 }

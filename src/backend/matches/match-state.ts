@@ -12,7 +12,7 @@ import {
 import type { MatchConfig } from './match-config.ts'
 import { isActive, type Match, setBackfill, withState } from './match.ts'
 
-export const UPDATES_PER_SECOND = 5
+const UPDATES_PER_SECOND = 5
 const SAVES_PER_SECOND = 1
 
 export interface StateUpdate {
@@ -101,8 +101,8 @@ export function versionTooOld(
 }
 
 /** A time can be in the future if it came from a server whose clock is ahead. Such a time must not block updates. */
-export function isRecent(atMs: number, nowMs: number, windowMs = 1_000): boolean {
-  return Math.abs(nowMs - atMs) < windowMs
+export function isRecent(atMs: number, nowMs: number): boolean {
+  return Math.abs(nowMs - atMs) < 1_000
 }
 
 function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {

@@ -152,6 +152,10 @@ export interface Member {
   readonly refilledAtMs?: number
   /** When the member made the most recent moves, in a match with rules. */
   readonly moveTimesMs?: readonly number[]
+  /** The member's most recent moves that had an ID, each with the state version that it was applied to. */
+  readonly moveIds?: readonly (readonly [id: string, stateVersion: number])[]
+  /** The state version of the last move that was dropped from `moveIds`. */
+  readonly forgottenVersion?: number
 }
 
 export interface Departure {

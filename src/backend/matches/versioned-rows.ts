@@ -1,5 +1,5 @@
 import type { Deadline } from '../../base/runtime-port.ts'
-import type { MatchStore, MatchTable, VersionedRow } from './ports.ts'
+import type { MatchReadLevel, MatchStore, MatchTable, VersionedRow } from './ports.ts'
 
 /** A match or a ticket. Only a write raises its version. */
 export interface Versioned {
@@ -19,6 +19,17 @@ export function nextVersion({ version }: Versioned): number {
   return version + 1
 }
 
+export async function readRow<T extends Versioned>(
+  store: MatchStore,
+  table: MatchTable,
+  key: string,
+  level: MatchReadLevel,
+  deadline: Deadline,
+): Promise<T | undefined> {
+  const row = await store.read(table, key, level, deadline)
+  return row && { ...JSON.parse(row.data), version: row.version }
+}
+
 /** Every write of a match or a ticket goes through here. Returns the row with its new version, or undefined after a conflict. */
 export async function tryWriteRow<T extends Versioned>(
   store: MatchStore,
@@ -26,7 +37,10 @@ export async function tryWriteRow<T extends Versioned>(
   deadline: Deadline,
 ): Promise<T | undefined> {
   const written = { ...next, version: nextVersion(previous ?? next) }
-  const isApplied = await store.compareAndSet(table, key, previous?.version, toRow(written), deadline)
+  // If the caller disconnects, the write must still be announced, and must keep its row's turn.
+  const isApplied = await deadline.shield(() =>
+    store.compareAndSet(table, key, previous?.version, toRow(written), deadline),
+  )
   return isApplied ? written : undefined
 }
 

@@ -4,11 +4,12 @@ import { MatchRejectedError, RulesBusyError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
 import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
-import { type Actor, checkHost, checkReader } from '../matches/match-access.ts'
+import { type Actor, checkHost, checkReader, playerId } from '../matches/match-access.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type Match } from '../matches/match.ts'
 import { currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { matchTurn } from '../matches/writes/turns.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { rankRegions, toGroup } from './matcher/groups.ts'
 import { chargeHost } from './player-history.ts'
@@ -37,8 +38,7 @@ export class LobbyService {
 
   /** Returns the lobby that has the code. Its status and roster can be stale. */
   async find(code: string, { deadline }: RequestContext): Promise<Match> {
-    const read = (level: 'local' | 'serial') =>
-      this.#deps.rows.read(level, deadline, (attempt) => attempt.readMatch(lobbyMatchId(code)))
+    const read = (level: 'local' | 'serial') => this.#deps.rows.readMatch(lobbyMatchId(code), level, deadline)
     return checkLobby((await read('local')) ?? (await read('serial')))
   }
 
@@ -87,7 +87,7 @@ export class LobbyService {
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
   start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
     const { queues, rows, ticketRows, starter, gameServers, runtime } = this.#deps
-    return rows.read('serial', deadline, async (attempt) => {
+    const start = async (attempt: Attempt) => {
       const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
       checkHost(match, actor)
       if (!isActive(match) && !hasStarted(match))
@@ -108,7 +108,10 @@ export class LobbyService {
       const started = await attempt.writeMatch(match, starter.activate({ ...charged, regions }, queue))
       gameServers.allocate(started)
       return started
-    })
+    }
+    return rows.inTurn(matchTurn(matchId, playerId(actor)), deadline, () =>
+      rows.read('serial', deadline, start),
+    )
   }
 
   /** The latencies come from the members' tickets, which keeps them out of the match row. */

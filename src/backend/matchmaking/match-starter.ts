@@ -17,6 +17,7 @@ import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../match
 import { voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
+import { systemTicketTurn } from '../matches/writes/turns.ts'
 import type { Fill, Proposal } from './matcher/proposal.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue } from './queue.ts'
@@ -84,24 +85,25 @@ export class MatchStarter {
 
   /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<void> {
-    const { rows, rules, tasks, runtime } = this.#deps
+    const { rows, rules, tasks } = this.#deps
     return tasks.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
       const claimed = groups.filter((_group, index) => areClaimed[index])
 
-      const rejected = await tasks.withTimeout('high', (deadline) =>
-        rows.change(deadline, async (attempt) => {
-          const match = await attempt.readMatch(matchId)
-          if (match?.rosterVersion !== rosterVersion || !isActive(match)) return []
+      let rejected: Seating['rejected'] = []
+      const decide = (match: Match, nowMs: number) => {
+        rejected = []
+        if (match.rosterVersion !== rosterVersion || !isActive(match)) return match
 
-          let seating: Seating = { match, rejected: [] }
-          for (const group of claimed) seating = seatGroup(seating, group, rules, runtime.wallNowMs())
+        let seating: Seating = { match, rejected }
+        for (const group of claimed) seating = seatGroup(seating, group, rules, nowMs)
+        rejected = seating.rejected
 
-          const isComplete = seating.match.members.length === match.members.length + groups.flat().length
-          await attempt.writeMatch(match, isComplete ? seating.match : voidPendingClaims(seating.match))
-          return seating.rejected
-        }),
-      )
+        const isComplete = seating.match.members.length === match.members.length + groups.flat().length
+        return isComplete ? seating.match : voidPendingClaims(seating.match)
+      }
+
+      await tasks.withTimeout('high', (deadline) => rows.changeMatch(matchId, { decide }, deadline))
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
     })
   }
@@ -160,7 +162,7 @@ export class MatchStarter {
   #rejectJoin(offer: Offer, reason: string): Promise<void> {
     const { rows, ticketRows, tasks, runtime } = this.#deps
     return tasks.withTimeout('normal', (deadline) =>
-      rows.change(deadline, async (attempt) => {
+      rows.change(systemTicketTurn(offer.userId), deadline, async (attempt) => {
         const ticket = await ticketRows.readRow(attempt, offer.userId)
         if (ticket?.version === nextVersion(offer))
           await ticketRows.write(attempt, ticket, rejectJoin(ticket, reason, runtime.wallNowMs()))

@@ -8,6 +8,7 @@ import { isActive, type Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
 import { leaveMatch, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { matchTurn, systemTicketTurn, ticketTurn } from '../matches/writes/turns.ts'
 import { TicketRejectedError } from './errors.ts'
 import type { LobbyService } from './lobby-service.ts'
 import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
@@ -77,7 +78,7 @@ export class TicketService {
     if (Object.keys(request.latenciesMs).length === 0)
       request = { ...request, sessionRegion: await findRegion(command.userId, context) }
     try {
-      let state = await rows.change(deadline, async (attempt) => {
+      let state = await rows.change(ticketTurn(command.userId), deadline, async (attempt) => {
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
         const created = createTicket(current, command, request, queue, runtime.wallNowMs())
@@ -95,7 +96,7 @@ export class TicketService {
   }
 
   async get(userId: string, { deadline }: RequestContext): Promise<TicketState> {
-    const state = await this.read(userId, 'serial', deadline)
+    const state = await this.find(userId, deadline)
     if (!state) throw ticketNotFound(userId)
     this.#deps.leases.renew(state)
     return state
@@ -103,7 +104,7 @@ export class TicketService {
 
   cancel(command: TicketCommand, { deadline }: Pick<RequestContext, 'deadline'>): Promise<TicketState> {
     const { rows, ticketRows } = this.#deps
-    return rows.change(deadline, async (attempt) => {
+    return rows.change(ticketTurn(command.userId), deadline, async (attempt) => {
       let current = await ticketRows.read(attempt, command.userId)
       const nowMs = this.#deps.runtime.wallNowMs()
       if (current && targetsCurrentTicket(current, command)) {
@@ -120,7 +121,7 @@ export class TicketService {
    */
   erase(userId: string, { deadline }: RequestContext): Promise<void> {
     const { rows, ticketRows } = this.#deps
-    return rows.read('serial', deadline, async (attempt) => {
+    const erase = async (attempt: Attempt) => {
       const current = await ticketRows.read(attempt, userId)
       if (!current) return
       const { ticket, match, status } = current
@@ -129,12 +130,13 @@ export class TicketService {
         await attempt.writeMatch(match, this.#deps.rules.leave(match, userId, nowMs))
       else await releaseClaim(attempt, current, nowMs)
       await attempt.deleteTicket(userId, ticket.version)
-    })
+    }
+    return rows.inTurn(systemTicketTurn(userId), deadline, () => rows.read('serial', deadline, erase))
   }
 
   /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
   async listMatches(userId: string, { deadline }: RequestContext): Promise<Match[]> {
-    const state = await this.read(userId, 'serial', deadline)
+    const state = await this.find(userId, deadline)
     if (!state) return []
 
     const { ticket, match: current } = state
@@ -157,13 +159,18 @@ export class TicketService {
     return [...matches.values()]
   }
 
+  /** Reads the current ticket for a request. It waits for its turn, because serial reads contend with writes. */
+  find(userId: string, deadline: Deadline): Promise<TicketState | undefined> {
+    return this.#deps.rows.inTurn(ticketTurn(userId), deadline, () => this.read(userId, 'serial', deadline))
+  }
+
   read(userId: string, level: MatchReadLevel, deadline: Deadline): Promise<TicketState | undefined> {
     const { rows, ticketRows } = this.#deps
     return rows.read(level, deadline, (attempt) => ticketRows.read(attempt, userId))
   }
 
   readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
-    return this.#deps.rows.read(level, deadline, (attempt) => attempt.readMatch(matchId))
+    return this.#deps.rows.readMatch(matchId, level, deadline)
   }
 
   /**
@@ -183,7 +190,7 @@ export class TicketService {
     const isLobbyTicket = ticket.request?.lobby !== undefined
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
       return false
-    await rows.change(deadline, async (attempt) => {
+    await rows.change(systemTicketTurn(ticket.userId), deadline, async (attempt) => {
       const current = await ticketRows.read(attempt, ticket.userId)
       if (current?.ticket.version !== ticket.version || claimStatus(current) === 'succeeded') return
       const released = await releaseClaim(attempt, current, this.#deps.runtime.wallNowMs())
@@ -193,10 +200,14 @@ export class TicketService {
   }
 
   /** Seats a lobby ticket. If the lobby has no seat for it, cancels the ticket and throws the reason. */
-  async #enterLobby({ userId, number }: Ticket, queue: Queue, deadline: Deadline): Promise<TicketState> {
+  async #enterLobby(
+    { userId, number, matchId = '' }: Ticket,
+    queue: Queue,
+    deadline: Deadline,
+  ): Promise<TicketState> {
     const { rows, ticketRows, lobbies } = this.#deps
     try {
-      return await rows.change(deadline, async (attempt) => {
+      return await rows.change(matchTurn(matchId, userId), deadline, async (attempt) => {
         const current = await ticketRows.read(attempt, userId)
         if (current?.ticket.number !== number) throw ticketNotFound(userId)
         return lobbies.seat(attempt, current, queue)

@@ -218,11 +218,15 @@ function sharedOverview(mesh: MatchmakingCluster['discovery'], ownReport: () => 
 }
 
 /**
- * Returns true if the change is a state update by a game server. Players cannot see that state, so the update needs no
+ * Returns true if the change is only a state update by a game server. Players cannot see that state, so the update needs no
  * change event.
  */
 function isSave(match: Match, previous: Match | undefined): boolean {
-  return match.hosting !== undefined && previous !== undefined && match.stateVersion !== previous.stateVersion
+  if (!match.hosting || !previous || match.stateVersion === previous.stateVersion) return false
+  // The save's batch can contain other changes.
+  return (['status', 'members', 'rosterVersion', 'backfill'] as const).every(
+    (field) => match[field] === previous[field],
+  )
 }
 
 /** Falls back to this server's region, so that a main server can host matches when there are no regional servers. */

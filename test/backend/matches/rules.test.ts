@@ -57,12 +57,14 @@ describe('a move', () => {
 
   it('[RULES-1] is rejected if it is too old to rule out a retry', async () => {
     const { match, advance } = await startMatch()
-    for (let count = 0; count < 100; count++) await match.move('bob', 1).then(() => advance(200))
-    await expect(match.move('ann', 1, 'id', 0)).rejects.toMatchObject({
+    for (let count = 0; count < 6; count++)
+      await match.move('ann', 1, `id ${count}`, count + 1).then(() => advance(200))
+    await expect(match.move('ann', 1, 'id 0', 1)).rejects.toMatchObject({
       code: 'version_too_old',
       current: { userId: 'ann' },
     })
-    expect(await match.move('ann', 1, 'id', 1)).toMatchObject({ stateVersion: 102 })
+    expect(await match.move('ann', 1, 'id 1', 2)).toMatchObject({ stateVersion: 7 })
+    expect(await match.move('bob', 1, 'id', 0)).toMatchObject({ stateVersion: 8 })
   })
 
   it('[RULES-1] draws the same random numbers on every attempt, and others in another version or match', async () => {
@@ -81,8 +83,8 @@ describe('a move', () => {
     expect(new Set(draws.flatMap((pair) => pair.split(' '))).size).toBe(6)
   })
 
-  it('[RULES-5] does not count if it is illegal, and cannot use up another member’s share', async () => {
-    const { match } = await startMatch()
+  it('[RULES-5] does not count if it is illegal, and each member can make five per second', async () => {
+    const { match, advance } = await startMatch()
     for (let count = 0; count < 10; count++)
       await expect(match.move('ann', 'illegal')).rejects.toMatchObject({
         code: 'illegal_move',
@@ -90,7 +92,8 @@ describe('a move', () => {
       })
     for (let count = 0; count < 5; count++) await match.move('ann', 1)
     await expect(match.move('ann', 1)).rejects.toMatchObject({ code: 'rate_limited' })
-    for (let count = 0; count < 3; count++) await match.move('bob', 1)
+    await advance(500)
+    for (let count = 0; count < 5; count++) await match.move('bob', 1)
     await expect(match.move('bob', 1)).rejects.toMatchObject({ code: 'rate_limited' })
   })
 

@@ -16,6 +16,7 @@ import {
   type PlacingMatch,
 } from '../match.ts'
 import type { AllocationRequest, Allocator, AllocatorOutcome, MatchMetrics } from '../ports.ts'
+import { matchTurn } from '../writes/turns.ts'
 import { groupByTeam } from '../roster.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { advanceWait, failOver, isSameStep, type WaitEvent } from './epochs.ts'
@@ -140,7 +141,7 @@ export class GameServers {
   }
 
   #change(matchId: string, deadline: Deadline, decide: (match: Match) => Match): Promise<Match | undefined> {
-    return this.#deps.rows.change(deadline, async (attempt) => {
+    return this.#deps.rows.change(matchTurn(matchId), deadline, async (attempt) => {
       const match = await attempt.readMatch(matchId)
       const next = match && (await attempt.writeMatch(match, decide(match)))
       if (next && next !== match) this.allocate(next)

@@ -62,12 +62,11 @@ export class MatchClock {
    * A pause is normally saved with the match's next event, so that a recovery causes no burst of writes. It cannot wait
    * if the match would expire, or if the other servers do not know of the outage.
    */
-  settleIfUrgent(match: Match): Match {
+  settleIfUrgent(match: Match, atMs: number): Match {
     if (!isRunningWithRules(match)) return match
 
-    const wallNowMs = this.#runtime.wallNowMs()
-    const settled = this.settle(match, wallNowMs)
-    const postponesExpiry = match.expiresAtMs <= wallNowMs && settled.expiresAtMs > match.expiresAtMs
+    const settled = this.settle(match, atMs)
+    const postponesExpiry = match.expiresAtMs <= atMs && settled.expiresAtMs > match.expiresAtMs
     const hasLocalPause = settled.clock.localPausedMs > match.clock.localPausedMs
     return postponesExpiry || hasLocalPause ? settled : match
   }

@@ -2,18 +2,15 @@ import { createHash } from 'node:crypto'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { checkNotLeft, checkStarted } from '../match-access.ts'
-import {
-  checkVersionExists,
-  isRecent,
-  matchEnded,
-  UPDATES_PER_SECOND,
-  versionTooOld,
-} from '../match-state.ts'
+import { checkVersionExists, isRecent, matchEnded, versionTooOld } from '../match-state.ts'
 import { hasRules, isRunningWithRules, type Match, type Member } from '../match.ts'
-import { currentMembers, findMember, updateMember } from '../roster.ts'
+import { findMember, updateMember } from '../roster.ts'
 import type { RulesEngine } from './rules-engine.ts'
 
-const ID_LENGTH = 16
+const MOVES_PER_SECOND = 5
+/** The clients send one move at a time, so they only ever retry a member's last move. */
+const MAX_MOVE_IDS = 5
+const ID_LENGTH = 8
 
 export interface Move {
   readonly userId: string
@@ -30,40 +27,50 @@ export function applyMove(match: Match, move: Move, rules: Pick<RulesEngine, 'ap
   if (!hasRules(match))
     throw new MatchRejectedError('invalid_request', 'This match has no rules, so it accepts no moves.')
   checkVersionExists(match, stateVersion)
-  const id = updateId === undefined ? undefined : scopedId(userId, updateId)
+
   // Check for a retry first. A retry of an applied move must succeed even if the match has ended in the meantime.
-  if (id !== undefined) {
-    const firstIndex = match.updateIds.length - (match.stateVersion - stateVersion)
-    if (match.updateIds.includes(id, Math.max(0, firstIndex))) return match
-    if (firstIndex < 0) throw versionTooOld(match, stateVersion, userId)
-  }
+  const id = updateId === undefined ? undefined : shorten(updateId)
+  if (id !== undefined && wasApplied(match, move, id)) return match
+
   checkNotLeft(match, { kind: 'player', userId })
   const member = findMember(match, userId)
   if (!member || !isRunningWithRules(match)) throw matchEnded()
-  checkRate(match, member, nowMs)
-  const moveTimesMs = [...(member.moveTimesMs ?? []), nowMs].slice(-UPDATES_PER_SECOND)
-  const event = { type: 'move', userId, move: parseWithEscapedKeys(moveJson) } as const
-  return rules.apply(updateMember(match, member, { moveTimesMs }), event, nowMs, id)
+  checkRate(member, nowMs)
+
+  const recorded = updateMember(match, member, {
+    moveTimesMs: [...(member.moveTimesMs ?? []), nowMs].slice(-MOVES_PER_SECOND),
+    ...(id !== undefined && withMoveId(match, member, id)),
+  })
+  return rules.apply(recorded, { type: 'move', userId, move: parseWithEscapedKeys(moveJson) }, nowMs)
 }
 
-/** Includes the player, so that one player's ID cannot suppress another player's move. */
-function scopedId(userId: string, updateId: string): string {
-  return createHash('sha256')
-    .update(JSON.stringify([userId, updateId]))
-    .digest('base64url')
-    .slice(0, ID_LENGTH)
+/** A short hash is enough, because it is compared only with the same player's recent moves. */
+function shorten(updateId: string): string {
+  return createHash('sha256').update(updateId).digest('base64url').slice(0, ID_LENGTH)
 }
 
-/** A member who has used less than an equal share can always move. In a large match, that is less than one move per second. */
-function checkRate(match: Match, member: Member, nowMs: number): void {
-  const members = currentMembers(match)
-  const countMoves = ({ moveTimesMs = [] }: Member, windowMs?: number) =>
-    moveTimesMs.filter((atMs) => isRecent(atMs, nowMs, windowMs)).length
-  const total = members.reduce((sum, other) => sum + countMoves(other), 0)
-  const share = UPDATES_PER_SECOND / members.length
-  if (total >= UPDATES_PER_SECOND && countMoves(member, 1_000 / Math.min(1, share)) >= share)
+/** Throws `version_too_old` if the move could be one whose ID is no longer stored. */
+function wasApplied(match: Match, { userId, stateVersion }: Move, id: string): boolean {
+  // A player who has rejoined is listed more than once.
+  const seats = match.members.filter((member) => member.userId === userId)
+  const stored = seats.flatMap(({ moveIds = [] }) => moveIds)
+  if (stored.some(([storedId, appliedTo]) => storedId === id && appliedTo >= stateVersion)) return true
+
+  if (seats.some(({ forgottenVersion = -1 }) => forgottenVersion >= stateVersion))
+    throw versionTooOld(match, stateVersion, userId)
+  return false
+}
+
+function withMoveId({ stateVersion }: Match, member: Member, id: string): Partial<Member> {
+  const moveIds = [...(member.moveIds ?? []), [id, stateVersion] as const]
+  const dropped = moveIds.length > MAX_MOVE_IDS ? moveIds.shift() : undefined
+  return { moveIds, ...(dropped && { forgottenVersion: dropped[1] }) }
+}
+
+function checkRate({ moveTimesMs = [] }: Member, nowMs: number): void {
+  if (moveTimesMs.filter((atMs) => isRecent(atMs, nowMs)).length >= MOVES_PER_SECOND)
     throw new MatchRejectedError(
       'rate_limited',
-      `The player has used their share of this match's ${UPDATES_PER_SECOND} moves per second.`,
+      `A player can make at most ${MOVES_PER_SECOND} moves per second.`,
     )
 }

@@ -25,13 +25,7 @@ const outcome = z.strictObject({
 })
 
 /** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
-export function reduce(
-  rules: QueueRules,
-  match: RulesMatch,
-  event: MatchEvent,
-  nowMs: number,
-  updateId = '',
-): Match {
+export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, nowMs: number): Match {
   let drawCount = 0
   const json = rules.call(match.matchId, {
     caller: callerOf(match, event),
@@ -54,7 +48,7 @@ export function reduce(
 
   const { state, timerAtMs, result, remove = [], backfill = match.backfill } = parsed.data
   let next: Match = {
-    ...withState(match, state, updateId),
+    ...withState(match, state, ''),
     backfill,
     timerAtMs:
       timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),

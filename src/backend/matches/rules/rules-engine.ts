@@ -55,9 +55,9 @@ export class RulesEngine {
   }
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
-  apply(match: RulesMatch, event: MatchEvent, nowMs: number, updateId?: string): Match {
+  apply(match: RulesMatch, event: MatchEvent, nowMs: number): Match {
     const settled = this.#clock.settle(match, nowMs)
-    const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs, updateId))
+    const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs))
     return closeIfEmpty(next, nowMs)
   }
 
@@ -79,16 +79,20 @@ export class RulesEngine {
     return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
   }
 
-  /** A timer that has to wait stays due, and does not count as failed. */
-  fireTimer(match: Match, nowMs: number): Match {
-    if (!isRunningWithRules(match) || !this.#canFireTimer(match)) return match
+  isTimerDue(match: Match, nowMs: number): boolean {
+    if (!isRunningWithRules(match) || !this.#canFireTimer(match)) return false
     const settled = this.#clock.settle(match, nowMs)
     const { timerAtMs = Infinity, expiresAtMs, clock } = settled
-    if (timerAtMs > Math.min(matchTimeMs(settled), expiresAtMs - clock.pausedMs)) return match
+    return timerAtMs <= Math.min(matchTimeMs(settled), expiresAtMs - clock.pausedMs)
+  }
+
+  /** A timer that has to wait stays due, and does not count as failed. */
+  fireTimer(match: Match, nowMs: number): Match {
+    if (!isRunningWithRules(match) || !this.isTimerDue(match, nowMs)) return match
 
     try {
       const cleared = { ...match, timerAtMs: undefined, failedTimers: undefined }
-      return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(settled, nowMs)
+      return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(this.#clock.settle(match, nowMs), nowMs)
     } catch (error) {
       if (error instanceof RulesBusyError) return match
       throw error

@@ -116,9 +116,7 @@ export class OutboxSweep {
   /** Reading the match ends it if it has expired. */
   async #check(matchId: string): Promise<void> {
     const { store, rows, sender, tasks } = this.#deps
-    const match = await tasks.withTimeout('normal', (deadline) =>
-      rows.read('serial', deadline, (attempt) => attempt.readMatch(matchId)),
-    )
+    const match = await tasks.withTimeout('normal', (deadline) => rows.readMatch(matchId, 'serial', deadline))
     if (!match) return
 
     const remindAt = (dueAtMs: number) =>

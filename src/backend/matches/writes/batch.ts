@@ -1,0 +1,52 @@
+import { isActive, type Match } from '../match.ts'
+import { catchUp, type CatchUpDeps } from './catch-up.ts'
+import { tooManyQueued } from './limits.ts'
+import type { QueuedRequest } from './queued-request.ts'
+
+/** A batch takes no more requests after this much time in the rules, because it blocks the event loop. */
+const MAX_RULES_MS = 50
+
+/** The outcome of some requests. It holds only once the store has confirmed the row that it started from. */
+export interface Batch {
+  readonly match: Match | undefined
+  readonly accepted: readonly QueuedRequest[]
+  readonly rejected: ReadonlyMap<QueuedRequest, unknown>
+}
+
+/** Applies the requests in order, each at its arrival time. A request that the result omits waits for the next batch. */
+export function reduceBatch(
+  deps: CatchUpDeps,
+  row: Match | undefined,
+  requests: readonly QueuedRequest[],
+): Batch {
+  const pending = requests.filter(({ isPending }) => isPending)
+  const rejected = new Map<QueuedRequest, unknown>()
+  if (!row) return { match: row, accepted: pending, rejected }
+
+  const accepted: QueuedRequest[] = []
+  const served = new Set<string | undefined>()
+  const endsAtMs = deps.runtime.monotonicNowMs() + MAX_RULES_MS
+  let match = row
+
+  for (const request of pending) {
+    const { change, arrivedAtMs } = request
+    if (served.size > 0 && deps.runtime.monotonicNowMs() >= endsAtMs) {
+      // A player whose moves are expensive must not fill the next batches too.
+      if (change?.userId !== undefined && served.has(change.userId)) rejected.set(request, tooManyQueued())
+      continue
+    }
+
+    served.add(change?.userId)
+    try {
+      match = catchUp(deps, match, arrivedAtMs)
+      if (change) match = change.decide(match, arrivedAtMs)
+      accepted.push(request)
+    } catch (error) {
+      rejected.set(request, error)
+    }
+
+    // Listeners compare each stored row with the previous one, so a write must not skip a status.
+    if (match.status !== row.status && isActive(match)) break
+  }
+  return { match, accepted, rejected }
+}

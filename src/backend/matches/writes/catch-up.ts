@@ -1,0 +1,26 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { expireMatch } from '../life-cycle.ts'
+import type { Match } from '../match.ts'
+import type { MatchClock } from '../rules/match-clock.ts'
+import type { RulesEngine } from '../rules/rules-engine.ts'
+
+export interface CatchUpDeps {
+  readonly rules: Pick<RulesEngine, 'fireTimer' | 'isTimerDue'>
+  readonly clock: MatchClock
+  readonly runtime: Runtime
+}
+
+/** Fires the match's timer if it was due at `atMs`, and ends the match if it had exceeded its maximum duration. */
+export function catchUp(deps: CatchUpDeps, match: Match, atMs: number): Match {
+  return expire(deps, deps.rules.fireTimer(match, atMs), atMs)
+}
+
+/** Returns true if `catchUp` has work to do. It does not run the rules. */
+export function isBehind(deps: CatchUpDeps, match: Match, atMs: number): boolean {
+  return deps.rules.isTimerDue(match, atMs) || expire(deps, match, atMs) !== match
+}
+
+/** Only the expiry allows for the clock's uncertainty. After a clock jump, that would stall timers for minutes. */
+function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
+  return expireMatch(clock.settleIfUrgent(match, atMs), atMs - runtime.clockUncertaintyMs())
+}

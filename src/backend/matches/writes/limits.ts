@@ -1,0 +1,45 @@
+import { OverloadedError } from '../../../base/errors.ts'
+import { between } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { MatchRejectedError } from '../errors.ts'
+
+/**
+ * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row long
+ * after the store has recovered. Overlapping is safe, because every write is conditional.
+ */
+export const MAX_TURN_MS = 1_500
+export const MAX_ATTEMPTS = 10
+const BACKOFF_STEP_MS = 20
+/** The clients send one change at a time, so they never reach this limit. */
+const MAX_QUEUED_PER_PLAYER = 5
+/** Operators, game servers and background work share this limit. */
+const MAX_QUEUED_BY_OTHERS = 1_000
+
+export interface Queued {
+  /** The player on whose behalf the operation runs. */
+  readonly userId?: string | undefined
+}
+
+/** A row's queue has no limit that all players share, so that none of them can crowd out another. */
+export function checkRoom(queue: Iterable<Queued>, { userId }: Queued): void {
+  const { length } = [...queue].filter((other) => other.userId === userId)
+  if (length >= (userId === undefined ? MAX_QUEUED_BY_OTHERS : MAX_QUEUED_PER_PLAYER)) throw tooManyQueued()
+}
+
+export function tooManyQueued(): MatchRejectedError {
+  return new MatchRejectedError(
+    'rate_limited',
+    'Too many requests for this ticket or match are pending. Send one at a time.',
+  )
+}
+
+/** The first retry is immediate. */
+export async function backOff(runtime: Runtime, conflicts: number): Promise<void> {
+  if (conflicts > 1) await runtime.sleep(between(runtime.random('matches'), 0, conflicts * BACKOFF_STEP_MS))
+}
+
+export function tooManyConflicts(): OverloadedError {
+  return new OverloadedError(
+    `failed to update a ticket or match after ${MAX_ATTEMPTS} attempts because of concurrent writes`,
+  )
+}

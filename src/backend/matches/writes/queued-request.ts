@@ -1,0 +1,59 @@
+import type { Deadline } from '../../../base/runtime-port.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
+import type { Match } from '../match.ts'
+import type { Queued } from './limits.ts'
+
+export interface MatchChange extends Queued {
+  /** Returns the changed match, or throws a rejection. It runs again after a conflict, with the same time. */
+  readonly decide: (match: Match, arrivedAtMs: number) => Match
+  /** True if `decide` recognizes a match that already contains the change. */
+  readonly isIdempotent?: boolean
+}
+
+/** A change to a match, or a serial read of it, whose caller is waiting. */
+export class QueuedRequest {
+  /** Absent for a read. */
+  readonly change: MatchChange | undefined
+  readonly arrivedAtMs: number
+  readonly deadline: Deadline
+  attempts = 0
+  /** The number of writes with this change that are in flight or have an unknown outcome. */
+  unconfirmedWrites = 0
+  #isPending = true
+  readonly #result = Promise.withResolvers<Match | undefined>()
+
+  constructor(change: MatchChange | undefined, arrivedAtMs: number, deadline: Deadline) {
+    this.change = change
+    this.arrivedAtMs = arrivedAtMs
+    this.deadline = deadline
+  }
+
+  get isPending(): boolean {
+    return this.#isPending
+  }
+
+  /** Waits until the caller's deadline at most. The request's batch continues without it. */
+  wait(): Promise<Match | undefined> {
+    const stopListening = this.deadline.onAbort((cause) =>
+      this.reject(new StoreUnavailableError('the store did not respond in time', { cause })),
+    )
+    return this.#result.promise.finally(stopListening)
+  }
+
+  resolve(match: Match | undefined): void {
+    this.#isPending = false
+    this.#result.resolve(match)
+  }
+
+  reject(cause: unknown): void {
+    this.#isPending = false
+    this.#result.reject(this.unconfirmedWrites > 0 ? outcomeUnknown(cause) : cause)
+  }
+}
+
+function outcomeUnknown(cause: unknown): OutcomeUnknownError {
+  return new OutcomeUnknownError(
+    'the write was sent, but its outcome is unknown; retry the same request to get the result',
+    { cause },
+  )
+}
