@@ -137,6 +137,14 @@ groups:
         annotations:
           summary: 'Region {{ $labels.to_region }} keeps running out of game servers for the queue {{ $labels.queue }}'
 
+      # Three failed timers end a match.
+      - alert: GamemeshRulesFailing
+        expr: sum by (queue, reason) (increase(gamemesh_rules_failures_total[10m])) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The rules of the queue {{ $labels.queue }} are failing ({{ $labels.reason }})'
+
       # The range exceeds the longest retry interval of 15 minutes, so that the alert does not resolve between retries.
       - alert: GamemeshWebhooksOverdue
         expr: sum by (queue) (increase(gamemesh_webhooks_total{outcome="overdue"}[20m])) > 0

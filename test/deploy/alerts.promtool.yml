@@ -269,6 +269,17 @@ tests:
         exp_samples: [{ labels: '{alertname="GamemeshMatchesWaitingForCapacity",queue="arena"}', value: 1 }]
       - { expr: *stalled, eval_time: 3m, exp_samples: [] }
 
+  - name: one queue's rules time out three times, and another queue's rules fail once
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x30 }
+      - { series: 'gamemesh_rules_failures_total{queue="cards",reason="timeout"}', values: 0x10 3x19 }
+      - { series: 'gamemesh_rules_failures_total{queue="chess",reason="error"}', values: 0x10 1x19 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 12m
+        exp_samples: [{ labels: '{alertname="GamemeshRulesFailing",queue="cards"}', value: 1 }]
+      - { expr: *stalled, eval_time: 25m, exp_samples: [] }
+
   - name: one result is retried every 15 minutes and then dropped, and another queue's failures are brief
     input_series:
       - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }

@@ -33,7 +33,7 @@ export function seatGroup(
     const next = rules.join(match, members)
     return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoins: undefined } : next }
   } catch (error) {
-    return turnAway(seating, group, error)
+    return error instanceof RulesBusyError ? seating : turnAway(seating, group, error)
   }
 }
 

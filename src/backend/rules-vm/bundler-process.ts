@@ -34,6 +34,7 @@ async function bundle(): Promise<RulesBundle> {
     input: path,
     cwd: folder,
     platform: 'browser',
+    resolve: { extensions: ['.ts', '.mts', '.js', '.mjs', '.cjs', '.json'] },
     plugins: [listFiles, rejectNodeModules],
     // Tree shaking would drop a statement whose only effect is to throw.
     treeshake: false,

@@ -117,6 +117,18 @@ it('[LOBBY-7] only the game server gets the members, with the join token of a pl
 })
 
 describe('a match with rules', () => {
+  it('[MATCH-222] rejects __proto__ in a move or in ticket data, but accepts ordinary words', async () => {
+    const { send, startMatch } = matchServer()
+    const path = await startMatch('secrets')
+    for (const value of ['__proto__', { row: '__proto__' }, [{ ['__proto__']: 1 }]]) {
+      await send(ALICE, `POST ${path}/moves`, { move: value, state_version: 1 }).expect(400, /__proto__/)
+      await send(ALICE, ticket('alice'), { queue: 'secrets', data: value }).expect(400, /__proto__/)
+    }
+
+    const move = { constructor: 'prototype', chat: 'I typed "__proto__' }
+    await send(ALICE, `POST ${path}/moves`, { move, state_version: 1 }).expect(200)
+  })
+
   it('[RULES-2] never sends a player another player’s secret', async () => {
     const { send, advance, startMatch } = matchServer()
     const path = await startMatch('secrets')

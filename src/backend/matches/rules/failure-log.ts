@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { RulesBusyError } from '../errors.ts'
-import type { Match } from '../match.ts'
+import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
 import { RulesFailedError } from './queue-rules.ts'
 import type { MatchEvent } from './rules.ts'
@@ -19,16 +19,13 @@ export class FailureLog {
     this.#metrics = metrics
   }
 
-  record(
-    { matchId, queue, stateVersion }: Match,
-    step: MatchEvent['type'] | 'view',
-    error: unknown,
-    userId?: string,
-  ): void {
+  record(match: Match, step: MatchEvent['type'] | 'view', error: unknown, userId?: string): void {
+    const { matchId, queue, stateVersion } = match
     const failure = error instanceof RulesFailedError ? error : undefined
     const reason = error instanceof RulesBusyError ? 'throttled' : (failure?.reason ?? 'error')
 
-    const key = `${matchId} ${stateVersion} ${step} ${reason}`
+    const failedTimers = isRunningWithRules(match) && match.failedTimers
+    const key = `${matchId} ${stateVersion} ${failedTimers} ${step} ${reason}`
     if (this.#recorded.has(key)) return
     if (this.#recorded.size >= MAX_REMEMBERED_FAILURES) this.#recorded.clear()
     this.#recorded.add(key)

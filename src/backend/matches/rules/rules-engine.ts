@@ -91,7 +91,7 @@ export class RulesEngine {
     if (!isRunningWithRules(match) || !this.isTimerDue(match, nowMs)) return match
 
     try {
-      const cleared = { ...match, timerAtMs: undefined, failedTimers: undefined }
+      const cleared = { ...match, timerAtMs: undefined }
       return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(this.#clock.settle(match, nowMs), nowMs)
     } catch (error) {
       if (error instanceof RulesBusyError) return match

@@ -105,14 +105,16 @@ export class TimeBudget {
     const nowMs = this.#clock.monotonicNowMs()
     const history = this.#remember(caller)
     history.debt.add(spentMs, nowMs)
-    if (spentMs >= SLOW_MS) {
+    history.interruptedCpuMs = isInterrupted ? history.interruptedCpuMs + cpuMs : 0
+
+    // A busy machine also interrupts fast calls. If they added to the debt, the short limit would never be lifted.
+    const isSlow = isInterrupted ? history.interruptedCpuMs >= SLOW_MS / 2 : spentMs >= SLOW_MS
+    if (isSlow) {
       this.#debt.add(spentMs, nowMs)
-      if (cpuMs + reloadMs >= SLOW_MS / 2) history.slowAtMs = nowMs
+      history.slowAtMs = nowMs
     }
 
-    if (!isInterrupted) history.interruptedCpuMs = 0
-    else if (limitMs === TIMEOUT_MS) history.interruptedCpuMs += cpuMs
-    if (history.interruptedCpuMs >= TIMEOUT_MS / 2) {
+    if (limitMs === TIMEOUT_MS && history.interruptedCpuMs >= TIMEOUT_MS / 2) {
       history.interruptedCpuMs = 0
       history.timedOutAtMs = nowMs
     }

@@ -6,10 +6,12 @@ const MAX_VALUES = 16_384
 /** Serializes a value of the rules. It stops early, because `cells[move] = 1` can create an array of any length. */
 export function toJson(name: string, root: unknown): string {
   let values = 0
+  let characters = 0
   const json: string | undefined = JSON.stringify(root, (key, value: unknown) => {
     if (++values > MAX_VALUES) throw new Error(`the ${name} has more than ${MAX_VALUES} values`)
-    if (key.length > MAX_STATE_BYTES || (typeof value === 'string' && value.length > MAX_STATE_BYTES))
-      throw new Error(`the ${name} has a string of more than ${MAX_STATE_BYTES} bytes`)
+    if (typeof value === 'string') characters += value.length
+    if (characters > MAX_STATE_BYTES)
+      throw new Error(`the ${name} exceeds the limit of ${MAX_STATE_BYTES} bytes of JSON`)
     if (isCollection(value))
       throw new Error(`the ${name} has a Set, Map or typed array at "${key}"; use an array or a plain object`)
     return value

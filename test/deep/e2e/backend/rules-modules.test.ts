@@ -1,7 +1,11 @@
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, it } from '@jest/globals'
+import { bundleRules } from '../../../../src/backend/rules-vm/bundle-rules.ts'
+import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
@@ -71,3 +75,65 @@ it('[RULES-6] two servers each run their own version of a module, and doctor rep
     async () => /rules modules differ/.exec((await cluster.run(['doctor'])).stdout) ?? undefined,
   )
 })
+
+it('[MATCH-220] rules can use TypeScript and packages, and the digest covers their imports but not their location', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
+  const load = (project: string, sides: number) => {
+    const files = {
+      'rules.ts': `export { view } from './game/view'\nexport const reduce = () => ({ state: 0 })`,
+      'game/view.ts': `import dice from 'dice'
+        enum Die { Red = 'red' }
+        export function view(state: { count: number }) {
+          return [Die.Red, state.count * dice.sides]
+        }`,
+      'node_modules/dice/index.js': `exports.sides = ${sides}`,
+    }
+    for (const [name, source] of Object.entries(files)) {
+      const path = join(folder.path, project, name)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, source)
+    }
+    return compileRules(bundleRules(join(folder.path, project, 'rules.ts')))
+  }
+
+  const rules = load('here', 6)
+  expect(load('here', 8).digest).not.toBe(rules.digest)
+  expect(load('some where/else', 6).digest).toBe(rules.digest)
+
+  const runner = rules.createRunner(silentLogger)
+  const view = (stateJson: string) => runner.run('', [{ stateJson, userId: '', nowMs: 0 }], 60_000).results
+  expect(view('{"count":2}')).toEqual([{ json: '["red",12]' }])
+  expect(view('null')).toMatchObject([{ stack: expect.stringContaining('(game/view.ts:4)') }])
+})
+
+it.each([
+  ['without', ''],
+  ['with', `(await import('node:async_hooks')).createHook({ init() {}, before() {} }).enable()`],
+])(
+  '[MATCH-221] %s async hooks, the promises of rules cannot stop the process, but other rejections do',
+  (_with, setUp) => {
+    const code = `var gamemeshRules = {
+    reduce() {},
+    view(state) {
+      if (state) return void (async () => { await 0; for (;;); })()
+      Promise.reject(new Error('from the rules'))
+      Promise.reject({ toString() { for (;;); } })
+    },
+  }`
+    const program = `
+    import { compileRules } from '${import.meta.resolve('../../../../src/backend/rules-vm/vm-rules.ts')}'
+    ${setUp}
+    const runner = compileRules(${JSON.stringify({ code })}).createRunner(console)
+    setTimeout(() => runner.run('', [{ stateJson: 'false' }], 60_000))
+    setTimeout(() => runner.run('', [{ stateJson: 'true' }], 100))
+    setTimeout(() => Promise.reject(new Error('from the server')))`
+
+    const { status, stderr } = spawnSync(process.execPath, ['--input-type=module'], {
+      input: program,
+      encoding: 'utf8',
+      timeout: 120_000,
+    })
+    expect(stderr).toMatch(/was rejected.*from the rules.*Error: from the server/s)
+    expect(status).toBe(1)
+  },
+)

@@ -1,0 +1,72 @@
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, it } from '@jest/globals'
+import { connect } from '../../../../src/client/index.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
+
+const RULES = join(import.meta.dirname, '../../../support/looping-rules.ts')
+const MOVE_INTERVAL_MS = 500
+
+it('[MATCH-221, MATCH-226, MATCH-231] other players keep playing while rules loop forever in a move, a timer and a view', async () => {
+  await using cluster = new ProcessCluster({
+    MATCH_QUEUES: { duel: { teams: 2, team_size: 1, rules: RULES } },
+  })
+  const { main, eu, us } = await cluster.addLocalServers()
+  await using cleanup = new AsyncDisposableStack()
+
+  const disconnected: string[] = []
+  const startSession = async (userId: string, region: string) => {
+    const session = await (await connect(main.url)).start(userId, { region })
+    cleanup.defer(() => session.exit())
+    session.on('state', ({ now }) => now === 'reconnecting' && disconnected.push(userId))
+    return session
+  }
+  const startMatch = async (name: string) => {
+    const host = await (await startSession(`${name}-host`, 'eu')).createLobby('duel')
+    const guest = await (await startSession(`${name}-guest`, 'us')).joinLobby(host.code ?? '')
+    await host.start()
+    return { host, guest }
+  }
+  const [healthy, inMove, inTimer, inView] = await Promise.all([
+    startMatch('healthy'),
+    startMatch('move'),
+    startMatch('timer'),
+    startMatch('view'),
+  ])
+
+  const endReasons: string[] = []
+  inTimer.guest.on('ended', ({ reason }) => endReasons.push(reason))
+  const loops = Promise.allSettled([
+    inMove.host.move('move'),
+    inTimer.host.move('timer'),
+    inView.host.move('view'),
+  ])
+
+  let moveCount = 0
+  while (endReasons.length === 0) {
+    await Promise.all([healthy.host.move('count'), healthy.guest.move('count'), sleep(MOVE_INTERVAL_MS)])
+    moveCount += 2
+  }
+
+  expect(endReasons).toEqual(['rules_failed'])
+  expect(await loops).toMatchObject([
+    { reason: { code: 'rules_failed' } },
+    { status: 'fulfilled' },
+    { status: 'fulfilled' },
+  ])
+  await inMove.guest.move('count')
+  await eventually('both players see every move', async () =>
+    [healthy.host, healthy.guest].every(({ state }) => state === moveCount),
+  )
+  expect(disconnected).toEqual([])
+
+  for (const step of ['move', 'timer', 'view'])
+    await eventually(`the timeout in the ${step} is logged`, async () =>
+      [main, eu, us].some((server) => new RegExp(`"step":"${step}".*more than 250 ms`).test(server.log())),
+    )
+  const metrics = await Promise.all(
+    [main, eu, us].map(async ({ url }) => (await fetch(`${url}/metrics`)).text()),
+  )
+  expect(metrics.join()).toMatch(/gamemesh_rules_failures_total\{queue="duel",reason="timeout".*\} [1-9]/)
+})
