@@ -53,6 +53,10 @@ export class MatchService {
   }
 
   async get(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
+    // An ordinary read would fire a due timer.
+    if (actor.kind === 'operator')
+      return this.#change(matchId, actor, deadline, (match) => match, { isIdempotent: true })
+
     const match = checkReader(await this.#read(matchId, 'serial', deadline), matchId, actor)
     if (isRevoked(match, actor)) throw superseded()
     return match
@@ -183,6 +187,8 @@ export class MatchService {
     const change: MatchChange = {
       userId: playerId(sender),
       isIdempotent,
+      // An operator must be able to inspect and end a match whose rules are broken.
+      skipsTimer: actor.kind === 'operator',
       decide: (match, nowMs) => decide(checkReader(match, matchId, actor), nowMs),
     }
     const changed = await this.#deps.rows.changeMatch(matchId, change, deadline)

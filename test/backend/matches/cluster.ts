@@ -135,7 +135,11 @@ export function createCluster(
   const get = (userId: string) => tickets.get(userId, context())
   const matchOf = (matchId: string) => ({
     matchId,
-    get: (actor: Actor = { kind: 'operator' }) => matches.get(matchId, actor, context()),
+    /** Without an actor, it reads any match as an operator does, but also fires a due timer. */
+    get: async (actor?: Actor) => {
+      const match = actor ? undefined : await tickets.readMatch(matchId, 'serial', context().deadline)
+      return match ?? matches.get(matchId, actor ?? { kind: 'operator' }, context())
+    },
     update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
       matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
     end: (actor: Actor, result: unknown) => matches.end(matchId, actor, JSON.stringify(result), context()),

@@ -158,7 +158,7 @@ describe('a timer that times out', () => {
     await advance(2_000)
 
     const callsBefore = countCalls('')
-    expect(await match.get()).toMatchObject({ status: 'running' })
+    expect(await match.get({ kind: 'operator' })).toMatchObject({ status: 'running' })
     expect(await match.end({ kind: 'operator' }, 'draw')).toMatchObject({ resultJson: '"draw"' })
     expect(countCalls('')).toBe(callsBefore)
   })

@@ -38,7 +38,8 @@ export function reduceBatch(
 
     served.add(change?.userId)
     try {
-      match = catchUp(deps, match, arrivedAtMs)
+      const isTimerSkipped = change?.skipsTimer && deps.rules.isTimerDue(match, arrivedAtMs)
+      if (!isTimerSkipped) match = catchUp(deps, match, arrivedAtMs)
       if (change) match = change.decide(match, arrivedAtMs)
       accepted.push(request)
     } catch (error) {

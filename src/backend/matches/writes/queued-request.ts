@@ -8,6 +8,8 @@ export interface MatchChange extends Queued {
   readonly decide: (match: Match, arrivedAtMs: number) => Match
   /** True if `decide` recognizes a match that already contains the change. */
   readonly isIdempotent?: boolean
+  /** Leaves a due timer pending. The match does not expire either, because the timer may still decide it. */
+  readonly skipsTimer?: boolean
 }
 
 /** A change to a match, or a serial read of it, whose caller is waiting. */
