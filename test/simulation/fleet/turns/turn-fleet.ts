@@ -1,6 +1,7 @@
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 import type { Violation } from '../../../../src/lab/simulator/world/trace.ts'
+import { directRules } from '../../../support/direct-rules.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
 import { DATA_CENTERS } from '../database/sites.ts'
 import { type FleetPlan, pick, type TotalOutage } from '../fleet-plan.ts'
@@ -35,7 +36,7 @@ export class TurnFleet {
   #phase: 'before the faults' | 'faults' | 'nobody moves' = 'before the faults'
 
   constructor(world: FleetWorld, outages: readonly TotalOutage[], sabotage: Sabotage) {
-    const queues = testQueues({ name: QUEUE, rules: { ...TURN_RULES, digest: '' } })
+    const queues = testQueues({ name: QUEUE, rules: directRules(TURN_RULES) })
     this.#world = world
     this.#outages = outages
     this.#servers = createServers(world, sabotage, { ...NO_STUDIO, queues })
