@@ -4,6 +4,7 @@ import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import { describeThrown, fixedRandom, type Realm } from '../matches/rules/calls.ts'
 import type { Failure } from '../matches/rules/rules-runner.ts'
 import type { Rules } from '../matches/rules/rules.ts'
+import { limitArrays } from './array-limit.ts'
 import { findBuiltIns, sealBuiltIns } from './built-ins.ts'
 import { EXPORTS_NAME } from './bundle.ts'
 import { type GlobalsHost, installGlobals } from './globals.ts'
@@ -14,6 +15,7 @@ import type { RulesConsole } from './rules-console.ts'
 const LOAD_TIMEOUT_MS = 5_000
 
 const INSTALL_GLOBALS = new Script(`(${installGlobals.toString()})`)
+const LIMIT_ARRAYS = new Script(`'use strict'; (${limitArrays.toString()})()`)
 const RUN_WORK = new Script('gamemeshWork()')
 
 let emptyContext: Context | undefined
@@ -34,6 +36,7 @@ export class VmContext implements Realm {
       random: () => this.#random(),
       print: (values) => output.print(values),
     } satisfies GlobalsHost)
+    LIMIT_ARRAYS.runInContext(this.#global)
     this.#mathRandom = this.#global['Math'].random
     catchRejections(this.#global['Promise'].prototype, (message) => output.reportRejection(message))
   }

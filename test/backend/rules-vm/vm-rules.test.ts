@@ -89,6 +89,18 @@ describe('rules in a context', () => {
     expect([reduce(), ...view()]).toMatchObject([failure(message), failure(message)])
   })
 
+  it.each([
+    'row.every(Boolean)',
+    'row.fill(0)',
+    'state.flat()',
+    'state.flatMap((cells) => cells)',
+    '[].concat(row)',
+    'structuredClone(state)',
+  ])('[MATCH-223] cannot call %s on a huge array, which no timeout could interrupt', (call) => {
+    const { reduce } = load(`const [row] = state; row[input] = 1; ${call}; return 'ok'`)
+    expect([reduce(8), reduce(3_000_000)]).toMatchObject(['ok', failure('an array has 3000001 elements')])
+  })
+
   it('[MATCH-224] get the match’s time and random numbers from Date and Math, but a view gets no secret numbers', () => {
     const { reduce, view } = load('return [Math.random(), Date.now(), +new Date(), +new Date(5)]')
     const before = view()

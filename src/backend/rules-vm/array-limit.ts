@@ -1,0 +1,34 @@
+/**
+ * Makes a context's array methods reject huge arrays. V8 cannot interrupt these methods while they skip holes, so
+ * `cells[move] = 1` followed by `cells.every(…)` could block the server for minutes.
+ *
+ * The context evaluates the source of this function, so it must not refer to anything outside itself.
+ */
+export function limitArrays(): void {
+  const MAX_LENGTH = 2_000_000
+  const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'keys', 'values', 'entries']
+
+  function check<T>(value: T, depth = 0): T {
+    if (!Array.isArray(value)) return value
+    if (value.length > MAX_LENGTH)
+      throw new RangeError(`an array has ${value.length} elements, but the limit is ${MAX_LENGTH}`)
+
+    if (depth > 0) for (const item of value) check(item, depth - 1)
+    return value
+  }
+
+  for (const name of Object.getOwnPropertyNames(Array.prototype)) {
+    if (UNCHECKED.includes(name)) continue
+
+    const method = Reflect.get(Array.prototype, name)
+    Reflect.set(Array.prototype, name, function (this: unknown, ...values: unknown[]) {
+      const first = values[0]
+      check(this, name === 'flat' ? Number(first ?? 1) : 0)
+      if (name === 'concat') check(values, 1)
+      if (name === 'flatMap' && typeof first === 'function')
+        values[0] = (...item: unknown[]) => check(first.apply(values[1], item))
+
+      return method.apply(this, values)
+    })
+  }
+}
