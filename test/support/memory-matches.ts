@@ -101,7 +101,7 @@ export function memoryMatchmaking(
       servers: { list: () => [] },
       regionHealth: { storeAvailableSinceMs: -Infinity },
       discovery: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
-      publisher: { ticketChanged: () => {} },
+      publisher: { ticketChanged: () => {}, writeDelayed: () => {} },
       ...cluster,
     },
   )

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
+import type { WriteNotice } from '../matches/writes/right-of-way.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import { type PlayerState, stateJsonFields } from '../players/player.ts'
 import type { Session } from '../sessions/session.ts'
@@ -18,6 +19,7 @@ const MAX_BATCH_BYTES = 30_000
 const MAX_PENDING = 10_000
 /** A batch counts moved sessions by source and destination region. This is the maximum number of region pairs. */
 const MAX_MOVES_PER_BATCH = 100
+const MAX_MATCH_ID_LENGTH = 36
 
 /** Receives change events from any server in the cluster. */
 export interface ChangeListener extends PlayerListener {
@@ -25,6 +27,7 @@ export interface ChangeListener extends PlayerListener {
   sessionChanged(sessionId: string, version: number): void
   sessionsMoved(from: string, to: string, sessions: number): void
   ticketChanged(userId: string, position: TicketPosition): void
+  writeDelayed(notice: WriteNotice): void
 }
 
 const PLAYER_STATE = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(?:,"metadata":(\{.*\}))?\}$/s
@@ -36,6 +39,7 @@ const changeBatch = z.object({
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
   tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])),
+  writes: z.array(z.tuple([z.string().max(MAX_MATCH_ID_LENGTH), z.number(), z.boolean()]).readonly()),
   /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
 })
@@ -51,6 +55,7 @@ export class ChangePublisher implements PlayerListener {
   readonly #players = new Map<string, string>()
   readonly #removed = new Map<string, string>()
   readonly #tickets = new Map<string, TicketPosition>()
+  readonly #writes = new Map<string, WriteNotice>()
   readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
 
   /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
@@ -85,6 +90,12 @@ export class ChangePublisher implements PlayerListener {
     this.#throttle.schedule()
   }
 
+  writeDelayed(notice: WriteNotice): void {
+    const [matchId, rank] = notice
+    if (this.#writes.size < MAX_PENDING) this.#writes.set(`${matchId} ${rank}`, notice)
+    this.#throttle.schedule()
+  }
+
   #sendBatch(): void {
     let bytes = 0
     const take = <V>(from: Map<string, V>, estimateBytes: (value: V) => number) => {
@@ -100,13 +111,14 @@ export class ChangePublisher implements PlayerListener {
     const batch: z.infer<typeof changeBatch> = {
       sessions: take(this.#sessions, () => 20),
       tickets: take(this.#tickets, () => 40),
+      writes: take(this.#writes, () => 0).map(([, notice]) => notice),
       removed: take(this.#removed, () => 30),
       players: take(this.#players, (json) => 2 * Buffer.byteLength(json)),
       moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
     }
     this.#moves.clear()
     this.#send(JSON.stringify(batch), batch.moves.length > 0)
-    const pending = [this.#sessions, this.#tickets, this.#removed, this.#players]
+    const pending = [this.#sessions, this.#tickets, this.#writes, this.#removed, this.#players]
     if (pending.some(({ size }) => size > 0)) this.#throttle.schedule()
   }
 }
@@ -115,9 +127,10 @@ export class ChangePublisher implements PlayerListener {
 export function dispatchChanges(json: string, listener: ChangeListener): void {
   const batch = changeBatch.safeParse(tryParseJson(json)).data
   if (!batch) return
-  const { sessions, players, removed, moves, tickets } = batch
+  const { sessions, players, removed, moves, tickets, writes } = batch
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
+  for (const notice of writes) listener.writeDelayed(notice)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
   for (const [id, state] of players) {

@@ -3,17 +3,15 @@ import { MatchRejectedError } from './errors.ts'
 import type { EndedMatch, Match } from './match.ts'
 import type { MatchReadLevel, MatchTable } from './ports.ts'
 import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
+import type { BatchWriterDeps } from './writes/batch-writer.ts'
 import { isBehind } from './writes/catch-up.ts'
 import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
-import { MatchQueue, type MatchQueueDeps } from './writes/match-queue.ts'
-import type { MatchChange } from './writes/queued-request.ts'
+import { MatchQueue } from './writes/match-queue.ts'
+import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
 import { type Turn, Turns } from './writes/turns.ts'
 import { matchWrite, tryWriteMatch } from './writes/write-match.ts'
 
-export type MatchRowsDeps = MatchQueueDeps
-
-/** Every batch fires due timers, so this change needs to do nothing itself. */
-const CATCH_UP: MatchChange = { decide: (match) => match, isIdempotent: true }
+export type MatchRowsDeps = BatchWriterDeps
 
 class ConflictError extends Error {}
 

@@ -17,6 +17,7 @@ export class ServerEvents extends EventEmitter<EventArguments> implements Change
   readonly playerChanged = this.#emitter('playerChanged')
   readonly playerRemoved = this.#emitter('playerRemoved')
   readonly ticketChanged = this.#emitter('ticketChanged')
+  readonly writeDelayed = this.#emitter('writeDelayed')
 
   #emitter<Name extends keyof ChangeListener>(name: Name) {
     return (...args: EventArguments[Name]) => void (this as EventEmitter).emit(name, ...args)

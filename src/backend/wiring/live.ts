@@ -41,5 +41,6 @@ export function composeLiveFeeds(
     matchmaking.outageMonitor.recordPeerWrite()
     matchmaking.followedTickets?.changed(userId, position)
   })
+  events.on('writeDelayed', (notice) => matchmaking.rightOfWay.receive(notice))
   return feeds
 }

@@ -17,6 +17,7 @@ import type { Allocator, MatchListener, MatchStore, WebhookClient } from '../mat
 import { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
 import { ResultSender } from '../matches/webhooks/result-sender.ts'
+import { RightOfWay } from '../matches/writes/right-of-way.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MatchStarter } from '../matchmaking/match-starter.ts'
 import { Matchmaker } from '../matchmaking/matchmaker.ts'
@@ -64,7 +65,7 @@ export interface MatchmakingCluster {
   readonly servers: Pick<KnownServers, 'list'>
   readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
   readonly discovery: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
-  readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
+  readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
 }
 
 export type MatchmakingFeature = ReturnType<typeof composeMatchmaking>
@@ -97,7 +98,8 @@ export function composeMatchmaking(
   const clock = new MatchClock(outageMonitor, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
-  const rows = new MatchRows({ store, listener, rules, clock, runtime })
+  const rightOfWay = new RightOfWay(runtime, (notice) => publisher.writeDelayed(notice))
+  const rows = new MatchRows({ store, listener, rules, clock, rightOfWay, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
@@ -144,6 +146,7 @@ export function composeMatchmaking(
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
     outageMonitor,
+    rightOfWay,
     receiveOffers,
     queueReport,
     start(): void {

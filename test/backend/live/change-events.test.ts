@@ -24,6 +24,7 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
       sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsMoved: () => {},
       ticketChanged: () => {},
+      writeDelayed: () => {},
       playerRemoved: () => {},
       playerChanged: (id, state) => received.players.set(id, state),
     })
@@ -46,6 +47,7 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a"
         playerRemoved: fail,
         sessionsMoved: fail,
         ticketChanged: fail,
+        writeDelayed: fail,
       }),
     ).not.toThrow()
   },

@@ -29,6 +29,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
       sessionChanged: () => {},
       sessionsMoved: () => {},
       ticketChanged: () => {},
+      writeDelayed: () => {},
       playerChanged: (id, state) => feeds.players.playerChanged(id, state),
       playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
     })

@@ -105,6 +105,9 @@ export function createCluster(
             ),
         },
         publisher: {
+          writeDelayed(notice) {
+            if (!faults.dropsEvents) (self === 'main' ? regional : main).rightOfWay.receive(notice)
+          },
           ticketChanged(userId, position) {
             if (!faults.dropsEvents)
               (self === 'main' ? regional : main).followedTickets?.changed(userId, position)

@@ -57,6 +57,7 @@ describe('sending a player to other servers', () => {
         sessionChanged: ignore,
         sessionsMoved: ignore,
         ticketChanged: ignore,
+        writeDelayed: ignore,
         playerRemoved: ignore,
         playerChanged: (_id, changed) => received.push(changed),
       }),

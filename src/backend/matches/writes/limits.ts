@@ -7,7 +7,7 @@ import { MatchRejectedError } from '../errors.ts'
  * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row long
  * after the store has recovered. Overlapping is safe, because every write is conditional.
  */
-export const MAX_TURN_MS = 1_500
+export const MAX_TURN_MS = 2_000
 export const MAX_ATTEMPTS = 10
 const BACKOFF_STEP_MS = 20
 /** The clients send one change at a time, so they never reach this limit. */

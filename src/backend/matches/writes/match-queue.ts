@@ -1,20 +1,8 @@
-import { type Deadline, runGuarded } from '../../../base/runtime-port.ts'
-import { OutcomeUnknownError } from '../../sessions/errors.ts'
-import { hasRules, type Match } from '../match.ts'
-import type { MatchReadLevel } from '../ports.ts'
-import { readRow } from '../versioned-rows.ts'
-import { type Batch, reduceBatch } from './batch.ts'
-import { type CatchUpDeps, isBehind } from './catch-up.ts'
-import { backOff, checkRoom, MAX_ATTEMPTS, MAX_TURN_MS, tooManyConflicts } from './limits.ts'
-import { type MatchChange, QueuedRequest } from './queued-request.ts'
-import { tryWriteMatch, type WriteMatchDeps } from './write-match.ts'
-
-/** Applies to matches with rules. Other matches limit their updates in the row. */
-const WRITE_INTERVAL_MS = 100
-/** This many writes can follow each other at once, so that an ordinary move never waits. */
-const WRITE_BURST = 6
-
-export type MatchQueueDeps = CatchUpDeps & WriteMatchDeps
+import { type Deadline, runGuarded, type Runtime } from '../../../base/runtime-port.ts'
+import type { Match } from '../match.ts'
+import { BatchWriter, type BatchWriterDeps } from './batch-writer.ts'
+import { checkRoom, MAX_TURN_MS } from './limits.ts'
+import { CATCH_UP, hasChange, type MatchChange, QueuedRequest } from './queued-request.ts'
 
 /** One attempt to commit the requests that were waiting when it began. */
 interface Round {
@@ -25,21 +13,17 @@ interface Round {
 
 /** This server's pending changes and serial reads of one match. All that are waiting share one read and one write. */
 export class MatchQueue {
-  readonly #deps: MatchQueueDeps
-  readonly #matchId: string
+  readonly #runtime: Runtime
+  readonly #writer: BatchWriter
   readonly #onIdle: () => void
   /** In the order of arrival. Includes the requests of the rounds in flight. */
   #requests: QueuedRequest[] = []
   readonly #rounds = new Set<Round>()
   #timer: Deadline | undefined
-  /** When a full burst of writes is allowed again. */
-  #restedAtMs = -Infinity
-  /** The version that the last failed write expected. A local read of this version cannot be trusted. */
-  #staleVersion = -1
 
-  constructor(deps: MatchQueueDeps, matchId: string, onIdle: () => void) {
-    this.#deps = deps
-    this.#matchId = matchId
+  constructor(deps: BatchWriterDeps, matchId: string, onIdle: () => void) {
+    this.#runtime = deps.runtime
+    this.#writer = new BatchWriter(deps, matchId, () => this.#isContended())
     this.#onIdle = onIdle
   }
 
@@ -51,7 +35,7 @@ export class MatchQueue {
         change,
       )
 
-    const request = new QueuedRequest(change, this.#deps.runtime.wallNowMs(), deadline)
+    const request = new QueuedRequest(change, deadline, this.#runtime)
     const result = request.wait()
     this.#requests.push(request)
     this.#schedule()
@@ -60,7 +44,6 @@ export class MatchQueue {
 
   /** Starts a round if one may start now, and otherwise sets a timer. */
   #schedule(): void {
-    const { runtime } = this.#deps
     this.#timer?.dispose()
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
 
@@ -68,16 +51,17 @@ export class MatchQueue {
     const waiting = this.#requests.filter((request) => !inFlight.has(request))
 
     if (waiting.length > 0)
-      this.#runAt(this.#nextRoundAtMs(waiting), () => runGuarded(runtime, () => this.#runRound(waiting)))
-    else if (this.#rounds.size === 0) this.#runAt(this.#restedAtMs, this.#onIdle)
+      this.#runAt(this.#nextRoundAtMs(waiting), () =>
+        runGuarded(this.#runtime, () => this.#runRound(waiting)),
+      )
+    else if (this.#rounds.size === 0) this.#runAt(this.#writer.restedAtMs, this.#onIdle)
   }
 
   #runAt(atMs: number, action: () => void): void {
-    const { runtime } = this.#deps
-    const delayMs = atMs - runtime.monotonicNowMs()
+    const delayMs = atMs - this.#runtime.monotonicNowMs()
     if (delayMs <= 0) return action()
 
-    this.#timer = runtime.deadline(delayMs)
+    this.#timer = this.#runtime.deadline(delayMs)
     this.#timer.onAbort(action)
   }
 
@@ -86,8 +70,7 @@ export class MatchQueue {
     if (!hasChange(waiting)) return Math.max(...[...this.#rounds].map(turnEndMs))
 
     // A move does not wait for a poll, which can have a lower priority in the store limit.
-    const pacedAtMs = this.#restedAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
-    return Math.max(pacedAtMs, ...this.#roundsWithChanges().map(turnEndMs))
+    return Math.max(this.#writer.nextWriteAtMs, ...this.#roundsWithChanges().map(turnEndMs))
   }
 
   #roundsWithChanges(): Round[] {
@@ -95,15 +78,14 @@ export class MatchQueue {
   }
 
   async #runRound(requests: readonly QueuedRequest[]): Promise<void> {
-    const { runtime } = this.#deps
-    const overtaken = this.#roundsWithChanges()
+    const [overtaken] = this.#roundsWithChanges()
     const deadline = this.#sharedDeadline(requests)
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
-    const round = { requests, startedAtMs: runtime.monotonicNowMs(), finished }
+    const round = { requests, startedAtMs: this.#runtime.monotonicNowMs(), finished }
     this.#rounds.add(round)
 
     try {
-      await this.#commit(requests, overtaken, deadline)
+      await this.#writer.commit(requests, overtaken?.finished, deadline)
     } catch (error) {
       for (const request of requests) request.reject(error)
     }
@@ -119,77 +101,15 @@ export class MatchQueue {
     const deadlines = requests.map(({ deadline }) => deadline)
     const priorities = deadlines.map(({ priority = 'normal' }) => priority)
 
-    const shared = this.#deps.runtime.deadline(Math.max(...deadlines.map((one) => one.remainingMs())))
+    const shared = this.#runtime.deadline(Math.max(...deadlines.map((one) => one.remainingMs())))
     shared.priority = (['high', 'normal', 'low'] as const).find((priority) => priorities.includes(priority))
     shared.span = deadlines.find(({ span }) => span)?.span
     return shared
   }
 
-  /** The requests that are still pending afterward go into the next round. */
-  async #commit(
-    requests: readonly QueuedRequest[],
-    overtaken: readonly Round[],
-    deadline: Deadline,
-  ): Promise<void> {
-    const levels: MatchReadLevel[] = hasChange(requests) ? ['local', 'serial'] : ['serial']
-    let batch: Batch | undefined
-
-    for (const level of levels) {
-      const row = await readRow<Match>(this.#deps.store, 'matches', this.#matchId, level, deadline)
-      if (level === 'local' && (!row || row.version <= this.#staleVersion)) continue
-      if (batch && batch.match?.version === row?.version) break
-
-      // A timer must not fire ahead of a move that arrived earlier, even if that move's round is slow.
-      if (row && overtaken[0] && requests.some(({ arrivedAtMs }) => isBehind(this.#deps, row, arrivedAtMs)))
-        return overtaken[0].finished
-
-      batch = reduceBatch(this.#deps, row, requests)
-      if (row && batch.match && batch.match !== row) return this.#write(row, batch.match, batch, deadline)
-    }
-
-    // There is nothing to write, and a serial read has confirmed the row.
-    if (batch) respond(batch)
+  /** A due timer counts as contention, because every server that follows the match tries to fire it. */
+  #isContended(): boolean {
+    const changes = this.#requests.filter(({ change }) => change)
+    return changes.length > 1 || changes.some(({ change, attempts }) => attempts > 0 || change === CATCH_UP)
   }
-
-  async #write(row: Match, next: Match, batch: Batch, deadline: Deadline): Promise<void> {
-    const { runtime } = this.#deps
-    const changes = batch.accepted.filter(({ change }) => change)
-    if (hasRules(row))
-      this.#restedAtMs = Math.max(this.#restedAtMs, runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
-
-    let isUnknown = false
-    for (const request of changes) request.unconfirmedWrites += 1
-    try {
-      const match = await tryWriteMatch(this.#deps, row, next, deadline)
-      if (match) return respond({ ...batch, match })
-    } catch (error) {
-      if (!(error instanceof OutcomeUnknownError)) throw error
-      isUnknown = true
-      // Contention between sites causes unknown outcomes. Unlike the client's retry, one retry here keeps the arrival time.
-      for (const request of changes)
-        if (!request.change?.isIdempotent || request.unconfirmedWrites > 1) request.reject(error)
-    } finally {
-      if (!isUnknown) for (const request of changes) request.unconfirmedWrites -= 1
-    }
-
-    this.#staleVersion = row.version
-    await this.#prepareRetry([...batch.accepted, ...batch.rejected.keys()])
-  }
-
-  #prepareRetry(requests: readonly QueuedRequest[]): Promise<void> {
-    for (const request of requests) {
-      request.attempts += 1
-      if (request.attempts >= MAX_ATTEMPTS) request.reject(tooManyConflicts())
-    }
-    return backOff(this.#deps.runtime, Math.max(...requests.map(({ attempts }) => attempts)))
-  }
-}
-
-function hasChange(requests: readonly QueuedRequest[]): boolean {
-  return requests.some(({ change }) => change)
-}
-
-function respond({ match, accepted, rejected }: Batch): void {
-  for (const request of accepted) request.resolve(match)
-  for (const [request, error] of rejected) request.reject(error)
 }

@@ -1,4 +1,4 @@
-import type { Deadline } from '../../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
 import type { Match } from '../match.ts'
 import type { Queued } from './limits.ts'
@@ -12,11 +12,19 @@ export interface MatchChange extends Queued {
   readonly skipsTimer?: boolean
 }
 
+/** Every batch fires due timers, so this change needs to do nothing itself. */
+export const CATCH_UP: MatchChange = { decide: (match) => match, isIdempotent: true }
+
 /** A change to a match, or a serial read of it, whose caller is waiting. */
 export class QueuedRequest {
   /** Absent for a read. */
   readonly change: MatchChange | undefined
+  /** In wall time. */
   readonly arrivedAtMs: number
+  /** In monotonic time. */
+  readonly queuedAtMs: number
+  /** Orders the requests of different servers. The fraction breaks ties. */
+  readonly rank: number
   readonly deadline: Deadline
   attempts = 0
   /** The number of writes with this change that are in flight or have an unknown outcome. */
@@ -24,9 +32,11 @@ export class QueuedRequest {
   #isPending = true
   readonly #result = Promise.withResolvers<Match | undefined>()
 
-  constructor(change: MatchChange | undefined, arrivedAtMs: number, deadline: Deadline) {
+  constructor(change: MatchChange | undefined, deadline: Deadline, runtime: Runtime) {
     this.change = change
-    this.arrivedAtMs = arrivedAtMs
+    this.arrivedAtMs = runtime.wallNowMs()
+    this.rank = this.arrivedAtMs + runtime.random('matches').next()
+    this.queuedAtMs = runtime.monotonicNowMs()
     this.deadline = deadline
   }
 
@@ -40,6 +50,10 @@ export class QueuedRequest {
       this.reject(new StoreUnavailableError('the store did not respond in time', { cause })),
     )
     return this.#result.promise.finally(stopListening)
+  }
+
+  onSettled(listener: () => void): void {
+    this.#result.promise.then(listener, listener)
   }
 
   resolve(match: Match | undefined): void {
@@ -58,4 +72,8 @@ function outcomeUnknown(cause: unknown): OutcomeUnknownError {
     'the write was sent, but its outcome is unknown; retry the same request to get the result',
     { cause },
   )
+}
+
+export function hasChange(requests: readonly QueuedRequest[]): boolean {
+  return requests.some(({ change }) => change)
 }

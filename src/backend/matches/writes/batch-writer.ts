@@ -1,0 +1,134 @@
+import type { Deadline } from '../../../base/runtime-port.ts'
+import { OutcomeUnknownError } from '../../sessions/errors.ts'
+import { hasRules, type Match } from '../match.ts'
+import type { MatchReadLevel } from '../ports.ts'
+import { readRow } from '../versioned-rows.ts'
+import { type Batch, reduceBatch } from './batch.ts'
+import { type CatchUpDeps, isBehind } from './catch-up.ts'
+import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './limits.ts'
+import { hasChange, type QueuedRequest } from './queued-request.ts'
+import type { RightOfWay } from './right-of-way.ts'
+import { tryWriteMatch, type WriteMatchDeps } from './write-match.ts'
+
+/** Applies to matches with rules. Other matches limit their updates in the row. */
+const WRITE_INTERVAL_MS = 100
+/** This many writes can follow each other at once, so that an ordinary move never waits. */
+const WRITE_BURST = 6
+
+export interface BatchWriterDeps extends CatchUpDeps, WriteMatchDeps {
+  readonly rightOfWay: RightOfWay
+}
+
+/** Commits the batches of one match. */
+export class BatchWriter {
+  readonly #deps: BatchWriterDeps
+  readonly #matchId: string
+  readonly #isContended: () => boolean
+  #restedAtMs = -Infinity
+  /** The version that the last failed write expected. A local read of this version cannot be trusted. */
+  #staleVersion = -1
+  /** The request for which this server gets the right of way if its write is delayed. */
+  #foremost: QueuedRequest | undefined
+
+  constructor(deps: BatchWriterDeps, matchId: string, isContended: () => boolean) {
+    this.#deps = deps
+    this.#matchId = matchId
+    this.#isContended = isContended
+  }
+
+  /** When a full burst of writes is allowed again. */
+  get restedAtMs(): number {
+    return this.#restedAtMs
+  }
+
+  get nextWriteAtMs(): number {
+    return this.#restedAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
+  }
+
+  /**
+   * Makes one attempt to respond to the requests. Those that are still pending afterward need another.
+   * `overtaken` resolves when a slow earlier attempt has finished.
+   */
+  async commit(
+    requests: readonly QueuedRequest[],
+    overtaken: Promise<void> | undefined,
+    deadline: Deadline,
+  ): Promise<void> {
+    const levels: MatchReadLevel[] = hasChange(requests) ? ['local', 'serial'] : ['serial']
+    let batch: Batch | undefined
+
+    for (const level of levels) {
+      if (level === 'serial' && (await this.#giveWay(requests))) return
+
+      const row = await readRow<Match>(this.#deps.store, 'matches', this.#matchId, level, deadline)
+      if (level === 'local' && (!row || row.version <= this.#staleVersion)) continue
+      if (batch && batch.match?.version === row?.version) break
+
+      // A timer must not fire ahead of a move that arrived earlier, even if that move's write is slow.
+      if (row && overtaken && requests.some(({ arrivedAtMs }) => isBehind(this.#deps, row, arrivedAtMs)))
+        return overtaken
+
+      batch = reduceBatch(this.#deps, row, requests)
+      if (!row || !batch.match || batch.match === row) continue
+
+      this.#requestWay(requests)
+      if (await this.#giveWay(requests)) return
+      return this.#write(row, batch.match, batch, deadline)
+    }
+
+    // There is nothing to write, and a serial read has confirmed the row.
+    if (batch) respond(batch)
+  }
+
+  /** Only a write gets the right of way, so that reads and rejected moves cannot delay other servers. */
+  #requestWay(requests: readonly QueuedRequest[]): void {
+    const first = requests.find(({ isPending }) => isPending)
+    if (!first || this.#foremost?.isPending) return
+
+    this.#foremost = first
+    void this.#deps.rightOfWay.requestIfDelayed(this.#matchId, first, this.#isContended)
+  }
+
+  async #giveWay(requests: readonly QueuedRequest[]): Promise<boolean> {
+    const first = requests.find(({ isPending }) => isPending)
+    return first !== undefined && this.#deps.rightOfWay.giveWay(this.#matchId, first)
+  }
+
+  async #write(row: Match, next: Match, batch: Batch, deadline: Deadline): Promise<void> {
+    const { runtime } = this.#deps
+    const changes = batch.accepted.filter(({ change }) => change)
+    if (hasRules(row))
+      this.#restedAtMs = Math.max(this.#restedAtMs, runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
+
+    let isUnknown = false
+    for (const request of changes) request.unconfirmedWrites += 1
+    try {
+      const match = await tryWriteMatch(this.#deps, row, next, deadline)
+      if (match) return respond({ ...batch, match })
+    } catch (error) {
+      if (!(error instanceof OutcomeUnknownError)) throw error
+      isUnknown = true
+      // Contention between sites causes unknown outcomes. Unlike the client's retry, one retry here keeps the arrival time.
+      for (const request of changes)
+        if (!request.change?.isIdempotent || request.unconfirmedWrites > 1) request.reject(error)
+    } finally {
+      if (!isUnknown) for (const request of changes) request.unconfirmedWrites -= 1
+    }
+
+    this.#staleVersion = row.version
+    await this.#prepareRetry([...batch.accepted, ...batch.rejected.keys()])
+  }
+
+  #prepareRetry(requests: readonly QueuedRequest[]): Promise<void> {
+    for (const request of requests) {
+      request.attempts += 1
+      if (request.attempts >= MAX_ATTEMPTS) request.reject(tooManyConflicts())
+    }
+    return backOff(this.#deps.runtime, Math.max(...requests.map(({ attempts }) => attempts)))
+  }
+}
+
+function respond({ match, accepted, rejected }: Batch): void {
+  for (const request of accepted) request.resolve(match)
+  for (const [request, error] of rejected) request.reject(error)
+}

@@ -1,0 +1,71 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { MAX_TURN_MS } from './limits.ts'
+import type { QueuedRequest } from './queued-request.ts'
+
+/** Without contention, even a distant site's write finishes in this time, so an ordinary move causes no notice. */
+const ORDINARY_WRITE_MS = 400
+const CHECK_INTERVAL_MS = 100
+const MAX_NOTICES = 10_000
+
+/** Announces that a server's write to a match is delayed, or no longer is. The lowest rank goes first. */
+export type WriteNotice = readonly [matchId: string, rank: number, isWaiting: boolean]
+
+/**
+ * Lets the server whose write to a match has waited longest go first. Otherwise, a distant site loses to the nearer ones
+ * for as long as they keep writing. Notices only delay statements, so a lost, late or false one cannot corrupt a match.
+ */
+export class RightOfWay {
+  readonly #runtime: Runtime
+  readonly #broadcast: (notice: WriteNotice) => void
+  /** The other servers' notices by match and rank. Each controller aborts when its notice ends. */
+  readonly #notices = new Map<string, Map<number, AbortController>>()
+  #count = 0
+
+  constructor(runtime: Runtime, broadcast: (notice: WriteNotice) => void) {
+    this.#runtime = runtime
+    this.#broadcast = broadcast
+  }
+
+  /** Makes the other servers yield until the request has a response, unless that response comes soon. */
+  async requestIfDelayed(matchId: string, request: QueuedRequest, isContended: () => boolean): Promise<void> {
+    for (let waitedMs = 0; waitedMs < ORDINARY_WRITE_MS; waitedMs += CHECK_INTERVAL_MS) {
+      await this.#runtime.sleep(CHECK_INTERVAL_MS)
+      if (!request.isPending) return
+      if (isContended()) break
+    }
+
+    this.#broadcast([matchId, request.rank, true])
+    request.onSettled(() => this.#broadcast([matchId, request.rank, false]))
+  }
+
+  /** Waits for the servers that have announced earlier requests. Returns false if there was nothing to wait for. */
+  async giveWay(matchId: string, { rank, queuedAtMs }: QueuedRequest): Promise<boolean> {
+    const remainingMs = Math.floor(queuedAtMs + MAX_TURN_MS - this.#runtime.monotonicNowMs())
+    const earlier = [...(this.#notices.get(matchId) ?? [])].filter(([otherRank]) => otherRank < rank)
+    if (earlier.length === 0 || remainingMs <= 0) return false
+
+    await Promise.all(earlier.map(([, { signal }]) => this.#runtime.sleep(remainingMs, signal)))
+    return true
+  }
+
+  receive([matchId, rank, isWaiting]: WriteNotice): void {
+    const known = this.#notices.get(matchId)?.get(rank)
+    if (!isWaiting) known?.abort()
+    else if (!known && this.#count < MAX_NOTICES) void this.#remember(matchId, rank)
+  }
+
+  /** A notice expires, because its server can fail. */
+  async #remember(matchId: string, rank: number): Promise<void> {
+    const ended = new AbortController()
+    const notices = this.#notices.get(matchId) ?? new Map<number, AbortController>()
+    this.#notices.set(matchId, notices.set(rank, ended))
+    this.#count += 1
+
+    await this.#runtime.sleep(MAX_TURN_MS, ended.signal)
+
+    ended.abort()
+    this.#count -= 1
+    notices.delete(rank)
+    if (notices.size === 0) this.#notices.delete(matchId)
+  }
+}
