@@ -143,6 +143,7 @@ type MatchRule =
   | 'a match mixes queues or pools'
   | 'a party was split'
   | 'the rules missed an event'
+  | 'a batch differs from its moves applied one at a time'
   | 'a game server rejected a join token'
   | 'an acknowledged ready was lost'
   | 'an old epoch ended a match'

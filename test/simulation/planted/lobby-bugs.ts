@@ -3,6 +3,7 @@ import type { QUEUE_MODES } from '../../../src/backend/matchmaking/queue.ts'
 import { addMember, findTeam } from '../../../src/backend/matches/roster.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
+import type { GameState } from '../fleet/matches/sim-rules.ts'
 import { failWrite, matchBug, MATCHES, onRequest, onWrite, RACES, withFields } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
@@ -41,6 +42,34 @@ function seatAfterConflict(canSeat: (current: Match, member: Member, attempted: 
           return false
         },
       }),
+  }
+}
+
+/** Gives every event of a write the random number of the first, as if the seed advanced only once per write. */
+function reuseRolls(): Sabotage {
+  return {
+    matches(store) {
+      const stateVersions = new Map<string, number>()
+      return withMethods(store, {
+        async read(table, key, ...args) {
+          const row = await store.read(table, key, ...args)
+          if (row) stateVersions.set(`${key} ${row.version}`, JSON.parse(row.data).stateVersion)
+          return row
+        },
+        compareAndSet(table, key, expected, row, deadline) {
+          const from = stateVersions.get(`${key} ${expected}`)
+          if (!from) return store.compareAndSet(table, key, expected, row, deadline)
+
+          const match: Match = JSON.parse(row.data)
+          const state: Partial<GameState> = JSON.parse(match.stateJson)
+          const [first, ...others] = state.events?.slice(from) ?? []
+          for (const event of others) event.roll = first?.roll ?? 0
+
+          const data = JSON.stringify({ ...match, stateJson: JSON.stringify(state) })
+          return store.compareAndSet(table, key, expected, { ...row, data }, deadline)
+        },
+      })
+    },
   }
 }
 
@@ -104,6 +133,12 @@ const BUGS: readonly PlantedBug[] = [
         const response = await http.handle(request)
         return response.status === 503 ? { ...response, status: 204, body: '' } : response
       }),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'the moves of a batch draw the same random numbers',
+    rule: 'a batch differs from its moves applied one at a time',
+    plant: reuseRolls,
     plan: lobbyPlan('rules'),
   },
   {

@@ -93,5 +93,6 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a pending claim on a lobby is never voided': 27,
   'a retried move is applied again': 3,
   'a move is acknowledged although its outcome is unknown': 7,
+  'the moves of a batch draw the same random numbers': 3,
   'a match forgets that it has rules when it ends': 3,
 }

@@ -88,7 +88,7 @@ function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: n
 }
 
 /** The numbers depend only on the match's secret and its state version, so every attempt at an event draws the same ones. */
-function drawRandom({ rulesSecret, stateVersion }: RulesMatch, index: number): number {
+export function drawRandom({ rulesSecret, stateVersion }: RulesMatch, index: number): number {
   const hash = createHmac('sha256', rulesSecret).update(`${stateVersion} ${index}`).digest()
   return hash.readUIntBE(0, RANDOM_BYTES) / 256 ** RANDOM_BYTES
 }

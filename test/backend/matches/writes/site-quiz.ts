@@ -20,6 +20,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
   const { runtime, advance } = manualRuntime(seed)
   const paxos = new PaxosSites(runtime)
   const queues = testQueues({ teams: seats.length, rules: directRules(quizRules) })
+  const notices: unknown[] = []
   const context = () => ({ requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger })
 
   function broadcast(from: Site, deliver: (server: MatchmakingFeature) => void): void {
@@ -36,7 +37,10 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
       {
         publisher: {
           ticketChanged: (...change) => broadcast(site, (peer) => peer.followedTickets?.changed(...change)),
-          writeDelayed: (notice) => broadcast(site, (peer) => peer.rightOfWay.receive(notice)),
+          writeDelayed: (notice) => {
+            notices.push(notice)
+            broadcast(site, (peer) => peer.rightOfWay.receive(notice))
+          },
         },
       },
     )
@@ -62,6 +66,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
   return {
     runtime,
     advance,
+    notices,
     /** The round that the first player sees. The first round ends in 3 s. */
     round: (): number => Object(clients[0]?.messages.at(-1)).match.state.round,
     /** Resolves to the time until the acknowledgment, or to infinity if the move fails. */

@@ -145,7 +145,7 @@ export class MatchClient {
     const final = ['match_ended', isIllegal ? 'illegal_move' : 'ok']
     for (;;) {
       // `forbidden` is not final, because a late duplicate can still be applied after the player has rejoined.
-      const response = await this.send(request, [...final, 'forbidden', 'rate_limited'])
+      const response = await this.send(request, [...final, 'forbidden', 'rate_limited', 'version_too_old'])
       const { code } = response
       if (final.includes(code)) history.updated({ matchId, id, epoch: undefined }, code === 'ok')
       if (!RETRYABLE_CODES.includes(code)) return response

@@ -15,6 +15,7 @@ import {
 } from '../../../../src/backend/matchmaking/ticket.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
+import { checkBatch } from './batch-history.ts'
 import { HostingHistory } from './hosting-history.ts'
 import { RosterHistory } from './roster-history.ts'
 import { findSecretOwners, type GameView } from './sim-rules.ts'
@@ -82,6 +83,7 @@ export const SITUATIONS = [
   'pending claims voided',
   'ticket canceled while being added',
   'move resent',
+  'batch of moves',
   'timer event',
   'join event',
   'leave event',
@@ -316,6 +318,7 @@ export class MatchHistory {
     if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
     this.#rosters.matchCommitted(match, previous)
+    if (previous) checkBatch(this, previous, match)
     if (
       previous &&
       isRunningWithRules(previous) &&

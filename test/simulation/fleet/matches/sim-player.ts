@@ -32,6 +32,7 @@ const ACTION_PROBABILITIES = {
   privatePool: 0.04,
   bannedData: 0.15,
   leave: 0.02,
+  burstOfMoves: 0.2,
   leaveAfterAnother: 0.3,
   endEarly: 0.08,
   startFalseReports: 0.06,
@@ -258,6 +259,11 @@ export class SimPlayer {
     if (client.misbehaves(ACTION_PROBABILITIES.readMatches))
       for (const path of [`/game/matches/${matchId}`, `/game/players/${this.name}/matches`])
         void client.send({ method: 'GET', path })
+    // Concurrent moves make the server commit batches.
+    if (client.misbehaves(ACTION_PROBABILITIES.burstOfMoves))
+      await Promise.all(
+        [false, true, false, false].map((isIllegal) => client.move(matchId, stateVersion, isIllegal)),
+      )
     this.#receive(
       await client.move(matchId, stateVersion, client.misbehaves(ACTION_PROBABILITIES.illegalMove)),
     )

@@ -10,6 +10,8 @@ export const BANNED_DATA = 'banned'
 export interface GameState {
   /** One entry per event. Two entries are equal only if the same event was applied twice. */
   readonly log: readonly string[]
+  /** Each event with its time and a random number, so that the checker can replay it. */
+  readonly events: readonly { event: MatchEvent<GameMove>; nowMs: number; roll: number }[]
   /** Each current player has a secret that only their own view contains. */
   readonly secrets: Readonly<Record<string, string>>
   /** The event that set the most recent timer. */
@@ -27,7 +29,7 @@ export interface GameView {
   readonly secret: string | undefined
 }
 
-const INITIAL: GameState = { log: [], secrets: {}, timerSetBy: '', hasTimer: false }
+const INITIAL: GameState = { log: [], events: [], secrets: {}, timerSetBy: '', hasTimer: false }
 
 /** A game whose state is the list of its events, so that the checker can read the sequence from any stored state. */
 export const SIM_RULES: Rules<GameState | null, GameMove, GameView> = {
@@ -44,10 +46,11 @@ export const SIM_RULES: Rules<GameState | null, GameMove, GameView> = {
     const entry = toEntry(event, state)
     if (event.type === 'leave') delete secrets[event.userId]
     const log = [...state.log, entry]
+    const events = [...state.events, { event, nowMs, roll: random() }]
     const hasTimer = event.type !== 'timer'
     const setsTimer = hasTimer && !state.hasTimer
     return {
-      state: { log, secrets, hasTimer, timerSetBy: setsTimer ? entry : state.timerSetBy },
+      state: { log, events, secrets, hasTimer, timerSetBy: setsTimer ? entry : state.timerSetBy },
       ...(setsTimer && { timerAtMs: nowMs + TIMER_MS }),
       ...(log.length >= EVENTS_PER_MATCH && { result: entry }),
       backfill: true,

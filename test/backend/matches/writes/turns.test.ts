@@ -1,0 +1,54 @@
+import { expect, it } from '@jest/globals'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { createCluster } from '../cluster.ts'
+import { codesOf, slowStore, times } from './slow-store.ts'
+
+it('[MATCH-243] a flood of one ticket runs one request at a time, and cannot prevent an erasure', async () => {
+  const cluster = createCluster()
+  const { regional, runtime, cancel, get, advance } = cluster
+  const store = slowStore(cluster, 20)
+
+  const flood = codesOf(times(95, (index) => (index < 50 ? cancel('eve', index + 1) : get('eve'))))
+  const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
+  const erasure = regional.appDeps.tickets.erase('eve', context)
+  await advance(5_000)
+
+  await erasure
+  expect(await flood).toEqual([...times(5, () => 'ok'), ...times(90, () => 'rate_limited')])
+  expect(store).toMatchObject({ writes: 5, mostInFlight: 1 })
+})
+
+it('[MATCH-243] thirty players who join a lobby at once need two writes each', async () => {
+  const cluster = createCluster({ teams: 31 })
+  const lobby = await cluster.lobby('ann')
+  const store = slowStore(cluster, 5)
+
+  const codes = codesOf(times(30, (index) => lobby.join(`guest-${index}`)))
+  await cluster.advance(5_000)
+  expect([await codes, store.writes]).toEqual([times(30, () => 'ok'), 60])
+})
+
+it('[MATCH-244] a cancellation is announced if its player hangs up during the write', async () => {
+  const cluster = createCluster()
+  const feed = cluster.connectToMain('ann')
+  await cluster.put('ann')
+  await cluster.advance(100)
+  slowStore(cluster, 20)
+
+  const deadline = cluster.runtime.deadline(5_000)
+  void codesOf([cluster.regional.appDeps.tickets.cancel({ userId: 'ann' }, { deadline })])
+  await cluster.advance(30)
+  deadline.cancel('the client disconnected')
+  await cluster.advance(100)
+  expect(feed.latest()).toMatchObject({ status: 'canceled' })
+})
+
+it('[MATCH-245] a ticket waits at most 2 s for a lost write', async () => {
+  const cluster = createCluster()
+  const store = slowStore(cluster, 20)
+  store.nextWrite = () => new Promise(() => {})
+
+  void codesOf([cluster.put('ann', 1), cluster.put('ann', 1)])
+  await cluster.advance(2_050)
+  expect(store.writes).toBe(2)
+})
