@@ -91,6 +91,8 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a join does not count the seats again after a conflict': 39,
   'a join ignores the roster version after a conflict': 11,
   'a pending claim on a lobby is never voided': 27,
+  'a private match offers its seats to the queue': 75,
+  'a rejection at the start includes the opponents': 3,
   'a retried move is applied again': 3,
   'a move is acknowledged although its outcome is unknown': 7,
   'the moves of a batch draw the same random numbers': 3,
