@@ -91,6 +91,15 @@ describe('while another process holds the write lock', () => {
     await within(LONG_MS, (deadline) => store.check(deadline))
   })
 
+  it('[MATCH-201] the probe of the match clock fails until the lock is released', async () => {
+    await hold()
+    await expect(withShortDeadline((deadline) => store.matches.check(deadline))).rejects.toThrow(
+      /store check/,
+    )
+    await releaseLock()
+    await within(LONG_MS, (deadline) => store.matches.check(deadline))
+  })
+
   it('[EMB-8] a start request fails by its deadline and is never applied, but reads still work', async () => {
     const { session } = await within(LONG_MS, (deadline) => start('before', deadline))
     await hold()
