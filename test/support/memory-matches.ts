@@ -100,7 +100,12 @@ export function memoryMatchmaking(
     {
       servers: { list: () => [] },
       regionHealth: { storeAvailableSinceMs: -Infinity },
-      discovery: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
+      discovery: {
+        members: () => [],
+        isPartitioned: async () => false,
+        send: () => {},
+        queryQueues: async () => new Map(),
+      },
       publisher: { ticketChanged: () => {}, writeDelayed: () => {} },
       ...cluster,
     },

@@ -64,7 +64,7 @@ export interface MatchmakingDeps extends MatchmakingPorts {
 export interface MatchmakingCluster {
   readonly servers: Pick<KnownServers, 'list'>
   readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
-  readonly discovery: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
+  readonly discovery: Pick<ServerDiscovery, 'members' | 'isPartitioned' | 'send' | 'queryQueues'>
   readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
 }
 
@@ -94,7 +94,13 @@ export function composeMatchmaking(
       publisher.ticketChanged(userId, position)
     },
   )
-  const outageMonitor = new OutageMonitor({ store, rulesBusyMs: () => rules.busyMs, runtime, log })
+  const outageMonitor = new OutageMonitor({
+    store,
+    isPartitioned: () => discovery.isPartitioned(),
+    rulesBusyMs: () => rules.busyMs,
+    runtime,
+    log,
+  })
   const clock = new MatchClock(outageMonitor, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }

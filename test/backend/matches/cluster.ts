@@ -96,6 +96,7 @@ export function createCluster(
         regionHealth: faults,
         discovery: {
           members: () => [member('main', self), member('regional', self)],
+          isPartitioned: async () => false,
           send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
           queryQueues: async () =>
             new Map(

@@ -120,12 +120,16 @@ describe('the match clock', () => {
       regional.outageMonitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
     const localOutage = async (durationMs: number) => {
       await outage(durationMs)
-      await advance(1_000)
       readHealthyLease()
+      await advance(1_000)
     }
     readHealthyLease()
 
-    await localOutage(58_000)
+    // No timer is near, so a short outage causes no write.
+    await localOutage(6_000)
+    expect(await match.get()).toMatchObject({ clock: { pausedMs: 0 } })
+
+    await localOutage(52_000)
     expect(await match.get()).toMatchObject({ clock: { pausedMs: 60_000 } })
     expect(await events()).not.toContain('timer')
 

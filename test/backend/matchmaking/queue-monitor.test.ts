@@ -204,7 +204,7 @@ describe('the queue overview', () => {
       manualRuntime().runtime,
       {},
       {
-        discovery: { members: () => [], send: () => {}, queryQueues },
+        discovery: { members: () => [], isPartitioned: async () => false, send: () => {}, queryQueues },
       },
     )
     await Promise.all([appDeps.queueOverview(), appDeps.queueOverview()])

@@ -2,18 +2,27 @@ import { describe, expect, it } from '@jest/globals'
 import { OutageMonitor } from '../../../src/backend/regions/outages/outage-monitor.ts'
 import { addOutage, inheritOutages, wasUnaffected } from '../../../src/backend/regions/outages/outages.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
+import { type Deadline, within } from '../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const seconds = (start: number, end: number) => ({ startMs: start * 1_000, endMs: end * 1_000 })
 
+const hang = (deadline: Deadline) => within(deadline, 'the probe', new Promise<void>(() => {}))
+
 async function startMonitor() {
   const { runtime, advance, setClock } = manualRuntime()
   const rules = { busyMs: 0 }
-  const store = { check: async () => {} }
-  const monitor = new OutageMonitor({ store, rulesBusyMs: () => rules.busyMs, runtime, log: silentLogger })
+  const store = { check: async (_deadline: Deadline) => {} }
+  const monitor = new OutageMonitor({
+    store,
+    isPartitioned: async () => false,
+    rulesBusyMs: () => rules.busyMs,
+    runtime,
+    log: silentLogger,
+  })
   monitor.start()
   await advance(0)
-  return { monitor, rules, runtime, freeze: setClock }
+  return { monitor, store, rules, runtime, advance, freeze: setClock }
 }
 
 describe('the outage monitor', () => {
@@ -24,6 +33,36 @@ describe('the outage monitor', () => {
     expect(monitor.isInOutage).toBe(false)
     freeze(3_000)
     expect(monitor.isInOutage).toBe(true)
+  })
+
+  it('[MATCH-200] does not count a store that stays slow', async () => {
+    const { monitor, store, runtime, advance } = await startMonitor()
+    store.check = () => runtime.sleep(2_500)
+    await advance(5_000)
+    const { outages } = monitor
+    await advance(60_000)
+    expect(monitor.outages).toEqual(outages)
+  })
+
+  it.each([20_000, 21_000, 22_000])(
+    '[MATCH-205] notices a recovery within a second after %d ms of lost probes',
+    async (ms) => {
+      const { monitor, store, advance } = await startMonitor()
+      store.check = hang
+      await advance(ms)
+      store.check = async () => {}
+      await advance(1_000)
+      expect(monitor.isInOutage).toBe(false)
+    },
+  )
+
+  it('[MATCH-203] recognizes a local outage before it has ended', async () => {
+    const { monitor, store, runtime, advance } = await startMonitor()
+    monitor.recordPeers([])
+    store.check = hang
+    await advance(10_000)
+    monitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
+    expect(monitor.outages.at(-1)).toMatchObject({ endMs: runtime.wallNowMs(), isLocal: true })
   })
 
   it('[MATCH-202] assumes an outage until it has read the registry, and does not publish the assumption', async () => {

@@ -16,11 +16,11 @@ const BUGS: readonly PlantedBug[] = [
       ),
   },
   {
-    name: 'the store is probed too rarely',
+    name: 'the probe fails on a healthy store',
     rule: 'match time drifted without a fault',
     plan: turnsPlan(),
     plant: () => ({
-      matches: (store, { runtime }) => withMethods(store, { check: () => runtime.sleep(3_000) }),
+      matches: (store) => withMethods(store, { check: () => Promise.reject(new Error('shed')) }),
     }),
   },
   {

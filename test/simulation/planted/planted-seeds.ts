@@ -56,7 +56,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'retention deletes sessions too early': 1,
   'retention deletes nothing': 1,
   'an outage is credited again on every event': 3,
-  'the store is probed too rarely': 3,
+  'the probe fails on a healthy store': 3,
   'the probe does not reach the store': 3,
   'a lease does not pass outages to a new server': 3,
   'a claim ignores the ticket version': 3,

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
-import { isRunningWithRules } from '../../matches/match.ts'
+import { isRunningOnGameServer, isRunningWithRules } from '../../matches/match.ts'
 import { CLOSE } from '../protocol.ts'
 import type { FollowedPlayer } from './followed-player.ts'
 
@@ -42,7 +42,8 @@ export class OutageNotifier {
   #disconnectSome(): void {
     const random = this.#deps.runtime.random('cut-off')
     for (const { playing, feeds } of this.#players.values())
-      if (playing && random.next() < DISCONNECT_SHARE)
+      // A match on a game server continues without this socket.
+      if (playing && !isRunningOnGameServer(playing.match) && random.next() < DISCONNECT_SHARE)
         feeds.close(CLOSE.restart, 'the server cannot reach the store; connect to another server')
   }
 }

@@ -8,6 +8,8 @@ const MAX_LOCAL_PAUSE_MS = 60_000
 const MAX_EXTENSION_MS = 3_600_000
 /** If a match is settled further into the future than this, a server with a wrong clock has written it. */
 const MAX_AHEAD_MS = 3 * GRACE_MS
+/** Longer than the interval between the polls of a match. */
+const URGENT_TIMER_MS = 4_000
 
 export interface ClockReading {
   /** The match time. */
@@ -33,7 +35,7 @@ export class MatchClock {
 
   /** Advances the match's clock to the wall time `atMs`, and credits the outages that began before then. */
   settle(match: RulesMatch, atMs: number): RulesMatch {
-    const before = this.#correct(match)
+    const before = this.#rebaseIfAhead(match)
     // A match that started after a recovery needs no grace period.
     const after = this.#monitor.outages
       .filter(({ startMs, endMs }) => startMs < atMs && endMs > match.startedAtMs)
@@ -59,8 +61,8 @@ export class MatchClock {
   }
 
   /**
-   * A pause is normally saved with the match's next event, so that a recovery causes no burst of writes. It cannot wait
-   * if the match would expire, or if the other servers do not know of the outage.
+   * A pause is normally saved with the match's next event, so that a recovery causes no burst of writes. The pause is
+   * urgent if the match would expire, or if a server that does not know of the outage is about to fire the timer.
    */
   settleIfUrgent(match: Match, atMs: number): Match {
     if (!isRunningWithRules(match)) return match
@@ -68,11 +70,12 @@ export class MatchClock {
     const settled = this.settle(match, atMs)
     const postponesExpiry = match.expiresAtMs <= atMs && settled.expiresAtMs > match.expiresAtMs
     const hasLocalPause = settled.clock.localPausedMs > match.clock.localPausedMs
-    return postponesExpiry || hasLocalPause ? settled : match
+    const isTimerNear = (match.timerAtMs ?? Infinity) + match.clock.pausedMs - atMs < URGENT_TIMER_MS
+    return postponesExpiry || (hasLocalPause && isTimerNear) ? settled : match
   }
 
-  /** Lets the match time continue from its last value, instead of waiting until a wrong wall time comes true. */
-  #correct({ clock }: RulesMatch): ClockState {
+  /** Match time would otherwise stand still until this server's wall clock reaches the settled time. */
+  #rebaseIfAhead({ clock }: RulesMatch): ClockState {
     const aheadMs = clock.settledAtMs - this.#runtime.wallNowMs()
     if (aheadMs <= MAX_AHEAD_MS) return clock
     return { ...clock, settledAtMs: clock.settledAtMs - aheadMs, pausedMs: clock.pausedMs - aheadMs }

@@ -31,6 +31,7 @@ const ADVERTISE_INTERVAL_MS = 500
 /** The maximum time that a new server spends on peer discovery before it starts serving requests. */
 const DISCOVERY_TIMEOUT_MS = 2_000
 const MAX_JOIN_ADDRESSES = 16
+const PINGS_PER_REGION = 2
 /** The minimum time between join attempts. It is long enough that attempts never overlap. */
 const JOIN_INTERVAL_MS = 5_000
 /**
@@ -104,6 +105,22 @@ export class ServerDiscovery {
     const peers = this.members().filter(({ isSelf }) => !isSelf)
     if (peers.length > 0) return peers.some(({ status, descriptor }) => status === 'alive' && !descriptor)
     return this.#leases.some(({ name }) => name !== this.#mesh?.name)
+  }
+
+  /**
+   * Resolves with true if at least half of the regions do not respond to a ping. The mesh's own failure detector would
+   * take tens of seconds on the smaller side of a partition.
+   */
+  async isPartitioned(): Promise<boolean> {
+    const members = new Set(this.members().map(({ name }) => name))
+    const leases = this.#leases?.filter(({ name }) => members.has(name)) ?? []
+    const regions = [...Map.groupBy(leases, ({ descriptor }) => descriptor.region).values()]
+
+    const responses = await Promise.allSettled(
+      regions.map((servers) => this.ping(servers.slice(0, PINGS_PER_REGION).map(({ name }) => name))),
+    )
+    const silent = responses.filter((response) => response.status === 'fulfilled' && !response.value)
+    return silent.length > 0 && silent.length >= regions.length / 2
   }
 
   members(): readonly MeshMember[] {

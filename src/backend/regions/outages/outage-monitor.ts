@@ -15,11 +15,14 @@ const MIN_PROBE_INTERVAL_MS = 500
 const MAX_PROBE_INTERVAL_MS = 1_000
 /** Servers notice a recovery at slightly different times. A server is cut off only if it lags a peer by this much. */
 const CUT_OFF_AFTER_MS = 2_000
+const CUT_OFF_AFTER_CHECKS = 2
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
   /** Returns the total time that this server has spent in rules. */
   readonly rulesBusyMs: () => number
+  /** Resolves with true if at least half of the regions are unreachable. */
+  readonly isPartitioned: () => Promise<boolean>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -36,31 +39,35 @@ export class OutageMonitor {
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
   #lastSuccess: { readonly atMs: number; readonly rulesBusyMs: number } | undefined
-  #hasInherited = false
+  /** Undefined until the registry has been read. */
+  #peers: readonly PeerOutages[] | undefined
   /** When a peer first announced a write during the current outage. */
   #peerWroteAtMs: number | undefined
+  /** The number of consecutive checks that found this server partitioned. */
+  #partitionedChecks = 0
 
   constructor(deps: OutageMonitorDeps) {
     this.#deps = deps
   }
 
-  /** Includes the current outage. It is computed on demand, so that a call that returns before the probe sees it. */
+  /** Includes the current outage. A stuck store call can return before the probe does, and must see it too. */
   get outages(): readonly Outage[] {
     const current = this.#current()
-    return current ? addOutage(this.#ended, current) : this.#ended
+    return current ? addOutage(this.#ended, this.#classify(current)) : this.#ended
   }
 
-  /** The outages for this server's lease, or undefined while this server does not know the cluster's past. */
+  /** The outages for this server's lease, or undefined until this server has read the other leases. */
   get published(): readonly Outage[] | undefined {
-    return this.#hasInherited ? this.outages.filter(({ isLocal }) => !isLocal) : undefined
+    return this.#peers ? this.outages.filter(({ isLocal }) => !isLocal) : undefined
   }
 
   get isInOutage(): boolean {
     return this.#current() !== undefined
   }
 
-  /** True if this server cannot use the store, although another server can. */
+  /** True if this server cannot use the store, although another server probably can. */
   get isCutOff(): boolean {
+    if (this.#partitionedChecks >= CUT_OFF_AFTER_CHECKS) return this.isInOutage
     return this.#deps.runtime.monotonicNowMs() - (this.#peerWroteAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
   }
 
@@ -68,12 +75,12 @@ export class OutageMonitor {
     const { runtime } = this.#deps
     // Until the registry shows otherwise, all earlier time is an outage.
     this.#lastSuccess = { atMs: 0, rulesBusyMs: 0 }
-    void every(
-      runtime,
-      this.#stop.signal,
-      () => this.#probe(),
-      () => between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS),
-    )
+
+    const intervalMs = () =>
+      between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
+    // Probes overlap, so that a slow store is no outage, and a lost probe does not hide a recovery.
+    void every(runtime, this.#stop.signal, async () => void this.#probe(), intervalMs)
+    void every(runtime, this.#stop.signal, () => this.#checkPartition(), intervalMs)
   }
 
   stop(): void {
@@ -83,15 +90,14 @@ export class OutageMonitor {
   /** Handles the other servers' leases after each read of the registry. */
   recordPeers(peers: readonly PeerOutages[]): void {
     if (!this.#lastSuccess) return
-    if (!this.#hasInherited) {
+    if (!this.#peers) {
       this.#recordSuccess()
       this.#ended = inheritOutages(peers, this.#deps.runtime.wallNowMs())
-      this.#hasInherited = true
     }
+    this.#peers = peers
 
     const last = this.#ended.at(-1)
-    if (last && peers.some((peer) => wasUnaffected(peer, last)))
-      this.#ended = this.#ended.with(-1, { ...last, isLocal: true })
+    if (last) this.#ended = this.#ended.with(-1, this.#classify(last))
   }
 
   recordPeerWrite(): void {
@@ -108,6 +114,12 @@ export class OutageMonitor {
     }
   }
 
+  /** A site that is cut off from the store can also be cut off from its peers' announcements. */
+  async #checkPartition(): Promise<void> {
+    const isPartitioned = this.isInOutage && (await this.#deps.isPartitioned())
+    this.#partitionedChecks = isPartitioned ? this.#partitionedChecks + 1 : 0
+  }
+
   #recordSuccess(): void {
     const { rulesBusyMs, runtime, log } = this.#deps
     const outage = this.#current()
@@ -115,11 +127,15 @@ export class OutageMonitor {
     this.#peerWroteAtMs = undefined
     if (!outage) return
 
-    this.#ended = addOutage(this.#ended, outage)
+    this.#ended = addOutage(this.#ended, this.#classify(outage))
     if (outage.startMs > 0)
       log.info('match clocks were paused, because this server was frozen or could not use the store', {
         outage_ms: outage.endMs - outage.startMs,
       })
+  }
+
+  #classify(outage: Outage): Outage {
+    return this.#peers?.some((peer) => wasUnaffected(peer, outage)) ? { ...outage, isLocal: true } : outage
   }
 
   #current(): Outage | undefined {

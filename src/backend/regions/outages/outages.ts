@@ -24,7 +24,7 @@ export interface PeerOutages {
 /** A flapping store counts as one outage, so that it cannot push earlier outages out of the list. */
 export function addOutage(outages: readonly Outage[], outage: Outage): readonly Outage[] {
   const last = outages.at(-1)
-  if (last && !last.isLocal && outage.startMs <= last.endMs + GRACE_MS)
+  if (last && !last.isLocal && !outage.isLocal && outage.startMs <= last.endMs + GRACE_MS)
     return outages.with(-1, { startMs: last.startMs, endMs: outage.endMs })
   return [...outages, outage].slice(-MAX_OUTAGES)
 }
@@ -35,10 +35,10 @@ export function addOutage(outages: readonly Outage[], outage: Outage): readonly 
  */
 export function inheritOutages(peers: readonly PeerOutages[], nowMs: number): readonly Outage[] {
   const [latest = { renewedAt: 0, outages: [] }] = peers.toSorted((a, b) => b.renewedAt - a.renewedAt)
-  // A peer whose clock has jumped ahead must not pause this server's future.
+  // A peer whose clock has jumped ahead can list an outage that ends in the future.
   const outages = latest.outages.filter(({ endMs }) => endMs <= nowMs + GRACE_MS)
 
-  if (nowMs - latest.renewedAt < MIN_OUTAGE_MS) return outages
+  if (nowMs - latest.renewedAt < MAX_LEASE_AGE_MS) return outages
   return addOutage(outages, { startMs: latest.renewedAt, endMs: nowMs })
 }
 

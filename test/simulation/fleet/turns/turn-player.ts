@@ -14,12 +14,13 @@ const MAX_RESPONSE_BYTES = 64 * 1024
 interface TurnMatch {
   readonly match_id: string
   readonly state_version: number
-  readonly state: TurnState
+  readonly state: TurnState | null
 }
 
 /** Moves within half of a turn after seeing it. Every request and every connection goes to a random server. */
 export class TurnPlayer {
   hasStopped = false
+  readonly closeCodes: (number | undefined)[] = []
   readonly #world: FleetWorld
   readonly #origins: readonly string[]
   readonly #simProcess: SimProcess
@@ -43,26 +44,26 @@ export class TurnPlayer {
     await this.#send('PUT', `/game/players/${userId}/ticket`, { queue, number: 1 })
 
     for (;;) {
-      await this.#listen(session.session_id)
+      this.closeCodes.push(await this.#listen(session.session_id))
       await this.#backOff()
     }
   }
 
-  /** Resolves when the socket closes. */
-  #listen(sessionId: string): Promise<void> {
+  /** Resolves with the socket's close code. */
+  #listen(sessionId: string): Promise<number | undefined> {
     const url = new URL(`/game/sessions/${sessionId}/live`, pick(this.#random, this.#origins))
     return new Promise((resolve) => {
       void new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
         opened: () => {},
         message: (text) => void this.#takeTurn(JSON.parse(text).match),
-        closed: () => resolve(),
+        closed: resolve,
       })
     })
   }
 
   async #takeTurn(match: TurnMatch | undefined): Promise<void> {
     const userId = this.#simProcess.name
-    if (this.hasStopped || match?.state.mover !== userId || match.state.turn <= this.#turn) return
+    if (this.hasStopped || match?.state?.mover !== userId || match.state.turn <= this.#turn) return
     const { turn } = match.state
     this.#turn = turn
 

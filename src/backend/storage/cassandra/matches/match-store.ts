@@ -18,6 +18,8 @@ import type { Statement } from '../connection/statement.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 
 const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
+/** More than the number of checks that can be in flight. */
+const CHECKED_ROWS = 8
 
 interface MatchStoreDeps {
   readonly client: cassandra.Client
@@ -31,13 +33,14 @@ export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #retryBudget = new RetryBudget()
-  /** Serial reads of one row contend with each other, so each server checks a missing row of its own. */
-  readonly #checkKey: string
+  /** Serial reads of one row contend with each other, so each server checks its own missing rows in turn. */
+  readonly #checkPrefix: string
+  #checks = 0
 
   constructor(deps: MatchStoreDeps) {
     this.#deps = deps
     this.#cql = statements(deps.keyspace)
-    this.#checkKey = deps.runtime.newId()
+    this.#checkPrefix = deps.runtime.newId()
   }
 
   async read(table: MatchTable, key: string, level: MatchReadLevel, deadline: Deadline) {
@@ -82,7 +85,8 @@ export class CassandraMatchStore implements MatchStore {
   }
 
   async check(deadline: Deadline): Promise<void> {
-    await this.read('match_cursors', this.#checkKey, 'serial', deadline)
+    const key = `${this.#checkPrefix} ${this.#checks++ % CHECKED_ROWS}`
+    await this.read('match_cursors', key, 'serial', deadline)
   }
 
   /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */
