@@ -19,6 +19,14 @@ const SCENARIO_NAMES = [
   'full-embedded',
   'large-embedded',
   'full-cassandra',
+  'play-stall-8',
+  'play-stall-20',
+  'play-stall-60',
+  'play-flapping',
+  'play-restart-all',
+  'play-restart-single',
+  'play-cut',
+  'play-idle',
 ] as const
 export type ScenarioName = (typeof SCENARIO_NAMES)[number]
 
@@ -41,7 +49,7 @@ npm run bench -- <${[...STANDALONE.keys()].join('|')}> [arguments]
   --rounds <n>        number of times each load is measured (default: ${DEFAULT_ROUNDS})
   --seconds <n>       duration of each measurement (default: ${DEFAULT_SECONDS})
   --json <file>       also write the results to a file
-  --scenario <names>  comma-separated scenarios of the load part (default: all)
+  --scenario <names>  comma-separated scenarios of the load part (default: all); play selects play-*
   --chart <file>      draw the load part's faults as an SVG file
   --help
 
@@ -88,10 +96,11 @@ function parseNames<Name extends string>(
   names: readonly Name[],
 ): readonly Name[] {
   if (list === undefined) return names
-  return list.split(',').map((value) => {
-    const name = names.find((known) => known === value)
-    if (!name) throw new Error(`${flag}: unknown name "${value}"; choose from ${names.join(', ')}`)
-    return name
+  return list.split(',').flatMap((value) => {
+    const selected = names.filter((name) => name === value || name.startsWith(`${value}-`))
+    if (selected.length === 0)
+      throw new Error(`${flag}: unknown name "${value}"; choose from ${names.join(', ')}`)
+    return selected
   })
 }
 

@@ -62,7 +62,11 @@ export async function inParallel<T>(
 }
 
 /** Adds up the series whose name and labels match the pattern. */
-export async function sumMetric({ url }: ServerProcess, pattern: RegExp, token?: string): Promise<number> {
+export async function sumMetric(
+  { url }: Pick<ServerProcess, 'url'>,
+  pattern: RegExp,
+  token?: string,
+): Promise<number> {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
   const lines = (await (await fetch(`${url}/metrics`, { headers })).text()).split('\n')
   return lines

@@ -10,7 +10,7 @@ import { Population, type PopulationOptions } from './population.ts'
 /** Matches every statement except each server's lease and token polls. */
 export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
 /** A match has one player in each region, so the queue must not limit latency. */
-const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
+export const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
 
 /** Starts Cassandra behind a proxy, and returns a cluster that has no servers yet. */
 export async function startProxiedCluster(directory: string, env: Env = {}) {

@@ -8,6 +8,14 @@ import { longStall, regionLoss, stall, surge } from './faults.ts'
 import { fullCassandra, fullEmbedded } from './full-server.ts'
 import { massMove } from './mass-move.ts'
 import type { Check, Outcome, Scenario } from './scenario.ts'
+import {
+  clusterRestart,
+  flappingStore,
+  idlePlayers,
+  singleServerRestart,
+  stalledPlay,
+  storeCut,
+} from './timed-play/scenarios.ts'
 
 const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   stall,
@@ -25,6 +33,14 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'full-embedded': fullEmbedded(11_000),
   'large-embedded': fullEmbedded(19_000, { MAX_WEBSOCKETS: '20000' }),
   'full-cassandra': fullCassandra,
+  'play-stall-8': stalledPlay(8),
+  'play-stall-20': stalledPlay(20),
+  'play-stall-60': stalledPlay(60),
+  'play-flapping': flappingStore,
+  'play-restart-all': clusterRestart,
+  'play-restart-single': singleServerRestart,
+  'play-cut': storeCut,
+  'play-idle': idlePlayers,
 }
 
 /** Runs each scenario on a new cluster, and compares the results with their targets. */

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { connect, type GameSession, type Match } from '../../src/client/index.ts'
+import { connect, type ConnectOptions, type GameSession, type Match } from '../../src/client/index.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { inParallel } from '../server-cluster.ts'
 import { Pacer } from './pacer.ts'
@@ -124,7 +124,7 @@ export class Population implements Disposable {
 
   async #connect(index: number): Promise<Player> {
     const home = index % 2 === 0 ? 'eu' : 'us'
-    const session = await this.#startSession(`player-${index}`, home)
+    const session = await startSession(this.#urls, `player-${index}`, home)
     const player: Player = {
       home,
       session,
@@ -144,18 +144,6 @@ export class Population implements Disposable {
     session.on('moved', () => (player.movedAtMs ??= performance.now()))
     session.on('ended', () => (player.hasEnded = true))
     return player
-  }
-
-  /** Retries, because on a busy machine a start can time out or fall back to another region. */
-  #startSession(userId: string, region: string): Promise<GameSession> {
-    return eventually(`${userId} has a session in ${region}`, async () => {
-      const client = await connect(this.#urls)
-      const session = await client.start(userId, { region })
-      if (session.region === region) return session
-
-      await session.exit()
-      return undefined
-    })
   }
 
   #saveScore(player: Player): void {
@@ -194,4 +182,21 @@ export class Population implements Disposable {
     })
     return JSON.parse(body)
   }
+}
+
+/** Retries, because on a busy machine a start can time out or fall back to another region. */
+export function startSession(
+  urls: readonly string[],
+  userId: string,
+  region: string,
+  options?: ConnectOptions,
+): Promise<GameSession> {
+  return eventually(`${userId} has a session in ${region}`, async () => {
+    const client = await connect(urls, options)
+    const session = await client.start(userId, { region })
+    if (session.region === region) return session
+
+    await session.exit()
+    return undefined
+  })
 }

@@ -7,6 +7,12 @@ describe('the benchmark options', () => {
     expect(parseOptions(args)).toMatchObject({ parts: ['embedded'], rounds: 3, seconds: 2, json: 'out.json' })
   })
 
+  it('select a group of scenarios by its prefix', () => {
+    expect(parseOptions(['--scenario', 'stall,play-restart'])).toMatchObject({
+      scenarios: ['stall', 'play-restart-all', 'play-restart-single'],
+    })
+  })
+
   it.each([
     [['--only', 'embedded,other'], '--only: unknown name "other"'],
     [['--scenario', 'stall,flood'], '--scenario: unknown name "flood"'],

@@ -1,0 +1,123 @@
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { BlackholeProxy } from '../../../test/support/blackhole-proxy.ts'
+import { waitForRegions } from '../../../test/support/cluster.ts'
+import { eventually } from '../../../test/support/eventually.ts'
+import { freePorts } from '../../../test/support/ports.ts'
+import type { Env, ServerProcess } from '../../../test/support/server-process.ts'
+import { type Cluster, inParallel } from '../../server-cluster.ts'
+import { QUEUES, startProxiedCluster } from '../deployment.ts'
+import { startSession } from '../population.ts'
+import { Duel } from './duel.ts'
+import type { State } from './rules.ts'
+
+const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
+const MATCH_QUEUES = { timed: { ...QUEUES.duel, rules: join(import.meta.dirname, 'rules.ts') } }
+const CONCURRENCY = 16
+
+export type Arena = Awaited<ReturnType<typeof startArena>>
+
+/** A duel that has stopped, with the state that the store has for it. */
+export interface PlayedDuel {
+  readonly duel: Duel
+  readonly state: State
+}
+
+export function playerToken(userId: string): string {
+  return signPlayerToken(PLAYER_KEY, userId)
+}
+
+/**
+ * Starts a protected cluster for timed matches on Cassandra. In each duel, the first player is in the first region and
+ * the second player is in the second region. Without regions, the main server is the only server.
+ */
+export async function startArena(directory: string, regions: readonly string[] = ['eu', 'us']) {
+  await using stack = new AsyncDisposableStack()
+  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, { PLAYER_KEY }))
+  const euStoreLink = stack.adopt(new BlackholeProxy(), (link) => link.close())
+  const linkPort = await freePorts(1)
+  await euStoreLink.forward(Number(proxy.address.split(':')[1]), linkPort, '127.0.0.1')
+
+  let servers = await startServers(cluster, regions, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
+  const urls = servers.map(({ url }) => url)
+  const duels: Duel[] = []
+  const clients = stack.use(new DisposableStack())
+
+  function connectPlayer(duelNumber: number, seat: number) {
+    const userId = `player-${duelNumber}-${seat}`
+    return startSession(urls, userId, regions[seat] ?? 'main', { token: playerToken(userId) })
+  }
+
+  async function addDuels(count: number, { hasIdlePlayer = false } = {}): Promise<Duel[]> {
+    const first = duels.length
+    const numbers = Array.from({ length: count }, (_, index) => first + index)
+    const connectPair = async (number: number) => {
+      const sessions = await Promise.all([connectPlayer(number, 0), connectPlayer(number, 1)])
+      duels.push(clients.use(new Duel(sessions, hasIdlePlayer)))
+    }
+
+    await inParallel(numbers, connectPair, CONCURRENCY)
+    await inParallel(duels.slice(first), (duel) => duel.start(), CONCURRENCY)
+    return duels.slice(first)
+  }
+
+  async function stallStore(ms: number): Promise<void> {
+    proxy.capacity = 0
+    await sleep(ms)
+    proxy.capacity = Infinity
+  }
+
+  /** Kills every server, starts them again after the delay, and resolves when all are ready. */
+  async function restartServers(delayMs: number): Promise<void> {
+    await Promise.all(servers.map((server) => server.kill()))
+    await sleep(delayMs)
+    servers = await Promise.all(servers.map(({ env }) => cluster.addServer(env)))
+  }
+
+  /** Stops each duel just before it reads the match, so that no timer fires in between. */
+  async function finish(): Promise<PlayedDuel[]> {
+    const played: PlayedDuel[] = []
+    const read = async (duel: Duel) => {
+      duel[Symbol.dispose]()
+      played.push({ duel, state: await readState(urls[0] ?? '', duel) })
+    }
+    await inParallel(duels, read, CONCURRENCY)
+    return played
+  }
+
+  return Object.assign(stack.move(), {
+    urls,
+    duels,
+    euStoreLink,
+    addDuels,
+    stallStore,
+    restartServers,
+    finish,
+  })
+}
+
+async function startServers(
+  cluster: Cluster,
+  regions: readonly string[],
+  euEnv: Env,
+): Promise<ServerProcess[]> {
+  const main = await cluster.addServer({ MATCH_QUEUES })
+  const addRegion = async (region: string) => {
+    const PORT = String(await freePorts(1))
+    const settings = { PORT, PLAYER_URL: `http://127.0.0.1:${PORT}`, MATCH_QUEUES }
+    return cluster.addRegion(main, region, { ...settings, ...(region === 'eu' && euEnv) })
+  }
+
+  const servers = [main, ...(await Promise.all(regions.map(addRegion)))]
+  for (const { url } of servers) await waitForRegions(url, regions)
+  return servers
+}
+
+function readState(url: string, { matchId, sessions }: Duel): Promise<State> {
+  const headers = { authorization: `Bearer ${playerToken(sessions[0].userId)}` }
+  return eventually(`the match ${matchId} can be read`, async () => {
+    const response = await fetch(`${url}/game/matches/${matchId}`, { headers })
+    return ((await response.json()) as { state?: State }).state
+  })
+}

@@ -1,0 +1,164 @@
+// Scenarios that judge a fault by what the players of timed matches experience.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { sumMetric } from '../../server-cluster.ts'
+import { percentile } from '../../statistics.ts'
+import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
+import { type Arena, startArena } from './arena.ts'
+import {
+  hasResumed,
+  notificationDelaysMs,
+  pendingMoveDelaysMs,
+  summarize,
+  timerDelayMs,
+} from './experience.ts'
+import { HostilePlayer } from './hostile-player.ts'
+import { TURN_MS } from './rules.ts'
+
+const MATCHES = 100
+/** Additional matches, which show whether timers fire. */
+const IDLE_MATCHES = 5
+/** Long enough for every match to finish its first turn. */
+const LEAD_IN_MS = 8_000
+/** Covers a whole turn, and the time that players get to reconnect. */
+const RESUME_TIMEOUT_MS = 30_000
+const POLL_MS = 200
+const OVERCHARGE = 'most time taken from a chess clock'
+const PENDING_MOVES = 'pending moves land after the recovery within'
+
+export function stalledPlay(seconds: number): Scenario {
+  return outage(`The store stalls for ${seconds} s`, (arena) => arena.stallStore(seconds * 1_000))
+}
+
+export const flappingStore = outage('The store stalls four times for 6 s, 2 s apart', async (arena) => {
+  for (const pauseMs of [0, 2_000, 2_000, 2_000]) {
+    await sleep(pauseMs)
+    await arena.stallStore(6_000)
+  }
+})
+
+export const clusterRestart = outage('Every server is down for 10 s', (arena) => arena.restartServers(10_000))
+
+export const singleServerRestart: Scenario = async (directory) => {
+  await using arena = await startArena(directory, [])
+  await startPlaying(arena)
+
+  await arena.restartServers(5_000)
+
+  const { checks, overchargeSeconds, pendingSeconds } = await measureRecovery(arena)
+  return titled('The only server is down for 5 s', [
+    ...checks,
+    atMost(OVERCHARGE, overchargeSeconds, 3, ' s'),
+    atMost(PENDING_MOVES, pendingSeconds, 3, ' s'),
+  ])
+}
+
+export const storeCut: Scenario = async (directory) => {
+  await using arena = await startArena(directory)
+  const [, url = ''] = arena.urls
+  const countSockets = () => sumMetric({ url }, /live_feeds\b/)
+  await startPlaying(arena)
+  const socketsBefore = await countSockets()
+
+  const startMs = performance.now()
+  arena.euStoreLink.cut()
+  await sleep(60_000)
+  const remainingShare = (await countSockets()) / socketsBefore
+  arena.euStoreLink.heal()
+  const endMs = performance.now()
+
+  const { checks, overchargeSeconds } = await measureRecovery(arena)
+  const delaysMs = arena.duels.flatMap((duel) => notificationDelaysMs(duel, startMs, endMs))
+  return titled('One server is cut off from the store for 60 s', [
+    ...checks,
+    report(OVERCHARGE, overchargeSeconds, ' s'),
+    atLeast('players who left that server', 100 * (1 - remainingShare), 75, '%'),
+    atMost('p90 delay until its players see their turn', percentile(delaysMs, 0.9) / 1_000, 1, ' s'),
+  ])
+}
+
+export const idlePlayers: Scenario = async (directory) => {
+  await using arena = await startArena(directory)
+  await arena.addDuels(MATCHES)
+  await sleep(LEAD_IN_MS)
+
+  const silent = await arena.addDuels(IDLE_MATCHES, { hasIdlePlayer: true })
+  await sleep(TURN_MS + 1_000)
+
+  const [attacked] = await arena.addDuels(1, { hasIdlePlayer: true })
+  if (!attacked) throw new Error('the hostile player has no match')
+  using hostile = new HostilePlayer(arena.urls, attacked)
+  await waitUntil(() => Number.isFinite(timerDelayMs(attacked)))
+
+  const experience = summarize(await arena.finish())
+  return titled('No fault', [
+    ...checkExperience(experience),
+    report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
+    atMost("delay of a silent player's timer", Math.max(...silent.map(timerDelayMs)) / 1_000, 1, ' s'),
+    atMost("delay of a hostile player's timer", timerDelayMs(attacked) / 1_000, 1, ' s'),
+    atLeast('illegal moves that reached the rules', hostile.illegalMoves, 1),
+  ])
+}
+
+/** `causeFault` resolves at the recovery. */
+function outage(title: string, causeFault: (arena: Arena) => Promise<void>): Scenario {
+  return async (directory) => {
+    await using arena = await startArena(directory)
+    await startPlaying(arena)
+
+    await causeFault(arena)
+
+    const { checks, overchargeSeconds, pendingSeconds } = await measureRecovery(arena)
+    return titled(title, [
+      ...checks,
+      atMost(OVERCHARGE, overchargeSeconds, 3, ' s'),
+      report(PENDING_MOVES, pendingSeconds, ' s'),
+    ])
+  }
+}
+
+async function startPlaying(arena: Arena): Promise<void> {
+  await arena.addDuels(MATCHES)
+  await arena.addDuels(IDLE_MATCHES, { hasIdlePlayer: true })
+  await sleep(LEAD_IN_MS)
+}
+
+/** Call this at the recovery. It lets every match resume, and then stops the players. */
+async function measureRecovery({ duels, finish }: Arena) {
+  const recoveredAtMs = performance.now()
+  const findStuck = () => duels.filter((duel) => !hasResumed(duel, recoveredAtMs))
+  await waitUntil(() => findStuck().length === 0)
+  const stuck = findStuck()
+  const stuckTimers = stuck.filter(({ hasIdlePlayer }) => hasIdlePlayer).length
+
+  const experience = summarize(await finish())
+  return {
+    checks: [
+      ...checkExperience(experience),
+      atMost('matches that did not resume', stuck.length - stuckTimers, 0),
+      atMost(`timers that did not fire afterward, of ${IDLE_MATCHES}`, stuckTimers, 0),
+    ],
+    overchargeSeconds: experience.maxOverchargeMs / 1_000,
+    pendingSeconds: Math.max(...duels.flatMap((duel) => pendingMoveDelaysMs(duel, recoveredAtMs))) / 1_000,
+  }
+}
+
+function checkExperience(experience: ReturnType<typeof summarize>): Check[] {
+  const { matchesWithLostTurn, errors, longestWaitMs, lostMoves, repeatedMoves } = experience
+  if (errors.length > 0) console.error(`  errors: ${[...new Set(errors)].join(', ')}`)
+  return [
+    atMost(`matches that lost a turn, of ${MATCHES}`, matchesWithLostTurn, 0),
+    report('errors shown', errors.length),
+    report('longest wait', longestWaitMs / 1_000, ' s'),
+    atMost('moves lost or applied twice', lostMoves + repeatedMoves, 0),
+  ]
+}
+
+/** Does not throw on a timeout, because the checks report what is missing. */
+async function waitUntil(isDone: () => boolean): Promise<void> {
+  const deadlineMs = performance.now() + RESUME_TIMEOUT_MS
+  while (!isDone() && performance.now() < deadlineMs) await sleep(POLL_MS)
+}
+
+function titled(title: string, checks: readonly Check[]): Outcome {
+  return { checks: checks.map((check) => ({ ...check, name: `${title}: ${check.name}` })) }
+}
