@@ -5,7 +5,7 @@
  * The context evaluates the source of this function, so it must not refer to anything outside itself.
  */
 export function limitArrays(): void {
-  const MAX_LENGTH = 2_000_000
+  const MAX_LENGTH = 250_000
   const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'keys', 'values', 'entries']
 
   function check<T>(value: T, depth = 0): T {

@@ -18,11 +18,12 @@ export function installGlobals(host: GlobalsHost): void {
     construct: (target, values, subclass) =>
       Reflect.construct(target, values.length === 0 ? [host.nowMs()] : values, subclass),
   })
+  Reflect.set(Date.prototype, 'constructor', Date)
 
   for (const method of ['debug', 'log', 'info', 'warn', 'error'])
     Reflect.set(console, method, (...values: unknown[]) => host.print(values))
 
-  // The first runs code outside the time limit, and the second can wait without using the CPU.
+  // `FinalizationRegistry` runs code outside the time limit, and `Atomics` can wait without using the CPU.
   for (const name of ['FinalizationRegistry', 'Atomics']) Reflect.deleteProperty(globalThis, name)
 
   // Node's `structuredClone` would return objects with the server's prototypes.

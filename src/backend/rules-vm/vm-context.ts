@@ -66,8 +66,8 @@ export class VmContext implements Realm {
 
   /** Returns false if `work` was interrupted. It can be interrupted anywhere, so it must not change the server's state. */
   run(timeoutMs: number, work: () => void): boolean {
-    // Node aborts if a timeout interrupts a promise callback that async hooks track. If the work starts in another
-    // context, the promise callbacks of this one never run.
+    // Node aborts if a timeout interrupts a promise callback that async hooks track. To keep such callbacks
+    // from running at all, the work then starts in another context.
     const entry = hasAsyncHooks() ? (emptyContext ??= createContext()) : this.#global
     entry['gamemeshWork'] = work
 

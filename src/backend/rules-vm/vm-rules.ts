@@ -74,7 +74,7 @@ class VmRunner implements RulesRunner {
     return { results: results.map((result) => this.#withSourceLines(result)), cpuMs, reloadMs }
   }
 
-  /** Returns the CPU time used. The module has loaded before, so this fails only if the process freezes meanwhile. */
+  /** Returns the CPU time used. The module has loaded before, so only a frozen process can make a reload fail. */
   #reload(): number {
     const startCpuMs = threadCpuMs()
     const context = new VmContext(this.#console)

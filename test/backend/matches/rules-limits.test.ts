@@ -53,12 +53,12 @@ function setUp(queue: Partial<Queue> = {}) {
     cpu,
     looping,
     countCalls: (prefix: string) => calls.filter((call) => call.startsWith(prefix)).length,
-    /** Starts a match for each attacker. Returns a function that makes all of them send an endless move. */
-    addAttackers: async (count: number) => {
+    /** Starts a match for each attacker. Returns a function that makes all of them send the move. */
+    addAttackers: async (count: number, move: Move = LOOP) => {
       const attacks: (() => Promise<string>)[] = []
       for (const userId of names(count)) {
         const match = await cluster.play(userId, `opponent-of-${userId}`)
-        attacks.push(() => outcomeOf(match.move(userId, LOOP)))
+        attacks.push(() => outcomeOf(match.move(userId, move)))
       }
       return () => Promise.all(attacks.map((attack) => attack()))
     },
@@ -139,6 +139,24 @@ describe('a timer that times out', () => {
     expect(deliveries.map(({ body }) => JSON.parse(body).data.end_reason)).toEqual(['rules_failed'])
   })
 
+  it('[MATCH-226] starts a new count once a move has set another timer', async () => {
+    const { match, move, advance, connect, looping, countCalls } = await startMatch()
+    connect('bob')
+    looping.add('timer')
+    for (let round = 0; round < 3; round++)
+      await move('ann', { timerInMs: 10_000 }).then(() => advance(15_000))
+    expect([countCalls('timer'), (await match.get()).status]).toEqual([3, 'running'])
+  })
+
+  it('[MATCH-227] is not overtaken by a late move while it is throttled', async () => {
+    const { move, advance, looping, cpu } = await startMatch()
+    await move('ann', { timerInMs: 1_000 })
+    looping.add('timer')
+    cpu.share = 0
+    await advance(1_500)
+    expect(await move('bob')).toBe('rate_limited')
+  })
+
   it('[MATCH-226] does not count if it got little CPU time', async () => {
     const { match, move, advance, connect, looping, cpu, countCalls } = await startMatch()
     connect('bob')
@@ -177,6 +195,19 @@ describe('the time budget', () => {
     }
     // After its first call, an attacker gets only full timeouts, of which one per second is a quarter of the time.
     expect(countCalls('move') - 30).toBeLessThanOrEqual(20 + 30)
+  })
+
+  it('[MATCH-227] limits many accounts whose moves are just below the short limit, and excuses one slow call', async () => {
+    const { move, advance, addAttackers, countCalls } = await startMatch()
+    const attack = await addAttackers(20, { cpuMs: 18, isPeek: true })
+    await move('ann', { cpuMs: 30 })
+
+    for (let count = 0; count < 40; count++) {
+      await advance(250)
+      await attack()
+      expect(await move('ann')).toBe('ok')
+    }
+    expect((countCalls('move') - 41) * 18).toBeLessThan(4_000)
   })
 
   it('[MATCH-227] is not used up by calls that a busy machine interrupts', async () => {
@@ -254,13 +285,23 @@ describe('a view', () => {
     expect(ann.latest()).toHaveProperty('match.state')
   })
 
-  it('[MATCH-228] that times out for everyone is not tried for every member', async () => {
+  it('[MATCH-228] that times out for everyone is tried only about once per second', async () => {
     const { play, advance, connect, looping, countCalls } = setUp({ teamSize: 10, minPlayers: 20 })
     await play(...names(20))
     for (const userId of names(20)) looping.add(`view ${userId}`)
     for (const userId of names(20)) connect(userId)
     await advance(5_000)
-    expect(countCalls('view')).toBe(2)
+    expect(countCalls('view')).toBeLessThanOrEqual(6)
+  })
+
+  it('[MATCH-228] reaches its player although two other views time out, even after the end', async () => {
+    const { play, advance, connect, looping } = setUp({ teams: 3, minPlayers: 3 })
+    const match = await play('ann', 'bob', 'cat')
+    await match.end({ kind: 'operator' }, 'draw')
+    looping.add('view ann').add('view bob')
+    const [, , cat] = ['ann', 'bob', 'cat'].map(connect)
+    await advance(3_000)
+    expect(cat?.latest()).toHaveProperty('match.state')
   })
 
   it('[MATCH-228] is cached only for the same state, and within a memory limit', () => {

@@ -127,6 +127,7 @@ export class FollowedTickets implements TicketLeases {
     for (const player of this.#byUser.values()) {
       if (player.feeds.size === 0 && player.leaseEndsAtMs <= nowMs) this.#unfollow(player)
       else if (player.schedule.isDue(nowMs)) this.#poller.request(player.userId)
+      else if (player.feeds.lacksView && player.state) player.feeds.push(player.state)
     }
   }
 }

@@ -85,6 +85,6 @@ function pollDelayMs(state: TicketState, hasOffer: boolean, clock: MatchClock): 
 /** Reading a match fires its timer, so a poll must happen when the timer is due. */
 function timerDelayMs(match: RulesMatch, clock: MatchClock): number {
   const delayMs = clock.timerDelayMs(match)
-  // If a timer is long overdue, this server lacks the rules to fire it.
+  // If a timer is long overdue, this server lacks the rules or has throttled them.
   return delayMs > -ACTIVE_POLL_MS ? delayMs : Infinity
 }

@@ -24,6 +24,10 @@ export class TicketFeeds {
     return this.#sent.size
   }
 
+  get lacksView(): boolean {
+    return this.#lacksView
+  }
+
   add(feed: Feed): void {
     this.#sent.set(feed, undefined)
   }
@@ -40,7 +44,7 @@ export class TicketFeeds {
     if (outdated.length === 0) return
 
     const ticket = ticketView(state, this.#viewer)
-    this.#lacksView = ticket.match !== undefined && !('state' in ticket.match)
+    this.#lacksView = ticket.match !== undefined && !state.match?.hosting && !('state' in ticket.match)
     const message = stringifyJson({ type: 'ticket', ...ticket })
     for (const feed of outdated) {
       this.#sent.set(feed, position)

@@ -8,7 +8,7 @@ import { ViewCache } from './view-cache.ts'
 /** If this many views of a match have timed out, the others probably would too, and a match can have 100. */
 const MAX_SUSPENDED_VIEWS = 2
 
-/** Computes each player's view of a state once. A view that fails does not affect the other players' views. */
+/** Computes each player's view of a state once. A view that fails can delay the others, but not fail them. */
 export class PlayerViews {
   readonly #cache = new ViewCache()
   readonly #failures: FailureLog
@@ -31,7 +31,8 @@ export class PlayerViews {
       .map((member) => toCall(member.userId))
 
     const suspended = others.filter(({ caller }) => budget.isSuspended(caller))
-    if (suspended.length >= MAX_SUSPENDED_VIEWS || !budget.admit(own.caller)) {
+    const mustWait = suspended.length >= MAX_SUSPENDED_VIEWS && !budget.canAffordTimeout
+    if (mustWait || !budget.admit(own.caller)) {
       this.#failures.record(match, 'view', new RulesBusyError(), userId)
       return undefined
     }

@@ -50,7 +50,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, 
   let next: Match = {
     ...withState(match, state, ''),
     backfill,
-    failedTimers: event.type === 'timer' ? undefined : match.failedTimers,
+    failedTimers: event.type === 'timer' || timerAtMs !== undefined ? undefined : match.failedTimers,
     timerAtMs:
       timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),
   }

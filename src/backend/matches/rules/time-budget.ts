@@ -4,17 +4,20 @@ import type { Run } from './rules-runner.ts'
 export const TIMEOUT_MS = 250
 export const SUSPENSION_MS = 10_000
 
-/** Longer calls add to the queue's debt. This is also the time limit while that debt is high. */
+/** Longer calls add to the queue's debt, as do all calls of a heavy caller. This is also the time limit while that debt is high. */
 const SLOW_MS = 20
 /** The shares of the server's time that a queue's slow calls, and all calls of one caller, can take. */
 const QUEUE_SHARE = 0.25
 const CALLER_SHARE = 0.05
 const MAX_CALLER_DEBT_MS = 500
+/** A caller is heavy while it exceeds this share. The burst excuses one slow call, such as during a garbage collection. */
+const HEAVY_SHARE = 0.01
+const HEAVY_BURST_MS = 50
 /**
- * The debt of the queue at which each kind of caller is rejected. The first two are a timeout apart, so that callers who
- * are known to time out cannot affect the others, however many they are.
+ * The debt of the queue at which each kind of caller is rejected. The gaps exceed one timeout, so that callers of
+ * one kind cannot push the debt to the next kind's limit, however many they are.
  */
-const MAX_DEBT_MS = { timedOut: 10, slow: 300, fast: 800 }
+const MAX_DEBT_MS = { timedOut: 10, heavy: 300, light: 800 }
 
 /** A shorter call costs less than the request that caused it. */
 const NEGLIGIBLE_MS = 2
@@ -42,10 +45,15 @@ class Debt {
 
 interface CallerHistory {
   readonly debt: Debt
-  slowAtMs: number
+  readonly heavyDebt: Debt
   timedOutAtMs: number
   /** The CPU time of consecutive interrupted calls. On a busy machine, an endless loop gets only a little per call. */
   interruptedCpuMs: number
+}
+
+/** A caller whose last call used up its limit is heavy until one of its calls finishes. */
+function isHeavy({ heavyDebt, interruptedCpuMs }: CallerHistory, nowMs: number): boolean {
+  return interruptedCpuMs >= SLOW_MS / 2 || heavyDebt.at(nowMs) >= HEAVY_BURST_MS
 }
 
 /**
@@ -65,7 +73,12 @@ export class TimeBudget {
 
   /** The time limit of the next call. A short limit finds new offenders cheaply, while ordinary calls still succeed. */
   get limitMs(): number {
-    return this.#debt.at(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.slow ? TIMEOUT_MS : SLOW_MS
+    return this.#debt.at(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.heavy ? TIMEOUT_MS : SLOW_MS
+  }
+
+  /** True if one more timeout would affect no other caller. */
+  get canAffordTimeout(): boolean {
+    return this.#debt.at(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.timedOut
   }
 
   isSuspended(caller: string): boolean {
@@ -78,7 +91,7 @@ export class TimeBudget {
     return this.#clock.monotonicNowMs() - this.#overloadedAtMs < RETRY_WINDOW_MS
   }
 
-  /** Returns false if the call has to wait. */
+  /** Returns false if the call is throttled. Throttling a light caller sets `isOverloaded`. */
   admit(caller: string): boolean {
     const nowMs = this.#clock.monotonicNowMs()
     const debtMs = this.#debt.at(nowMs)
@@ -86,11 +99,11 @@ export class TimeBudget {
     const history = this.#callers.get(caller)
     if (history) {
       if (this.isSuspended(caller) || history.debt.at(nowMs) >= MAX_CALLER_DEBT_MS) return false
-      if (nowMs - history.timedOutAtMs < MEMORY_MS) return debtMs < MAX_DEBT_MS.timedOut
-      if (nowMs - history.slowAtMs < MEMORY_MS) return debtMs < MAX_DEBT_MS.slow
+      if (nowMs - history.timedOutAtMs < MEMORY_MS) return this.canAffordTimeout
+      if (isHeavy(history, nowMs)) return debtMs < MAX_DEBT_MS.heavy
     }
 
-    if (debtMs < MAX_DEBT_MS.fast) return true
+    if (debtMs < MAX_DEBT_MS.light) return true
     this.#overloadedAtMs = nowMs
     return false
   }
@@ -105,14 +118,12 @@ export class TimeBudget {
     const nowMs = this.#clock.monotonicNowMs()
     const history = this.#remember(caller)
     history.debt.add(spentMs, nowMs)
+    if (spentMs >= NEGLIGIBLE_MS) history.heavyDebt.add(cpuMs + reloadMs, nowMs)
     history.interruptedCpuMs = isInterrupted ? history.interruptedCpuMs + cpuMs : 0
 
     // A busy machine also interrupts fast calls. If they added to the debt, the short limit would never be lifted.
-    const isSlow = isInterrupted ? history.interruptedCpuMs >= SLOW_MS / 2 : spentMs >= SLOW_MS
-    if (isSlow) {
-      this.#debt.add(spentMs, nowMs)
-      history.slowAtMs = nowMs
-    }
+    const isSlow = !isInterrupted && spentMs >= SLOW_MS
+    if (isSlow || isHeavy(history, nowMs)) this.#debt.add(spentMs, nowMs)
 
     if (limitMs === TIMEOUT_MS && history.interruptedCpuMs >= TIMEOUT_MS / 2) {
       history.interruptedCpuMs = 0
@@ -124,7 +135,7 @@ export class TimeBudget {
   #remember(caller: string): CallerHistory {
     const history = this.#callers.get(caller) ?? {
       debt: new Debt(CALLER_SHARE),
-      slowAtMs: -Infinity,
+      heavyDebt: new Debt(HEAVY_SHARE),
       timedOutAtMs: -Infinity,
       interruptedCpuMs: 0,
     }
