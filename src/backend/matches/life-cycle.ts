@@ -3,7 +3,6 @@ import {
   currentEpoch,
   type EndedMatch,
   type EndReason,
-  groupKey,
   hasRules,
   hasStarted,
   type HostedMatch,
@@ -191,6 +190,11 @@ export function closeMatch(
 export function expireMatch(match: Match, nowMs: number): Match {
   if (nowMs < match.expiresAtMs) return match
   return closeMatch(match, isEmpty(match) ? 'abandoned' : 'expired', match.expiresAtMs)
+}
+
+/** Identifies a member's party, or the member if they queued alone. */
+function groupKey({ userId, partyKey }: Member): string {
+  return partyKey === undefined ? `player ${userId}` : `party ${partyKey}`
 }
 
 function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs: number): MatchFields {

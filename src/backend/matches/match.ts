@@ -85,9 +85,9 @@ export interface RulesMatch extends RunningFields {
   /** The key for the rules' random numbers. It is never exposed. */
   readonly rulesSecret: string
   /** How many groups from the queue the rules have rejected since they last accepted one. */
-  readonly rejectedJoins?: number | undefined
+  readonly rejectedJoinCount?: number | undefined
   /** Hashes of the user IDs that the rules failed to seat. The matcher does not propose these players again. */
-  readonly failedJoins?: readonly number[]
+  readonly excludedUserHashes?: readonly number[]
   readonly clock: ClockState
   /** When the rules get their next `timer` event, in match time. */
   readonly timerAtMs: number | undefined
@@ -266,11 +266,6 @@ export function acceptsBackfill(match: Match): boolean {
 
 export function isEmpty({ members }: Match): boolean {
   return members.every(({ departure }) => departure)
-}
-
-/** Identifies a member's party, or the member if they queued alone. */
-export function groupKey({ userId, partyKey }: Member): string {
-  return partyKey === undefined ? `player ${userId}` : `party ${partyKey}`
 }
 
 export function currentEpoch({ hosting }: MatchFields): number {

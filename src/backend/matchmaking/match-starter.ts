@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { BackgroundTasks } from '../matches/background-tasks.ts'
-import { MatchRejectedError, RulesBusyError, RulesRejectedError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
 import type { FailedStarts } from '../matches/failed-starts.ts'
 import { beginHosting } from '../matches/hosting/epochs.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
@@ -128,14 +128,13 @@ export class MatchStarter {
       if (match.status === 'running') failedStarts.succeeded(match)
       return match
     } catch (error) {
-      if (error instanceof RulesBusyError) return voidMatch(draft)
       if (error instanceof RulesRejectedError)
         return rejectMatch(draft, { userIds: error.userIds, reason: error.message })
       if (!(error instanceof MatchRejectedError)) throw error
 
-      const voided = failedStarts.giveUp(draft)
+      // Busy rules count too, because this match's own tickets may be using up their time.
       failedStarts.failed(draft)
-      return voided
+      return voidMatch(draft)
     }
   }
 

@@ -8,7 +8,7 @@ import { type Offer, toMember } from './ticket.ts'
 
 /** If a match rejects more groups in a row, the cause is probably the match, which must not drain the queue. */
 const MAX_REJECTED_JOINS = 3
-const MAX_FAILED_JOINS = 100
+const MAX_EXCLUDED_USERS = 100
 
 export interface Seating {
   readonly match: Match
@@ -31,23 +31,23 @@ export function seatGroup(
   const members = group.map((offer) => toMember(offer, nextVersion(offer), team, nowMs))
   try {
     const next = rules.join(match, members)
-    return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoins: undefined } : next }
+    return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoinCount: undefined } : next }
   } catch (error) {
-    return error instanceof RulesBusyError ? seating : turnAway(seating, group, error)
+    return error instanceof RulesBusyError ? seating : rejectOrExclude(seating, group, error)
   }
 }
 
 /** Backfill stays open, because one bad ticket could otherwise close it in every match. */
-function turnAway({ match, rejected }: Seating, group: readonly Offer[], error: unknown): Seating {
+function rejectOrExclude({ match, rejected }: Seating, group: readonly Offer[], error: unknown): Seating {
   if (!(error instanceof MatchRejectedError) || !isRunningWithRules(match)) throw error
 
-  const { rejectedJoins = 0, failedJoins = [] } = match
-  if (error instanceof RulesRejectedError && rejectedJoins < MAX_REJECTED_JOINS)
+  const { rejectedJoinCount = 0, excludedUserHashes = [] } = match
+  if (error instanceof RulesRejectedError && rejectedJoinCount < MAX_REJECTED_JOINS)
     return {
-      match: { ...match, rejectedJoins: rejectedJoins + 1 },
+      match: { ...match, rejectedJoinCount: rejectedJoinCount + 1 },
       rejected: [...rejected, ...group.map((offer) => ({ offer, reason: error.message }))],
     }
 
-  const hashes = [...failedJoins, ...group.map(({ userId }) => fnv1a(userId))]
-  return { match: { ...match, failedJoins: hashes.slice(-MAX_FAILED_JOINS) }, rejected }
+  const hashes = [...excludedUserHashes, ...group.map(({ userId }) => fnv1a(userId))]
+  return { match: { ...match, excludedUserHashes: hashes.slice(-MAX_EXCLUDED_USERS) }, rejected }
 }

@@ -45,6 +45,6 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
     freeSeats: free,
     lowestSkill: Math.min(...skills),
     highestSkill: Math.max(...skills),
-    excluded: isRunningWithRules(match) ? departed.concat(match.failedJoins ?? []) : departed,
+    excluded: isRunningWithRules(match) ? departed.concat(match.excludedUserHashes ?? []) : departed,
   }
 }

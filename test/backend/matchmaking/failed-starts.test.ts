@@ -32,8 +32,12 @@ describe('a ticket that makes the allocator fail', () => {
     ['alone', 1, ['eve']],
     ['in a party', 2, ['eve', 'friend']],
     ['in matches of ten', 5, ['eve']],
-  ])('[MATCH-263] %s is rejected, and its opponents get a match', async (_how, teamSize, group) => {
-    const { enqueue, get, advance, statuses } = withAllocator({ teamSize, minPlayers: 2 * teamSize })
+  ])('[MATCH-263] %s times out, and its opponents get a match', async (_how, teamSize, group) => {
+    const { enqueue, advance, statuses } = withAllocator({
+      teamSize,
+      minPlayers: 2 * teamSize,
+      timeoutMs: 60_000,
+    })
     const party = group.length > 1 ? toParty(group) : undefined
     for (const userId of group) await enqueue(userId, { party, ...(userId === 'eve' && BAD) })
 
@@ -42,8 +46,7 @@ describe('a ticket that makes the allocator fail', () => {
     await advance(16_000)
 
     expect(await statuses(others)).toEqual(new Set(['matched']))
-    expect(await statuses(group)).toEqual(new Set(['rejected']))
-    expect((await get('eve')).ticket.reason).toContain('Check its data')
+    expect(await statuses(group)).toEqual(new Set(['timed_out']))
   })
 
   it('[MATCH-263] cannot have its only opponent rejected, even if two accounts keep replacing it', async () => {
@@ -108,19 +111,14 @@ it('[MATCH-264] an outage of the allocator pauses the queue, and rejects nobody'
   expect(await statuses([...userIds, 'ann', 'bob'])).toEqual(new Set(['matched']))
 })
 
-it('[MATCH-264] a player who was left over after one outage is not rejected in the next', async () => {
-  const { enqueue, advance, statuses, faults } = withAllocator()
-  const userIds = names(3)
-  faults.allocate = fail
-  for (const userId of userIds) await enqueue(userId)
-  await advance(40_000)
-  faults.allocate = async () => READY
+it('[MATCH-264] an allocator that fails most calls rejects nobody', async () => {
+  const { enqueue, advance, statuses, faults, runtime } = withAllocator()
+  faults.allocate = async () => (runtime.random('test').next() < 0.7 ? fail() : READY)
+  const userIds = names(100)
+  for (const userId of userIds) await enqueue(userId).then(() => advance(200))
   await advance(20_000)
 
-  faults.allocate = fail
-  await enqueue('ann')
-  await advance(20_000)
-  expect(await statuses(userIds)).toEqual(new Set(['matched', 'waiting']))
+  expect(await statuses(userIds)).not.toContain('rejected')
 })
 
 it('[MATCH-92] the allocator can name the players whom it rejects', async () => {

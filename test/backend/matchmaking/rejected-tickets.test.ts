@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../src/backend/index.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { toParty } from '../../../src/backend/matchmaking/ticket.ts'
@@ -113,7 +113,7 @@ describe('a start', () => {
     expect(await statuses('ann', 'bob')).toEqual(['matched', 'matched'])
   })
 
-  it('[MATCH-263] that keeps failing because of one ticket rejects only that ticket', async () => {
+  it('[MATCH-263] that keeps failing because of one ticket does not keep the others from playing', async () => {
     const { connect, put, play, advance, statuses } = withRules()
     connect('eve')
     await put('eve', 1, MALFORMED)
@@ -123,8 +123,24 @@ describe('a start', () => {
       await play(userId)
       await advance(1_500)
     }
+    await advance(16_000)
 
-    expect(await statuses('eve', ...others)).toEqual(['rejected', ...others.map(() => 'matched')])
+    expect(await statuses('eve', ...others)).toEqual(['waiting', ...others.map(() => 'matched')])
+  })
+
+  it('[MATCH-263] that the time budget interrupts also backs off', async () => {
+    // An interrupted call that got little CPU time counts as busy, not as failed.
+    const results = [{ isInterrupted: true } as const]
+    const run = jest.fn(() => ({ results, cpuMs: 1, reloadMs: 0 }))
+    const { connect, play, advance, statuses } = withRules({
+      rules: { digest: '', createRunner: () => ({ run }) },
+    })
+    for (const userId of ['eve', 'mallory']) connect(userId)
+    await play('eve', 'mallory')
+    await advance(30_000)
+
+    expect(run.mock.calls.length).toBeLessThan(10)
+    expect(await statuses('eve', 'mallory')).toEqual(['waiting', 'waiting'])
   })
 
   it('[MATCH-262] rejects the whole party of a named player', async () => {

@@ -109,15 +109,13 @@ export class GameServers {
 
     const next = await this.#change(seen.matchId, deadline, (match) => {
       if (match.status !== 'placing' || !isSameStep(match, seen)) return match
-      const advanced = advanceWait(match, event, {
+      return advanceWait(match, event, {
         available: this.#availableRegions(match),
         limitMs: queues.get(match.queue)?.allocationWaitMs ?? 0,
         elapsedMs,
         jitter: runtime.random('allocation').next(),
         nowMs: runtime.wallNowMs(),
       })
-      const hasGivenUp = isFailingStart && advanced.status === 'void' && !advanced.rejection
-      return hasGivenUp ? failedStarts.giveUp(match) : advanced
     })
 
     const isRoundOver = next?.status !== 'placing' || next.wait.step === 'backing-off'
