@@ -8,7 +8,7 @@ import type { ClockReading } from './match-clock.ts'
 import { Outbox, type WatchMessage } from './outbox.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
-import type { Server, Servers } from './servers.ts'
+import type { Server as KnownServer, Servers } from './servers.ts'
 import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
@@ -119,7 +119,7 @@ export class GameSession {
     'ended',
     'match',
   ])
-  readonly #recoveries = new Emitter<{ recovered: Server }>(['recovered'])
+  readonly #recoveries = new Emitter<{ recovered: KnownServer }>(['recovered'])
   readonly #tickets: Tickets
   #state: SessionState
   #isLive = false

@@ -31,9 +31,9 @@ async function isClockRunning(player: Player): Promise<boolean> {
 async function expectOneMove(player: Player): Promise<void> {
   await player.call('move', { move: { outcome: { result: 'over' } } })
   await player.event('match_ended')
-  const { events } = player.events('change').at(-1)?.['state'] as View
+  const view = player.events('change').at(-1)?.['state'] as View
   // The second move is the one that ended the match.
-  expect(events.filter((event) => event.startsWith('move'))).toHaveLength(2)
+  expect(view.events.filter((event) => event.startsWith('move'))).toHaveLength(2)
 }
 
 const requestsTo = (network: FaultyProxy, pathEnd: string, sinceMs?: number) =>

@@ -13,9 +13,9 @@ const BUNDLE = `
   })
   console.log(JSON.stringify(output))`
 
-it('[CLIENT-9] the client adds at most 14 kB to a game and has no imports', () => {
+it('[CLIENT-9] the client adds at most 13 kB to a game and has no imports', () => {
   const options = { cwd: new URL('../../..', import.meta.url), encoding: 'utf8' } as const
   const output = JSON.parse(execFileSync(process.execPath, ['--input-type=module', '-e', BUNDLE], options))
   expect(output).toMatchObject([{ imports: [], exports: expect.arrayContaining(['connect']) }])
-  expect(gzipSync(output[0].code).length).toBeLessThanOrEqual(14_000)
+  expect(gzipSync(output[0].code).length).toBeLessThanOrEqual(13_000)
 })
