@@ -74,6 +74,8 @@ scenario(
   '[MATCH-281, MATCH-282] Restarted server: is probed while it is down, and receives the pending move',
   async (context) => {
     const { cluster, network, player } = await startMatch(context)
+    // Some HTTP libraries repeat a request on their own if a proxy closes the connection without a response.
+    network.isBadGateway = true
     await context.together(() => cluster.kill('main'))
     await player.event('state', ({ now }) => now === 'reconnecting')
     const killedAtMs = performance.now()
@@ -81,6 +83,7 @@ scenario(
     await sleep(DOWNTIME_MS)
 
     await context.together(() => cluster.restart('main'))
+    network.isBadGateway = false
     const recoveredAtMs = performance.now()
     await player.waitFor('a reconnect', () => player.history.at(-1) === 'live')
     const reconnect = secondsSince(recoveredAtMs)

@@ -6,6 +6,7 @@ import { freePorts } from '../../support/ports.ts'
 /** The first byte of a WebSocket text frame from a server. */
 const TEXT_FRAME = 0x81
 const CLOSE_FRAME = 0x88
+const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
 
 /** An HTTP request or a WebSocket handshake. */
@@ -46,6 +47,8 @@ export class FaultyProxy {
   #cutsNextFrame = false
   /** How many connections were made. */
   count = 0
+  /** While true, new connections get a 502, as they do from a load balancer whose servers are down. */
+  isBadGateway = false
 
   private constructor(port: number, target: number) {
     this.#port = port
@@ -119,20 +122,38 @@ export class FaultyProxy {
 
   #join(client: Socket, index: number): void {
     this.count += 1
+    if (this.isBadGateway) return this.#reject(client, index)
     const server = connect({ port: this.#target + index, host: '127.0.0.1', noDelay: true })
     client.setNoDelay().on('data', (data: Buffer) => {
-      const [, path] = REQUEST_LINE.exec(data.toString('latin1')) ?? []
-      if (path === undefined) return
-      const request = { server: index, path, atMs: performance.now() }
-      this.#log.push(request)
+      const request = this.#record(data, index)
+      if (!request) return
       if (isHandshake(request)) {
         this.#feeds.add(client).add(server)
         this.#feedClients.add(client)
       }
-      if (this.#nextLoss && path.endsWith(this.#nextLoss.pathEnd)) this.#lose(client, server, this.#nextLoss)
+      if (this.#nextLoss && request.path.endsWith(this.#nextLoss.pathEnd))
+        this.#lose(client, server, this.#nextLoss)
     })
     this.#forward(client, server, index, (data) => data)
     this.#forward(server, client, index, (data) => this.#rewritePorts(data))
+  }
+
+  #reject(client: Socket, index: number): void {
+    this.#sockets.add(client)
+    client.on('error', () => {})
+    client.once('data', (data: Buffer) => {
+      this.#record(data, index)
+      client.end(BAD_GATEWAY)
+    })
+  }
+
+  /** Logs and returns the request, if the data is the start of one. */
+  #record(data: Buffer, index: number): ProxiedRequest | undefined {
+    const [, path] = REQUEST_LINE.exec(data.toString('latin1')) ?? []
+    if (path === undefined) return undefined
+    const request = { server: index, path, atMs: performance.now() }
+    this.#log.push(request)
+    return request
   }
 
   #lose(client: Socket, server: Socket, { meanwhile }: LostResponse): void {
