@@ -2,7 +2,7 @@
 export interface ClockReading {
   readonly now_ms?: number
   /** How much longer the clock stands still. */
-  readonly paused_ms?: number
+  readonly resumes_in_ms?: number
 }
 
 /** A response that took longer may have spent that time on its way back, so the age of its reading is unknown. */
@@ -17,7 +17,7 @@ const wallOffsetMs = () => Date.now() - performance.now()
 /** Estimates match time from the last reading and the device's monotonic clock. */
 export class MatchClock {
   readonly #requestReading: () => void
-  #last: { readonly nowMs: number; readonly pausedMs: number; readonly atMs: number } | undefined
+  #last: { readonly nowMs: number; readonly resumesInMs: number; readonly atMs: number } | undefined
   #stoppedAtMs: number | undefined
   #wallOffsetMs = wallOffsetMs()
 
@@ -31,7 +31,7 @@ export class MatchClock {
   }
 
   /** `requestedAtMs` is the monotonic time of the HTTP request. Socket messages have none, because they arrive in order. */
-  apply({ now_ms: nowMs, paused_ms: pausedMs = 0 }: ClockReading, requestedAtMs?: number): void {
+  apply({ now_ms: nowMs, resumes_in_ms: resumesInMs = 0 }: ClockReading, requestedAtMs?: number): void {
     if (nowMs === undefined || this.#stoppedAtMs !== undefined) return
 
     const atMs = performance.now()
@@ -42,7 +42,7 @@ export class MatchClock {
 
     const estimateMs = this.#estimate(atMs) ?? nowMs
     const isJitter = nowMs < estimateMs && estimateMs - nowMs < MAX_JITTER_MS
-    this.#last = { nowMs: isJitter ? estimateMs : nowMs, pausedMs, atMs }
+    this.#last = { nowMs: isJitter ? estimateMs : nowMs, resumesInMs, atMs }
   }
 
   stop(): void {
@@ -51,7 +51,7 @@ export class MatchClock {
 
   #estimate(atMs: number): number | undefined {
     const last = this.#last
-    return last && Math.round(last.nowMs + Math.max(0, atMs - last.atMs - last.pausedMs))
+    return last && Math.round(last.nowMs + Math.max(0, atMs - last.atMs - last.resumesInMs))
   }
 
   /** The monotonic clock can stand still during sleep. Only a server can distinguish that from a changed wall clock. */

@@ -2,10 +2,10 @@ import { ATTEMPT_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
 import { respondsToPing, type Server } from './servers.ts'
 
 const PROBE_INTERVAL_MS = 1_200
-/** The servers take turns, so each additional server delays the probes of the others. */
+/** The probes rotate through the servers, so each additional server delays the probes of the others. */
 const MAX_SERVERS = 3
 /** The watch ends after about five minutes. */
-const MAX_TURNS = 330
+const MAX_PROBES = 330
 
 /**
  * Detects that a server is back, sooner than connection attempts can with an empty retry budget. A probe does not use
@@ -35,7 +35,7 @@ export class RestartWatch {
 
   async #run(): Promise<void> {
     const { signal } = this.#stop
-    for (let turn = 0; turn < MAX_TURNS; turn++) {
+    for (let count = 0; count < MAX_PROBES; count++) {
       await sleep(retryDelayMs(0, PROBE_INTERVAL_MS), signal)
       if (signal.aborted) return
 

@@ -145,7 +145,7 @@ export class GameSession {
       budget: this.#budget,
       request: (method, path, options) =>
         servers.request(method, path, {
-          // Requests follow the socket, which leaves a server that has lost the store.
+          // Requests go to the region of the socket, because the socket leaves a server that has lost the store.
           order: () => servers.ranked(this.#connection.server?.region ?? this.region),
           budget: this.#budget,
           ...options,

@@ -3,7 +3,7 @@ import { useFakeSockets } from './fake-socket.ts'
 import { delayed, MATCH, VirtualMatch } from './virtual-match.ts'
 
 const START_MS = 1_700_000_000_000
-const reading = (ms: number, pausedMs = 0) => ({ now_ms: START_MS + ms, paused_ms: pausedMs })
+const reading = (ms: number, resumesInMs = 0) => ({ now_ms: START_MS + ms, resumes_in_ms: resumesInMs })
 
 let game: VirtualMatch
 const start = (fields: object = reading(0)) => (game = new VirtualMatch(['eu'], fields))

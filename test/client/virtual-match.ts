@@ -67,7 +67,7 @@ export class VirtualMatch {
   }
 
   sendClock(fields: object): void {
-    this.socket.receive({ type: 'clock', match_id: 'm', now_ms: 0, paused_ms: 5_000, ...fields })
+    this.socket.receive({ type: 'clock', match_id: 'm', now_ms: 0, resumes_in_ms: 5_000, ...fields })
   }
 
   /** Returns the requests whose path ends with `action`. */

@@ -8,7 +8,6 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
@@ -38,7 +37,7 @@ function withShortDeadline<T>(call: (deadline: Deadline) => Promise<T>): Promise
 
 describe('while another process holds the write lock', () => {
   let dataDir: string
-  let store: SessionStore
+  let store: Awaited<ReturnType<typeof openEmbeddedSessionStore>>
   let holder: ChildProcessByStdio<Writable, Readable, null> | undefined
 
   beforeEach(async () => {

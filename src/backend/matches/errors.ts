@@ -56,7 +56,7 @@ export class RulesRejectedError extends MatchRejectedError {
 }
 
 /** The rules did not get the time to finish. This says nothing about the event, so it can be retried. */
-export class RulesBusyError extends MatchRejectedError {
+export class RulesThrottledError extends MatchRejectedError {
   constructor() {
     super('rate_limited', 'The rules of this game are taking too much time. Try again.')
   }

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { MatchRejectedError, RulesBusyError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
 import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
@@ -78,7 +78,7 @@ export class LobbyService {
     try {
       return ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
     } catch (error) {
-      if (!(error instanceof MatchRejectedError) || error instanceof RulesBusyError) throw error
+      if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
       await attempt.writeMatch(match, voidPendingClaims(match))
       return ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
     }

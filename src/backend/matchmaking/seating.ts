@@ -1,5 +1,5 @@
 import { fnv1a } from '../../base/rng.ts'
-import { MatchRejectedError, RulesBusyError, RulesRejectedError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesThrottledError, RulesRejectedError } from '../matches/errors.ts'
 import { acceptsBackfill, isRunningWithRules, type Match } from '../matches/match.ts'
 import { findMember, findTeam } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
@@ -33,7 +33,7 @@ export function seatGroup(
     const next = rules.join(match, members)
     return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoinCount: undefined } : next }
   } catch (error) {
-    return error instanceof RulesBusyError ? seating : rejectOrExclude(seating, group, error)
+    return error instanceof RulesThrottledError ? seating : rejectOrExclude(seating, group, error)
   }
 }
 

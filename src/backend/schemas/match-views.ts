@@ -93,7 +93,7 @@ export function stateView({ stateVersion }: Match, stateJson: string | undefined
 }
 
 export function clockView({ nowMs, resumesInMs }: ClockReading) {
-  return { now_ms: nowMs, paused_ms: resumesInMs }
+  return { now_ms: nowMs, resumes_in_ms: resumesInMs }
 }
 
 function hostingView(match: Match, hasAddress: boolean) {

@@ -64,7 +64,7 @@ export const matchResponse = z
       description:
         'The match time, which the rules receive as `nowMs`. It stands still during an outage. Present while a match with rules is `running`.',
     }),
-    paused_ms: z.int().min(0).optional().meta({
+    resumes_in_ms: z.int().min(0).optional().meta({
       description: 'How much longer `now_ms` stands still. It is usually 0.',
     }),
     epoch: z.int().min(1).optional().meta({

@@ -159,7 +159,7 @@ describe('a connected member', () => {
 
     const clocks = ann.messages.filter(({ type }) => type === 'clock')
     const stoppedAtMs = Number(clocks[0]?.['now_ms'])
-    const paused = { match_id: match.matchId, now_ms: stoppedAtMs, paused_ms: 5_000, outage: true }
+    const paused = { match_id: match.matchId, now_ms: stoppedAtMs, resumes_in_ms: 5_000, outage: true }
     expectBetween(stoppedAtMs - movedAtMs, 1_000, 2_000)
     expect(clocks).toMatchObject([paused, paused, paused, { now_ms: stoppedAtMs, outage: false }])
   })

@@ -92,7 +92,7 @@ namespace Gamemesh.Internal
                 return null;
             }
 
-            return _last.NowMs + (long)Math.Max(0, atMs - _receivedAtMs - _last.PausedMs);
+            return _last.NowMs + (long)Math.Max(0, atMs - _receivedAtMs - _last.ResumesInMs);
         }
 
         /// <summary>

@@ -15,12 +15,12 @@ namespace Gamemesh.Internal
         private const int ProbeIntervalMs = 1_200;
 
         /// <summary>
-        /// The servers take turns, so each additional server delays the probes of the others.
+        /// The probes rotate through the servers, so each additional server delays the probes of the others.
         /// </summary>
         private const int MaxServers = 3;
 
         /// <summary>The watch ends after about five minutes.</summary>
-        private const int MaxTurns = 330;
+        private const int MaxProbes = 330;
 
         private readonly Servers _servers;
         private readonly Action<Server> _onRestart;
@@ -49,7 +49,7 @@ namespace Gamemesh.Internal
 
         private async void Run()
         {
-            for (var turn = 0; turn < MaxTurns; turn++)
+            for (var count = 0; count < MaxProbes; count++)
             {
                 await Time.SleepAsync(Time.BackoffMs(0, ProbeIntervalMs), _stop.Token);
                 if (_stop.IsCancellationRequested)

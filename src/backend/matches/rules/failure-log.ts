@@ -1,6 +1,6 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { RulesBusyError } from '../errors.ts'
+import { RulesThrottledError } from '../errors.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
 import { RulesFailedError } from './queue-rules.ts'
@@ -22,7 +22,7 @@ export class FailureLog {
   record(match: Match, step: MatchEvent['type'] | 'view', error: unknown, userId?: string): void {
     const { matchId, queue, stateVersion } = match
     const failure = error instanceof RulesFailedError ? error : undefined
-    const reason = error instanceof RulesBusyError ? 'throttled' : (failure?.reason ?? 'error')
+    const reason = error instanceof RulesThrottledError ? 'throttled' : (failure?.reason ?? 'error')
 
     const failedTimers = isRunningWithRules(match) && match.failedTimers
     const key = `${matchId} ${stateVersion} ${failedTimers} ${step} ${reason}`

@@ -1,4 +1,4 @@
-import { RulesBusyError } from '../errors.ts'
+import { RulesThrottledError } from '../errors.ts'
 import type { Match } from '../match.ts'
 import { currentMembers } from '../roster.ts'
 import type { FailureLog } from './failure-log.ts'
@@ -33,7 +33,7 @@ export class PlayerViews {
     const suspended = others.filter(({ caller }) => budget.isSuspended(caller))
     const mustWait = suspended.length >= MAX_SUSPENDED_VIEWS && !budget.canAffordTimeout
     if (mustWait || !budget.admit(own.caller)) {
-      this.#failures.record(match, 'view', new RulesBusyError(), userId)
+      this.#failures.record(match, 'view', new RulesThrottledError(), userId)
       return undefined
     }
 
@@ -45,7 +45,8 @@ export class PlayerViews {
     for (const [index, result] of results.entries()) {
       const viewer = calls[index]?.userId ?? ''
       if (result instanceof Error) this.#failures.record(match, 'view', result, viewer)
-      if (!(result instanceof RulesBusyError)) views.set(viewer, 'json' in result ? result.json : undefined)
+      if (!(result instanceof RulesThrottledError))
+        views.set(viewer, 'json' in result ? result.json : undefined)
     }
     this.#cache.set(match, views)
     return views.get(userId)

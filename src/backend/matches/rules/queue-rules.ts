@@ -1,5 +1,5 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { MatchRejectedError, RulesBusyError } from '../errors.ts'
+import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
 import type { Failure, Returned, RulesCall, RulesRunner } from './rules-runner.ts'
 import { SUSPENSION_MS, TimeBudget, TIMEOUT_MS } from './time-budget.ts'
 
@@ -35,13 +35,18 @@ export class QueueRules {
         `The rules of this game timed out, and nothing was changed. Wait ${SUSPENSION_MS / 1_000} seconds.`,
       )
 
-    const [result = new RulesBusyError()] = this.budget.admit(call.caller) ? this.run(matchId, [call]) : []
+    const [result = new RulesThrottledError()] = this.budget.admit(call.caller)
+      ? this.run(matchId, [call])
+      : []
     if (result instanceof Error) throw result
     return result.json
   }
 
   /** Makes at least the first of the calls, all of which the budget must have admitted. */
-  run(matchId: string, calls: readonly AttributedCall[]): (Returned | RulesFailedError | RulesBusyError)[] {
+  run(
+    matchId: string,
+    calls: readonly AttributedCall[],
+  ): (Returned | RulesFailedError | RulesThrottledError)[] {
     const { limitMs } = this.budget
     const run = this.#runner.run(matchId, calls, limitMs)
     const lastCaller = calls[run.results.length - 1]?.caller ?? ''
@@ -50,7 +55,7 @@ export class QueueRules {
     return run.results.map((result) => {
       if ('json' in result) return result
       if ('failure' in result) return new RulesFailedError('error', result)
-      if (!this.budget.isSuspended(lastCaller)) return new RulesBusyError()
+      if (!this.budget.isSuspended(lastCaller)) return new RulesThrottledError()
       return new RulesFailedError('timeout', { failure: `the rules ran for more than ${TIMEOUT_MS} ms` })
     })
   }

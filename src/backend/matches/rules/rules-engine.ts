@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { MatchRejectedError, RulesBusyError } from '../errors.ts'
+import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
@@ -31,7 +31,7 @@ export type ViewState = (match: Match, userId: string | undefined) => string | u
 
 /**
  * Sends a match's events to its queue's rules, and decides what happens if the rules fail. `join`, `leave` and `view`
- * also handle matches without rules. Every method takes wall time. `apply`, `join` and `leave` throw `RulesBusyError`
+ * also handle matches without rules. Every method takes wall time. `apply`, `join` and `leave` throw `RulesThrottledError`
  * if the event has to wait.
  */
 export class RulesEngine {
@@ -57,7 +57,7 @@ export class RulesEngine {
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: MatchEvent, nowMs: number): Match {
     // The timer is still due only if it was throttled. A late move must not overtake it.
-    if (event.type === 'move' && this.isTimerDue(match, nowMs)) throw new RulesBusyError()
+    if (event.type === 'move' && this.isTimerDue(match, nowMs)) throw new RulesThrottledError()
 
     const settled = this.#clock.settle(match, nowMs)
     const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs))
@@ -97,7 +97,7 @@ export class RulesEngine {
       const cleared = { ...match, timerAtMs: undefined }
       return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(this.#clock.settle(match, nowMs), nowMs)
     } catch (error) {
-      if (error instanceof RulesBusyError) return match
+      if (error instanceof RulesThrottledError) return match
       throw error
     }
   }
@@ -124,7 +124,7 @@ export class RulesEngine {
     try {
       return this.apply(match, event, nowMs)
     } catch (error) {
-      if (error instanceof MatchRejectedError && !(error instanceof RulesBusyError)) return undefined
+      if (error instanceof MatchRejectedError && !(error instanceof RulesThrottledError)) return undefined
       throw error
     }
   }
@@ -135,13 +135,13 @@ export class RulesEngine {
       if (!rules) throw new Error(NO_RULES)
       return call(rules)
     } catch (error) {
-      const isBusy = error instanceof RulesBusyError
+      const isThrottled = error instanceof RulesThrottledError
       // If the rules return an error for any other event, no player receives it, so it counts as a failure.
       const hasRecipient = event.type === 'move' || event.type === 'start' || event.type === 'join'
-      if (error instanceof MatchRejectedError && hasRecipient && !isBusy) throw error
+      if (error instanceof MatchRejectedError && hasRecipient && !isThrottled) throw error
 
       this.#failures.record(match, event.type, error, 'userId' in event ? event.userId : undefined)
-      if (isBusy) throw error
+      if (isThrottled) throw error
       throw new MatchRejectedError('rules_failed', 'The rules of this game failed, and nothing was changed.')
     }
   }

@@ -74,12 +74,12 @@ namespace Gamemesh.Internal
     }
 
     /// <summary>The match time, and how much longer it stands still.</summary>
-    internal sealed record ClockReading(long NowMs, double PausedMs)
+    internal sealed record ClockReading(long NowMs, double ResumesInMs)
     {
         /// <summary>Returns null unless the match is running and has rules.</summary>
         public static ClockReading? Read(Json json) =>
-            json["now_ms"].Kind == JsonKind.Number && json["paused_ms"].Kind == JsonKind.Number
-                ? new ClockReading((long)json["now_ms"].AsDouble(), json["paused_ms"].AsDouble())
+            json["now_ms"].Kind == JsonKind.Number && json["resumes_in_ms"].Kind == JsonKind.Number
+                ? new ClockReading((long)json["now_ms"].AsDouble(), json["resumes_in_ms"].AsDouble())
                 : null;
     }
 
