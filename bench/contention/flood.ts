@@ -1,23 +1,31 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { Worker } from 'node:worker_threads'
 import { signPlayerToken } from '../../src/backend/auth/player-tokens.ts'
 import { PLAYER_KEY, type QuizTable } from './quiz.ts'
-
-/** This stays just within a player's rate limit. */
-const REQUESTS_PER_SECOND = 47.5
 
 type Request = readonly [method: string, path: string, body?: object]
 
 export interface Flood {
   readonly userId: string
-  /** Returns the requests that the flood alternates between. */
-  readonly requests: () => readonly Request[]
+  /** The flood alternates between these requests. */
+  readonly requests: readonly Request[]
+}
+
+export interface FloodPlan extends Pick<Flood, 'requests'> {
+  readonly token: string
+  readonly urls: readonly string[]
+  readonly intervalMs: number
+}
+
+/** These requests never reach the store, so they show what a flood costs in CPU time alone. */
+export function invalidFlood(userId: string): Flood {
+  return { userId, requests: [['PUT', `/game/players/${userId}/ticket`, { queue: 'missing' }]] }
 }
 
 export function ticketFlood(userId: string): Flood {
   const path = `/game/players/${userId}/ticket`
   return {
     userId,
-    requests: () => [
+    requests: [
       ['PUT', path, { queue: 'quiz' }],
       ['DELETE', path],
     ],
@@ -30,8 +38,8 @@ export function matchFlood({ players, host }: QuizTable): Flood {
   const path = `/game/matches/${match.id}`
   return {
     userId,
-    requests: () => [
-      ['POST', `${path}/moves`, { state_version: 0, move: match.state?.round }],
+    requests: [
+      ['POST', `${path}/moves`, { state_version: 0, move: 'wave' }],
       ['POST', `${path}/moves`, { state_version: 0, move: 'illegal' }],
       ['GET', path],
     ],
@@ -44,33 +52,6 @@ export function startFlood(
   urls: readonly string[],
   intervalMs: number,
 ): AsyncDisposable {
-  const headers = {
-    authorization: `Bearer ${signPlayerToken(PLAYER_KEY, userId)}`,
-    'content-type': 'application/json',
-  }
-  const responses: Promise<unknown>[] = []
-  const stop = new AbortController()
-
-  function send(url: string, [method, path, body]: Request): void {
-    const sent = fetch(url + path, { method, headers, ...(body && { body: JSON.stringify(body) }) })
-    responses.push(sent.then((response) => response.arrayBuffer()).catch(() => {}))
-  }
-
-  async function run(): Promise<void> {
-    const length = Math.floor((REQUESTS_PER_SECOND * intervalMs) / 1_000)
-    while (!stop.signal.aborted) {
-      const burst = Array.from({ length }, requests).flat().slice(0, length)
-      for (const request of burst) for (const url of urls) send(url, request)
-      await sleep(intervalMs)
-    }
-    await Promise.all(responses)
-  }
-
-  const finished = run()
-  return {
-    [Symbol.asyncDispose]() {
-      stop.abort()
-      return finished
-    },
-  }
+  const workerData: FloodPlan = { token: signPlayerToken(PLAYER_KEY, userId), requests, urls, intervalMs }
+  return new Worker(new URL('flood-worker.ts', import.meta.url), { workerData })
 }

@@ -7,12 +7,13 @@ import { startCassandraStore } from '../cassandra-store.ts'
 import type { Row } from '../matches/report.ts'
 import { Cluster, sumMetric } from '../server-cluster.ts'
 import { median, percentile } from '../statistics.ts'
-import { matchFlood, startFlood, ticketFlood } from './flood.ts'
+import { invalidFlood, matchFlood, startFlood, ticketFlood } from './flood.ts'
 import { PLAYER_KEY, QUEUES, QuizTable } from './quiz.ts'
 
 const SETTINGS = { PLAYER_KEY, MATCH_QUEUES: QUEUES }
 const BURST_PLAYERS = 50
 const MATCH_WRITES = /store_duration_seconds_count.*write_matches/
+const STORE_LIMIT = /store_limit/
 const FLOOD_INTERVAL_MS = 2_000
 const STARTS = 100
 const START_INTERVAL_MS = 100
@@ -49,27 +50,31 @@ export async function* measureFloods(): AsyncGenerator<Row> {
   const peers = await Promise.all(
     ['second', 'third'].map((INSTANCE_ID) => cluster.addServer({ ...SETTINGS, INSTANCE_ID })),
   )
+  const token = await cluster.operatorToken()
   const urls = [main, ...peers].map(({ url }) => url)
   using table = await QuizTable.start([{ url: main.url }, { url: main.url }])
 
   // The first starts warm up the server and Cassandra.
   await measureStarts(main.url)
-  const quiet = await measureStarts(main.url)
 
-  for (const [row, flood] of Object.entries({
-    ticket: ticketFlood(randomUUID()),
-    match: matchFlood(table),
-  })) {
+  const floods = {
+    'invalid requests': invalidFlood(randomUUID()),
+    'requests for its ticket': ticketFlood(randomUUID()),
+    'requests for its match': matchFlood(table),
+  }
+  for (const [name, flood] of Object.entries(floods)) {
+    const quiet = await measureStarts(main.url)
     await using _ = startFlood(flood, urls, FLOOD_INTERVAL_MS)
-    await sleep(2 * FLOOD_INTERVAL_MS)
+    await sleep(3 * FLOOD_INTERVAL_MS)
     const { medianMs, p90Ms, failed } = await measureStarts(main.url)
+    const limit = await sumMetric(main, STORE_LIMIT, token)
 
     yield {
-      scenario: `One account floods its ${row} through three servers`,
+      scenario: `One account floods three servers with ${name}`,
       result:
         `Others' starts take ${medianMs.toFixed(0)} ms instead of ${quiet.medianMs.toFixed(0)} ` +
-        `(p90 ${p90Ms.toFixed(0)} instead of ${quiet.p90Ms.toFixed(0)}), ${failed} failed`,
-      values: { medianMs, p90Ms, failed },
+        `(p90 ${p90Ms.toFixed(0)} instead of ${quiet.p90Ms.toFixed(0)}), ${failed} failed, store limit ${limit}`,
+      values: { medianMs, p90Ms, failed, limit },
       target: {
         description: 'At most twice the median, none fails',
         isMet: medianMs <= 2 * quiet.medianMs && failed === 0,

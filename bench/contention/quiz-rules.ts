@@ -1,4 +1,4 @@
-// A quiz in which every player can answer until the round's deadline. A move is the number of the round.
+// A quiz in which every player can answer until the round's deadline. A move is the number of the round, or a wave.
 import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
 
 const ROUND_MS = 4_000
@@ -15,7 +15,7 @@ export function reduce(quiz: Quiz | null, event: MatchEvent, { nowMs }: RulesCon
     return { state: { round: (quiz?.round ?? 0) + 1, deadlineMs, answers: 0 }, timerAtMs: deadlineMs }
   }
 
-  if (event.type !== 'move') return { state: quiz }
+  if (event.type !== 'move' || event.move === 'wave') return { state: quiz }
   if (event.move !== quiz.round) return { error: 'The round is over.' }
   return { state: { ...quiz, answers: quiz.answers + 1 } }
 }

@@ -14,8 +14,11 @@ export async function* measureSites(): AsyncGenerator<Row> {
   const rig = await Rig.start()
   try {
     await rig.startServers({ PLAYER_KEY, MATCH_QUEUES: writeQueueFile(rig.folder, QUEUES) })
-    yield await measureQuiz(rig, 30)
+    // Cassandra needs some traffic to warm up, and to learn which replica is nearest.
+    await measureQuiz(rig, SITES.length)
+
     yield await measureQuiz(rig, 8)
+    yield await measureQuiz(rig, 30)
     yield await measureHostileOpponent(rig)
   } finally {
     await rig.stop()
