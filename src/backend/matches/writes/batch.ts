@@ -4,7 +4,7 @@ import { tooManyQueued } from './limits.ts'
 import type { QueuedRequest } from './queued-request.ts'
 
 /** A batch takes no more requests after this much time in the rules, because it blocks the event loop. */
-const MAX_RULES_MS = 50
+const MAX_RULES_MS = 200
 
 /** The outcome of some requests. It holds only once the store has confirmed the row that it started from. */
 export interface Batch {

@@ -28,7 +28,7 @@ export class RightOfWay {
 
   /** Makes the other servers yield until the request has a response, unless that response comes soon. */
   async requestIfDelayed(matchId: string, request: QueuedRequest, isContended: () => boolean): Promise<void> {
-    for (let waitedMs = 0; waitedMs < ORDINARY_WRITE_MS; waitedMs += CHECK_INTERVAL_MS) {
+    while (this.#runtime.monotonicNowMs() - request.queuedAtMs < ORDINARY_WRITE_MS) {
       await this.#runtime.sleep(CHECK_INTERVAL_MS)
       if (!request.isPending) return
       if (isContended()) break

@@ -113,7 +113,7 @@ describe('a batch', () => {
     await advance(30)
     reduce.mockImplementationOnce(() => {
       const nowMs = runtime.monotonicNowMs.bind(runtime)
-      runtime.monotonicNowMs = () => nowMs() + 60
+      runtime.monotonicNowMs = () => nowMs() + 240
       return { error: 'No.' }
     })
 
