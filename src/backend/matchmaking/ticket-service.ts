@@ -75,10 +75,13 @@ export class TicketService {
       throw new MatchRejectedError('invalid_request', `The queue "${command.request.queue}" does not exist.`)
     leases.checkCapacity(command.userId)
     let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
-    if (Object.keys(request.latenciesMs).length === 0)
-      request = { ...request, sessionRegion: await findRegion(command.userId, context) }
+    let needsRegion = Object.keys(request.latenciesMs).length === 0
     try {
       let state = await rows.change(ticketTurn(command.userId), deadline, async (attempt) => {
+        // This read also waits for the turn, so that a flood of requests cannot reach the store.
+        if (needsRegion) request = { ...request, sessionRegion: await findRegion(command.userId, context) }
+        needsRegion = false
+
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
         const created = createTicket(current, command, request, queue, runtime.wallNowMs())

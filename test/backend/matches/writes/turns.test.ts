@@ -1,5 +1,7 @@
-import { expect, it } from '@jest/globals'
+import { expect, it, jest } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { memoryMatchmaking, testQueues } from '../../../support/memory-matches.ts'
 import { createCluster } from '../cluster.ts'
 import { codesOf, slowStore, times } from './slow-store.ts'
 
@@ -16,6 +18,17 @@ it('[MATCH-243] a flood of one ticket runs one request at a time, and cannot pre
   await erasure
   expect(await flood).toEqual([...times(5, () => 'ok'), ...times(90, () => 'rate_limited')])
   expect(store).toMatchObject({ writes: 5, mostInFlight: 1 })
+})
+
+it('[MATCH-243] a ticket that has no room in the queue does not look up its player’s session', async () => {
+  const { runtime } = manualRuntime()
+  const findRegion = jest.fn(async () => 'eu')
+  const { tickets } = memoryMatchmaking(runtime, { queues: testQueues({}), findRegion }).appDeps
+
+  const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: {} }
+  const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
+  await codesOf(times(95, () => tickets.create({ userId: 'eve', request }, context)))
+  expect(findRegion).toHaveBeenCalledTimes(5)
 })
 
 it('[MATCH-243] thirty players who join a lobby at once need two writes each', async () => {
