@@ -328,7 +328,7 @@ const targets: Record<string, Target<Main>> = {
         players: [[id, toJson(storedPlayer(id))]],
         removed: [[`removed ${id}`, '1']],
         tickets: [['watcher', [1, 1]]],
-        writes: [['a match', 1.5, true]],
+        writes: [['00000000-0000-4000-8000-000000000000', 1.5, true]],
         moves: [['eu', 'us', 1]],
       }),
     ),

@@ -19,7 +19,6 @@ const MAX_BATCH_BYTES = 30_000
 const MAX_PENDING = 10_000
 /** A batch counts moved sessions by source and destination region. This is the maximum number of region pairs. */
 const MAX_MOVES_PER_BATCH = 100
-const MAX_MATCH_ID_LENGTH = 36
 
 /** Receives change events from any server in the cluster. */
 export interface ChangeListener extends PlayerListener {
@@ -30,6 +29,7 @@ export interface ChangeListener extends PlayerListener {
   writeDelayed(notice: WriteNotice): void
 }
 
+const MATCH_ID = /^[\da-f-]{36}$/
 const PLAYER_STATE = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(?:,"metadata":(\{.*\}))?\}$/s
 
 const changeBatch = z.object({
@@ -39,7 +39,7 @@ const changeBatch = z.object({
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
   tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])),
-  writes: z.array(z.tuple([z.string().max(MAX_MATCH_ID_LENGTH), z.number(), z.boolean()]).readonly()),
+  writes: z.array(z.tuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly()),
   /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
 })
