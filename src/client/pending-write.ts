@@ -2,13 +2,17 @@ import type { GamemeshError } from './errors.ts'
 import { isTemporary, RETRY_TIMEOUT_MS, sleep } from './http.ts'
 import type { RequestOptions, Server } from './servers.ts'
 
-/** All players of a server learn of its recovery at once, so their resends are spread over this time. */
-const RESEND_JITTER_MS = 1_000
 /** The server responds with these codes only after it has found that no earlier copy of the write was applied. */
 const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden', 'illegal_move', 'rules_failed']
 
+export interface Recovery {
+  readonly server: Server
+  /** The resend waits for a random time up to this limit. */
+  readonly jitterMs: number
+}
+
 /** Adds a listener for signs that a server works again, and returns a function that removes it. */
-export type OnRecovery = (listener: (server: Server) => void) => () => void
+export type OnRecovery = (listener: (recovery: Recovery) => void) => () => void
 
 /**
  * Sends the copies of one move or update. An outage empties the retry budget, so in addition to the usual retries, each
@@ -28,8 +32,8 @@ export class PendingWrite {
 
   run(onRecovery: OnRecovery, timeoutMs: () => number): Promise<void> {
     return new Promise<void>((resolve, reject) => {
-      const stopListening = onRecovery((server) => {
-        this.#resend(server).then(resolve, (error: GamemeshError) => isTemporary(error) || reject(error))
+      const stopListening = onRecovery((recovery) => {
+        this.#resend(recovery).then(resolve, (error: GamemeshError) => isTemporary(error) || reject(error))
       })
       this.#done.signal.addEventListener('abort', stopListening)
 
@@ -42,8 +46,8 @@ export class PendingWrite {
     return this.#openCopies > 0 && !CONCLUSIVE_CODES.includes(error.code)
   }
 
-  async #resend(server: Server): Promise<void> {
-    await sleep(Math.random() * RESEND_JITTER_MS, this.#done.signal)
+  async #resend({ server, jitterMs }: Recovery): Promise<void> {
+    await sleep(Math.random() * jitterMs, this.#done.signal)
     await this.#request({ order: () => [server], timeoutMs: () => 0 })
   }
 

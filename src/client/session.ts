@@ -6,9 +6,10 @@ import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match } from './match.ts'
 import type { ClockReading } from './match-clock.ts'
 import { Outbox, type WatchMessage } from './outbox.ts'
+import type { Recovery } from './pending-write.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
-import type { Server as KnownServer, Servers } from './servers.ts'
+import type { Servers } from './servers.ts'
 import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
@@ -92,6 +93,9 @@ const MOVE_WINDOW_MS = 30_000
 
 const CHECK_TIMEOUT_MS = 5_000
 
+/** All players of a server learn of its recovery at once, so their resends are spread over this time. */
+const RESEND_JITTER_MS = 1_000
+
 /** Maps WebSocket close codes to `ended` reasons. See docs/protocol.md for all close codes. */
 const END_REASONS: Readonly<Record<number, SessionEvents['ended']['why']>> = {
   1000: 'exited',
@@ -119,7 +123,7 @@ export class GameSession {
     'ended',
     'match',
   ])
-  readonly #recoveries = new Emitter<{ recovered: KnownServer }>(['recovered'])
+  readonly #recoveries = new Emitter<{ recovered: Recovery }>(['recovered'])
   readonly #tickets: Tickets
   #state: SessionState
   #isLive = false
@@ -318,19 +322,20 @@ export class GameSession {
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
     this.#events.emit('state', { now: 'live' })
-    this.#handleRecovery()
+    // Reconnects are already spread out, so more jitter would only delay the move.
+    this.#handleRecovery(0)
   }
 
-  #handleRecovery(): void {
+  #handleRecovery(jitterMs: number): void {
     const { server } = this.#connection
     if (!server) return
     server.failedAtMs = undefined
-    this.#recoveries.emit('recovered', server)
+    this.#recoveries.emit('recovered', { server, jitterMs })
   }
 
   #handleClock(message: ClockMessage): void {
     this.#tickets.applyClock(message.match_id, message)
-    if (!message.outage) this.#handleRecovery()
+    if (!message.outage) this.#handleRecovery(RESEND_JITTER_MS)
   }
 
   #handleMessage(message: Message): void {

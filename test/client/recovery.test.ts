@@ -84,7 +84,7 @@ describe('after a restart', () => {
     [5, REGIONS],
     [30, REGIONS],
   ] as const)(
-    '[MATCH-281, MATCH-282] of %i s in %j, the socket and the move are back within 2.5 s',
+    '[MATCH-281, MATCH-282] of %i s in %j, the socket and the move are back within 1.5 s',
     async (seconds, regions) => {
       await start(regions)
       const oldSocket = game.socket
@@ -96,7 +96,7 @@ describe('after a restart', () => {
       game.downHosts = []
       await game.pass(1_400)
       expect(game.socket).not.toBe(oldSocket)
-      await game.pass(1_100)
+      await game.pass(100)
       expect(move.outcome).toBe('applied')
     },
   )

@@ -20,6 +20,12 @@ namespace Gamemesh
         /// </summary>
         private const int MoveWindowMs = 30_000;
 
+        /// <summary>
+        /// All players of a server learn of its recovery at once, so their resends are spread over
+        /// this time.
+        /// </summary>
+        private const int ResendJitterMs = 1_000;
+
         private readonly SynchronizationContext _context;
         private readonly CancellationTokenSource _stop = new();
         private readonly Dispatcher _events;
@@ -277,7 +283,8 @@ namespace Gamemesh
             _isLive = true;
             _reconnectedAtMs = Time.NowMs;
             _stateChanged.Set(ConnectionState.Live);
-            HandleRecovery();
+            // Reconnects are already spread out, so more jitter would only delay the move.
+            HandleRecovery(0);
         }
 
         internal void HandleDrop(double atMs)
@@ -370,15 +377,15 @@ namespace Gamemesh
             _tickets.ApplyClock(message);
             if (!message.IsOutage)
             {
-                HandleRecovery();
+                HandleRecovery(ResendJitterMs);
             }
         }
 
-        private void HandleRecovery()
+        private void HandleRecovery(int jitterMs)
         {
             if (_connection.Server != null)
             {
-                _api.ReportRecovery(_connection.Server);
+                _api.ReportRecovery(_connection.Server, jitterMs);
             }
         }
 

@@ -36,12 +36,12 @@ namespace Gamemesh.Internal
     internal sealed record Api(Servers Servers, RetryBudget Budget, Func<List<Server>> Order)
     {
         /// <summary>Raised for each sign that a server works again.</summary>
-        public event Action<Server>? Recovered;
+        public event Action<Server, int>? Recovered;
 
-        public void ReportRecovery(Server server)
+        public void ReportRecovery(Server server, int jitterMs)
         {
             server.MarkHealthy();
-            Recovered?.Invoke(server);
+            Recovered?.Invoke(server, jitterMs);
         }
 
         public Task<Json> SendAsync(Call call, CancellationToken cancellation) =>

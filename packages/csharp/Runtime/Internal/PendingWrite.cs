@@ -12,12 +12,6 @@ namespace Gamemesh.Internal
     /// </summary>
     internal sealed class PendingWrite
     {
-        /// <summary>
-        /// All players of a server learn of its recovery at once, so their resends are spread over
-        /// this time.
-        /// </summary>
-        private const int ResendJitterMs = 1_000;
-
         private readonly Api _api;
         private readonly Call _call;
 
@@ -69,9 +63,9 @@ namespace Gamemesh.Internal
             return _call.SentTo.Count > _rejectedCopies && !isConclusive;
         }
 
-        private async void Resend(Server server)
+        private async void Resend(Server server, int jitterMs)
         {
-            await Time.SleepAsync(Time.Random() * ResendJitterMs, _done);
+            await Time.SleepAsync(Time.Random() * jitterMs, _done);
 
             var resend = SendRoundAsync(_api with { Order = () => new List<Server> { server } });
             await Time.SettleAsync(resend);
