@@ -69,14 +69,18 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { keep_alive: keepAlive } = validate(ticketQuery, req.query)
       // A poll by a read-only operator must not keep the ticket alive or reveal the player's join token.
       const isReadOnly = keepAlive === 'false' || (caller.kind === 'operator' && caller.readOnly)
-      const state = await (isReadOnly ? tickets.find(userId, context.deadline) : tickets.get(userId, context))
+      const isFromBackend = actsForAnyUser(caller)
+      const state = await (isReadOnly
+        ? tickets.find(userId, context.deadline, isFromBackend)
+        : tickets.get(userId, context, isFromBackend))
       if (!state) throw ticketNotFound(userId)
       sendJson(res, ticketView(state, viewer, !isReadOnly))
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)
       const { number } = validate(cancelQuery, req.query)
-      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context), viewer))
+      const command = { userId, number, isFromBackend: actsForAnyUser(res.locals.caller) }
+      sendJson(res, ticketView(await tickets.cancel(command, res.locals.context), viewer))
     })
     .all(methodNotAllowed)
 

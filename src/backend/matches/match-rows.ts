@@ -4,55 +4,58 @@ import type { EndedMatch, Match } from './match.ts'
 import type { MatchReadLevel, MatchTable } from './ports.ts'
 import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
 import type { BatchWriterDeps } from './writes/batch-writer.ts'
-import { isBehind } from './writes/catch-up.ts'
+import { needsCatchUp } from './writes/catch-up.ts'
 import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
 import { MatchQueue } from './writes/match-queue.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
-import { type Turn, Turns } from './writes/turns.ts'
+import { type RowLock, RowLocks } from './writes/row-locks.ts'
 import { matchWrite, tryWriteMatch } from './writes/write-match.ts'
-
-export type MatchRowsDeps = BatchWriterDeps
 
 class ConflictError extends Error {}
 
 /** Runs read-modify-write operations on tickets and matches, and restarts an operation after a conflict. */
 export class MatchRows {
-  readonly #deps: MatchRowsDeps
-  readonly #turns: Turns
+  readonly #deps: BatchWriterDeps
+  readonly #locks: RowLocks
   readonly #queues = new Map<string, MatchQueue>()
 
-  constructor(deps: MatchRowsDeps) {
+  constructor(deps: BatchWriterDeps) {
     this.#deps = deps
-    this.#turns = new Turns(deps.runtime)
+    this.#locks = new RowLocks(deps.runtime)
   }
 
   /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
-  async readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
+  async readMatch(
+    matchId: string,
+    level: MatchReadLevel,
+    deadline: Deadline,
+    userId?: string,
+  ): Promise<Match | undefined> {
     const { store, runtime } = this.#deps
     // Serial reads contend with writes in the store, so they wait in the queue.
-    if (level === 'serial') return this.#queueOf(matchId).add(undefined, deadline)
+    if (level === 'serial') return this.#queueOf(matchId).add(undefined, userId, deadline)
 
     const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
-    if (!match || !isBehind(this.#deps, match, runtime.wallNowMs())) return match
+    if (!match || !needsCatchUp(this.#deps, match, runtime.wallNowMs())) return match
     return this.changeMatch(matchId, CATCH_UP, deadline)
   }
 
   /** Commits the change together with the match's other queued changes. Returns undefined if the match does not exist. */
   changeMatch(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
-    return this.#queueOf(matchId).add(change, deadline)
+    return this.#queueOf(matchId).add(change, change.userId, deadline)
   }
 
   /** Queues an operation that cannot be part of a batch, because it uses several rows or has side effects. */
-  inTurn<T>(turn: Turn, deadline: Deadline, operation: () => Promise<T>): Promise<T> {
-    return this.#turns.take(turn, deadline, operation)
+  withLock<T>(lock: RowLock, deadline: Deadline, operation: () => Promise<T>): Promise<T> {
+    return this.#locks.take(lock, deadline, operation)
   }
 
   /**
-   * Runs `work` in its turn, with local reads first. A stale read cannot cause a wrong write, because every write is a
+   * Runs `work` under the row's lock, with local reads first. A stale read cannot cause a wrong write, because every write is a
    * compare-and-set. However, if `work` rejects the request or writes nothing, a stale read would go undetected. In
    * that case, `work` runs again with serial reads.
    */
-  change<T>(turn: Turn, deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+  change<T>(lock: RowLock, deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
     const confirmedWork = async (attempt: Attempt) => {
       const isConfirmed = attempt.level === 'serial'
       const result = await work(attempt).catch((error: unknown) => {
@@ -61,7 +64,7 @@ export class MatchRows {
       if (!attempt.hasWritten && !isConfirmed) throw new ConflictError()
       return result
     }
-    return this.inTurn(turn, deadline, () => this.read('local', deadline, confirmedWork))
+    return this.withLock(lock, deadline, () => this.read('local', deadline, confirmedWork))
   }
 
   /**
@@ -111,11 +114,11 @@ export class MatchRows {
 export class Attempt {
   readonly level: MatchReadLevel
   hasWritten = false
-  readonly #deps: MatchRowsDeps
+  readonly #deps: BatchWriterDeps
   readonly #rows: MatchRows
   readonly #deadline: Deadline
 
-  constructor(deps: MatchRowsDeps, rows: MatchRows, level: MatchReadLevel, deadline: Deadline) {
+  constructor(deps: BatchWriterDeps, rows: MatchRows, level: MatchReadLevel, deadline: Deadline) {
     this.#deps = deps
     this.#rows = rows
     this.level = level

@@ -57,7 +57,8 @@ export class MatchService {
     if (actor.kind === 'operator')
       return this.#change(matchId, actor, deadline, (match) => match, { isIdempotent: true })
 
-    const match = checkReader(await this.#read(matchId, 'serial', deadline), matchId, actor)
+    const row = await this.#deps.rows.readMatch(matchId, 'serial', deadline, playerId(actor))
+    const match = checkReader(row, matchId, actor)
     if (isRevoked(match, actor)) throw superseded()
     return match
   }

@@ -9,7 +9,7 @@ import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type Match } from '../matches/match.ts'
 import { currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
-import { matchTurn } from '../matches/writes/turns.ts'
+import { matchLock } from '../matches/writes/row-locks.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { rankRegions, toGroup } from './matcher/groups.ts'
 import { chargeHost } from './player-history.ts'
@@ -85,8 +85,12 @@ export class LobbyService {
   }
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
-  start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
+  async start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
     const { queues, rows, ticketRows, starter, gameServers, runtime } = this.#deps
+    // Only the host may wait for the lock, or anyone could delay the match's joins and failovers.
+    const row = await rows.readMatch(matchId, 'serial', deadline, playerId(actor))
+    checkHost(checkReader(row, matchId, actor), actor)
+
     const start = async (attempt: Attempt) => {
       const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
       checkHost(match, actor)
@@ -109,7 +113,7 @@ export class LobbyService {
       gameServers.allocate(started)
       return started
     }
-    return rows.inTurn(matchTurn(matchId, playerId(actor)), deadline, () =>
+    return rows.withLock(matchLock(matchId, playerId(actor)), deadline, () =>
       rows.read('serial', deadline, start),
     )
   }

@@ -17,7 +17,7 @@ import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../match
 import { voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
-import { systemTicketTurn } from '../matches/writes/turns.ts'
+import { systemTicketLock } from '../matches/writes/row-locks.ts'
 import type { Fill, Proposal } from './matcher/proposal.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue } from './queue.ts'
@@ -161,7 +161,7 @@ export class MatchStarter {
   #rejectJoin(offer: Offer, reason: string): Promise<void> {
     const { rows, ticketRows, tasks, runtime } = this.#deps
     return tasks.withTimeout('normal', (deadline) =>
-      rows.change(systemTicketTurn(offer.userId), deadline, async (attempt) => {
+      rows.change(systemTicketLock(offer.userId), deadline, async (attempt) => {
         const ticket = await ticketRows.readRow(attempt, offer.userId)
         if (ticket?.version === nextVersion(offer))
           await ticketRows.write(attempt, ticket, rejectJoin(ticket, reason, runtime.wallNowMs()))

@@ -24,12 +24,12 @@ export interface TicketCommand {
    * `DELETE` cancels the current ticket.
    */
   readonly number?: number | undefined
+  /** True if a game server or an operator sent the command. The player's cooldown and queue limit then do not apply. */
+  readonly isFromBackend?: boolean | undefined
 }
 
 export interface CreateTicket extends TicketCommand {
   readonly request: TicketRequest
-  /** Cooldowns do not apply to the tickets that a game server or an operator creates. */
-  readonly isFromBackend?: boolean | undefined
 }
 
 /**

@@ -8,7 +8,7 @@ import { isActive, type Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
 import { leaveMatch, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
-import { matchTurn, systemTicketTurn, ticketTurn } from '../matches/writes/turns.ts'
+import { matchLock, systemTicketLock, ticketLock } from '../matches/writes/row-locks.ts'
 import { TicketRejectedError } from './errors.ts'
 import type { LobbyService } from './lobby-service.ts'
 import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
@@ -76,9 +76,10 @@ export class TicketService {
     leases.checkCapacity(command.userId)
     let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
     let needsRegion = Object.keys(request.latenciesMs).length === 0
+    const lock = ticketLock(command.userId, command.isFromBackend)
     try {
-      let state = await rows.change(ticketTurn(command.userId), deadline, async (attempt) => {
-        // This read also waits for the turn, so that a flood of requests cannot reach the store.
+      let state = await rows.change(lock, deadline, async (attempt) => {
+        // This read also waits for the lock, so that a flood of requests cannot reach the store.
         if (needsRegion) request = { ...request, sessionRegion: await findRegion(command.userId, context) }
         needsRegion = false
 
@@ -98,8 +99,8 @@ export class TicketService {
     }
   }
 
-  async get(userId: string, { deadline }: RequestContext): Promise<TicketState> {
-    const state = await this.find(userId, deadline)
+  async get(userId: string, { deadline }: RequestContext, isFromBackend = false): Promise<TicketState> {
+    const state = await this.find(userId, deadline, isFromBackend)
     if (!state) throw ticketNotFound(userId)
     this.#deps.leases.renew(state)
     return state
@@ -107,7 +108,7 @@ export class TicketService {
 
   cancel(command: TicketCommand, { deadline }: Pick<RequestContext, 'deadline'>): Promise<TicketState> {
     const { rows, ticketRows } = this.#deps
-    return rows.change(ticketTurn(command.userId), deadline, async (attempt) => {
+    return rows.change(ticketLock(command.userId, command.isFromBackend), deadline, async (attempt) => {
       let current = await ticketRows.read(attempt, command.userId)
       const nowMs = this.#deps.runtime.wallNowMs()
       if (current && targetsCurrentTicket(current, command)) {
@@ -134,7 +135,7 @@ export class TicketService {
       else await releaseClaim(attempt, current, nowMs)
       await attempt.deleteTicket(userId, ticket.version)
     }
-    return rows.inTurn(systemTicketTurn(userId), deadline, () => rows.read('serial', deadline, erase))
+    return rows.withLock(systemTicketLock(userId), deadline, () => rows.read('serial', deadline, erase))
   }
 
   /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
@@ -162,9 +163,11 @@ export class TicketService {
     return [...matches.values()]
   }
 
-  /** Reads the current ticket for a request. It waits for its turn, because serial reads contend with writes. */
-  find(userId: string, deadline: Deadline): Promise<TicketState | undefined> {
-    return this.#deps.rows.inTurn(ticketTurn(userId), deadline, () => this.read(userId, 'serial', deadline))
+  /** Reads the current ticket for a request. It takes the lock, because serial reads contend with writes. */
+  find(userId: string, deadline: Deadline, isFromBackend = false): Promise<TicketState | undefined> {
+    return this.#deps.rows.withLock(ticketLock(userId, isFromBackend), deadline, () =>
+      this.read(userId, 'serial', deadline),
+    )
   }
 
   read(userId: string, level: MatchReadLevel, deadline: Deadline): Promise<TicketState | undefined> {
@@ -193,7 +196,7 @@ export class TicketService {
     const isLobbyTicket = ticket.request?.lobby !== undefined
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
       return false
-    await rows.change(systemTicketTurn(ticket.userId), deadline, async (attempt) => {
+    await rows.change(systemTicketLock(ticket.userId), deadline, async (attempt) => {
       const current = await ticketRows.read(attempt, ticket.userId)
       if (current?.ticket.version !== ticket.version || claimStatus(current) === 'succeeded') return
       const released = await releaseClaim(attempt, current, this.#deps.runtime.wallNowMs())
@@ -210,7 +213,7 @@ export class TicketService {
   ): Promise<TicketState> {
     const { rows, ticketRows, lobbies } = this.#deps
     try {
-      return await rows.change(matchTurn(matchId, userId), deadline, async (attempt) => {
+      return await rows.change(matchLock(matchId, userId), deadline, async (attempt) => {
         const current = await ticketRows.read(attempt, userId)
         if (current?.ticket.number !== number) throw ticketNotFound(userId)
         return lobbies.seat(attempt, current, queue)

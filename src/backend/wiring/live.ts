@@ -41,6 +41,6 @@ export function composeLiveFeeds(
     matchmaking.outageMonitor.recordPeerWrite()
     matchmaking.followedTickets?.changed(userId, position)
   })
-  events.on('writeDelayed', (notice) => matchmaking.rightOfWay.receive(notice))
+  events.on('writeDelayed', (notice) => matchmaking.writeArbiter.receive(notice))
   return feeds
 }

@@ -17,7 +17,7 @@ import type { Allocator, MatchListener, MatchStore, WebhookClient } from '../mat
 import { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
 import { ResultSender } from '../matches/webhooks/result-sender.ts'
-import { RightOfWay } from '../matches/writes/right-of-way.ts'
+import { WriteArbiter } from '../matches/writes/write-arbiter.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MatchStarter } from '../matchmaking/match-starter.ts'
 import { Matchmaker } from '../matchmaking/matchmaker.ts'
@@ -104,8 +104,8 @@ export function composeMatchmaking(
   const clock = new MatchClock(outageMonitor, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
-  const rightOfWay = new RightOfWay(runtime, (notice) => publisher.writeDelayed(notice))
-  const rows = new MatchRows({ store, listener, rules, clock, rightOfWay, runtime })
+  const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
+  const rows = new MatchRows({ store, listener, rules, clock, writeArbiter, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
@@ -152,7 +152,7 @@ export function composeMatchmaking(
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
     outageMonitor,
-    rightOfWay,
+    writeArbiter,
     receiveOffers,
     queueReport,
     start(): void {

@@ -107,7 +107,7 @@ export function createCluster(
         },
         publisher: {
           writeDelayed(notice) {
-            if (!faults.dropsEvents) (self === 'main' ? regional : main).rightOfWay.receive(notice)
+            if (!faults.dropsEvents) (self === 'main' ? regional : main).writeArbiter.receive(notice)
           },
           ticketChanged(userId, position) {
             if (!faults.dropsEvents)

@@ -16,7 +16,7 @@ import {
   type PlacingMatch,
 } from '../match.ts'
 import type { AllocationRequest, Allocator, AllocatorOutcome, MatchMetrics } from '../ports.ts'
-import { matchTurn } from '../writes/turns.ts'
+import { matchLock } from '../writes/row-locks.ts'
 import { groupByTeam } from '../roster.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { advanceWait, failOver, isSameStep, type WaitEvent } from './epochs.ts'
@@ -139,7 +139,7 @@ export class GameServers {
   }
 
   #change(matchId: string, deadline: Deadline, decide: (match: Match) => Match): Promise<Match | undefined> {
-    return this.#deps.rows.change(matchTurn(matchId), deadline, async (attempt) => {
+    return this.#deps.rows.change(matchLock(matchId), deadline, async (attempt) => {
       const match = await attempt.readMatch(matchId)
       const next = match && (await attempt.writeMatch(match, decide(match)))
       if (next && next !== match) this.allocate(next)

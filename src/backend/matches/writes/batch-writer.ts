@@ -4,10 +4,10 @@ import { hasRules, type Match } from '../match.ts'
 import type { MatchReadLevel } from '../ports.ts'
 import { readRow } from '../versioned-rows.ts'
 import { type Batch, reduceBatch } from './batch.ts'
-import { type CatchUpDeps, isBehind } from './catch-up.ts'
+import { type CatchUpDeps, needsCatchUp } from './catch-up.ts'
 import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './limits.ts'
 import { hasChange, type QueuedRequest } from './queued-request.ts'
-import type { RightOfWay } from './right-of-way.ts'
+import type { WriteArbiter } from './write-arbiter.ts'
 import { tryWriteMatch, type WriteMatchDeps } from './write-match.ts'
 
 /** Applies to matches with rules. Other matches limit their updates in the row. */
@@ -16,7 +16,7 @@ const WRITE_INTERVAL_MS = 100
 const WRITE_BURST = 6
 
 export interface BatchWriterDeps extends CatchUpDeps, WriteMatchDeps {
-  readonly rightOfWay: RightOfWay
+  readonly writeArbiter: WriteArbiter
 }
 
 /** Commits the batches of one match. */
@@ -24,11 +24,11 @@ export class BatchWriter {
   readonly #deps: BatchWriterDeps
   readonly #matchId: string
   readonly #isContended: () => boolean
-  #restedAtMs = -Infinity
+  #refilledAtMs = -Infinity
   /** The version that the last failed write expected. A local read of this version cannot be trusted. */
   #staleVersion = -1
-  /** The request for which this server gets the right of way if its write is delayed. */
-  #foremost: QueuedRequest | undefined
+  /** The request for which this server notifies the others if its write is delayed. */
+  #oldestRequest: QueuedRequest | undefined
 
   constructor(deps: BatchWriterDeps, matchId: string, isContended: () => boolean) {
     this.#deps = deps
@@ -37,68 +37,82 @@ export class BatchWriter {
   }
 
   /** When a full burst of writes is allowed again. */
-  get restedAtMs(): number {
-    return this.#restedAtMs
+  get refilledAtMs(): number {
+    return this.#refilledAtMs
   }
 
   get nextWriteAtMs(): number {
-    return this.#restedAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
+    return this.#refilledAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
   }
 
   /**
    * Makes one attempt to respond to the requests. Those that are still pending afterward need another.
-   * `overtaken` resolves when a slow earlier attempt has finished.
+   * `slowAttempt` resolves when a slow earlier attempt has finished.
    */
   async commit(
     requests: readonly QueuedRequest[],
-    overtaken: Promise<void> | undefined,
+    slowAttempt: Promise<void> | undefined,
     deadline: Deadline,
   ): Promise<void> {
     const levels: MatchReadLevel[] = hasChange(requests) ? ['local', 'serial'] : ['serial']
     let batch: Batch | undefined
 
     for (const level of levels) {
-      if (level === 'serial' && (await this.#giveWay(requests))) return
+      if (level === 'serial' && (await this.#yieldToPeers(requests))) return
 
       const row = await readRow<Match>(this.#deps.store, 'matches', this.#matchId, level, deadline)
       if (level === 'local' && (!row || row.version <= this.#staleVersion)) continue
       if (batch && batch.match?.version === row?.version) break
 
       // A timer must not fire ahead of a move that arrived earlier, even if that move's write is slow.
-      if (row && overtaken && requests.some(({ arrivedAtMs }) => isBehind(this.#deps, row, arrivedAtMs)))
-        return overtaken
+      const ready =
+        row && slowAttempt
+          ? requests.filter(({ arrivedAtMs }) => !needsCatchUp(this.#deps, row, arrivedAtMs))
+          : requests
+      if (ready.length === 0) return slowAttempt
 
-      batch = reduceBatch(this.#deps, row, requests)
+      batch = reduceBatch(this.#deps, row, ready)
       if (!row || !batch.match || batch.match === row) continue
 
-      this.#requestWay(requests)
-      if (await this.#giveWay(requests)) return
+      this.#requestPrecedence(requests)
+      if (await this.#yieldToPeers(requests)) return
       return this.#write(row, batch.match, batch, deadline)
     }
 
-    // There is nothing to write, and a serial read has confirmed the row.
-    if (batch) respond(batch)
+    if (batch) await this.#finishWithoutWrite(batch, slowAttempt)
   }
 
-  /** Only a write gets the right of way, so that reads and rejected moves cannot delay other servers. */
-  #requestWay(requests: readonly QueuedRequest[]): void {
-    const first = requests.find(({ isPending }) => isPending)
-    if (!first || this.#foremost?.isPending) return
+  /** Responds to a batch that changed nothing, after a serial read has confirmed the row. */
+  async #finishWithoutWrite(batch: Batch, slowAttempt: Promise<void> | undefined): Promise<void> {
+    const { match, accepted, rejected } = batch
+    const confirmsEarlierWrite = accepted.some(({ unconfirmedWrites }) => unconfirmedWrites > 0)
+    if (match && confirmsEarlierWrite) this.#deps.listener.matchChanged(match, match)
 
-    this.#foremost = first
-    void this.#deps.rightOfWay.requestIfDelayed(this.#matchId, first, this.#isContended)
+    if (!slowAttempt || rejected.size === 0) return respond(batch)
+    // The slow attempt may still apply an earlier copy of a rejected move.
+    respond({ ...batch, rejected: new Map() })
+    await slowAttempt
   }
 
-  async #giveWay(requests: readonly QueuedRequest[]): Promise<boolean> {
+  /** Only a batch that writes gets precedence, so that reads and rejected moves cannot delay other servers. */
+  #requestPrecedence(requests: readonly QueuedRequest[]): void {
     const first = requests.find(({ isPending }) => isPending)
-    return first !== undefined && this.#deps.rightOfWay.giveWay(this.#matchId, first)
+    if (!first || this.#oldestRequest?.isPending) return
+
+    this.#oldestRequest = first
+    void this.#deps.writeArbiter.requestIfDelayed(this.#matchId, first, this.#isContended)
+  }
+
+  async #yieldToPeers(requests: readonly QueuedRequest[]): Promise<boolean> {
+    const first = requests.find(({ isPending }) => isPending)
+    return first !== undefined && this.#deps.writeArbiter.yieldToPeers(this.#matchId, first)
   }
 
   async #write(row: Match, next: Match, batch: Batch, deadline: Deadline): Promise<void> {
     const { runtime } = this.#deps
     const changes = batch.accepted.filter(({ change }) => change)
     if (hasRules(row))
-      this.#restedAtMs = Math.max(this.#restedAtMs, runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
+      this.#refilledAtMs = Math.max(this.#refilledAtMs, runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
 
     let isUnknown = false
     for (const request of changes) request.unconfirmedWrites += 1

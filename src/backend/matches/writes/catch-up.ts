@@ -16,11 +16,11 @@ export function catchUp(deps: CatchUpDeps, match: Match, atMs: number): Match {
 }
 
 /** Returns true if `catchUp` has work to do. It does not run the rules. */
-export function isBehind(deps: CatchUpDeps, match: Match, atMs: number): boolean {
+export function needsCatchUp(deps: CatchUpDeps, match: Match, atMs: number): boolean {
   return deps.rules.isTimerDue(match, atMs) || expire(deps, match, atMs) !== match
 }
 
-/** Only the expiry allows for the clock's uncertainty. After a clock jump, that would stall timers for minutes. */
+/** Only the expiry allows for the clock's uncertainty. If timers did, a clock jump would stall them for minutes. */
 function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
   return expireMatch(clock.settleIfUrgent(match, atMs), atMs - runtime.clockUncertaintyMs())
 }

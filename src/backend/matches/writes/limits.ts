@@ -7,7 +7,7 @@ import { MatchRejectedError } from '../errors.ts'
  * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row long
  * after the store has recovered. Overlapping is safe, because every write is conditional.
  */
-export const MAX_TURN_MS = 2_000
+export const MAX_LOCK_MS = 2_000
 export const MAX_ATTEMPTS = 10
 const BACKOFF_STEP_MS = 20
 /** The clients send one change at a time, so they never reach this limit. */
@@ -20,8 +20,8 @@ export interface Queued {
   readonly userId?: string | undefined
 }
 
-/** A row's queue has no limit that all players share, so that none of them can crowd out another. */
-export function checkRoom(queue: Iterable<Queued>, { userId }: Queued): void {
+/** Each player has a separate limit, so that no player can crowd out another. */
+export function checkQueueLimit(queue: Iterable<Queued>, { userId }: Queued): void {
   const { length } = [...queue].filter((other) => other.userId === userId)
   if (length >= (userId === undefined ? MAX_QUEUED_BY_OTHERS : MAX_QUEUED_PER_PLAYER)) throw tooManyQueued()
 }

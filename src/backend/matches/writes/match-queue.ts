@@ -1,7 +1,7 @@
 import { type Deadline, runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../match.ts'
 import { BatchWriter, type BatchWriterDeps } from './batch-writer.ts'
-import { checkRoom, MAX_TURN_MS } from './limits.ts'
+import { checkQueueLimit, MAX_LOCK_MS } from './limits.ts'
 import { CATCH_UP, hasChange, type MatchChange, QueuedRequest } from './queued-request.ts'
 
 /** One attempt to commit the requests that were waiting when it began. */
@@ -28,14 +28,18 @@ export class MatchQueue {
   }
 
   /** Returns the match as of the end of the request's batch, or undefined if it does not exist. */
-  add(change: MatchChange | undefined, deadline: Deadline): Promise<Match | undefined> {
-    if (change)
-      checkRoom(
-        this.#requests.flatMap((other) => (other.isPending && other.change) || []),
-        change,
-      )
+  add(
+    change: MatchChange | undefined,
+    userId: string | undefined,
+    deadline: Deadline,
+  ): Promise<Match | undefined> {
+    const request = new QueuedRequest(change, userId, deadline, this.#runtime)
+    // Reads and changes have separate limits.
+    checkQueueLimit(
+      this.#requests.filter((other) => other.isPending && !other.change === !change),
+      request,
+    )
 
-    const request = new QueuedRequest(change, deadline, this.#runtime)
     const result = request.wait()
     this.#requests.push(request)
     this.#schedule()
@@ -54,7 +58,7 @@ export class MatchQueue {
       this.#runAt(this.#nextRoundAtMs(waiting), () =>
         runGuarded(this.#runtime, () => this.#runRound(waiting)),
       )
-    else if (this.#rounds.size === 0) this.#runAt(this.#writer.restedAtMs, this.#onIdle)
+    else if (this.#rounds.size === 0) this.#runAt(this.#writer.refilledAtMs, this.#onIdle)
   }
 
   #runAt(atMs: number, action: () => void): void {
@@ -66,11 +70,11 @@ export class MatchQueue {
   }
 
   #nextRoundAtMs(waiting: readonly QueuedRequest[]): number {
-    const turnEndMs = ({ startedAtMs }: Round) => startedAtMs + MAX_TURN_MS
-    if (!hasChange(waiting)) return Math.max(...[...this.#rounds].map(turnEndMs))
+    const lockEndMs = ({ startedAtMs }: Round) => startedAtMs + MAX_LOCK_MS
+    if (!hasChange(waiting)) return Math.max(...[...this.#rounds].map(lockEndMs))
 
     // A move does not wait for a poll, which can have a lower priority in the store limit.
-    return Math.max(this.#writer.nextWriteAtMs, ...this.#roundsWithChanges().map(turnEndMs))
+    return Math.max(this.#writer.nextWriteAtMs, ...this.#roundsWithChanges().map(lockEndMs))
   }
 
   #roundsWithChanges(): Round[] {
@@ -78,14 +82,14 @@ export class MatchQueue {
   }
 
   async #runRound(requests: readonly QueuedRequest[]): Promise<void> {
-    const [overtaken] = this.#roundsWithChanges()
+    const [slowAttempt] = this.#roundsWithChanges()
     const deadline = this.#sharedDeadline(requests)
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
     const round = { requests, startedAtMs: this.#runtime.monotonicNowMs(), finished }
     this.#rounds.add(round)
 
     try {
-      await this.#writer.commit(requests, overtaken?.finished, deadline)
+      await this.#writer.commit(requests, slowAttempt?.finished, deadline)
     } catch (error) {
       for (const request of requests) request.reject(error)
     }
@@ -99,7 +103,10 @@ export class MatchQueue {
   /** A round has its own deadline, so that a caller who disconnects affects nobody else. */
   #sharedDeadline(requests: readonly QueuedRequest[]): Deadline {
     const deadlines = requests.map(({ deadline }) => deadline)
-    const priorities = deadlines.map(({ priority = 'normal' }) => priority)
+    // A poll that fires a timer keeps moves waiting, so it needs their priority.
+    const priorities = requests.map(({ change, deadline }) =>
+      change === CATCH_UP ? 'high' : (deadline.priority ?? 'normal'),
+    )
 
     const shared = this.#runtime.deadline(Math.max(...deadlines.map((one) => one.remainingMs())))
     shared.priority = (['high', 'normal', 'low'] as const).find((priority) => priorities.includes(priority))

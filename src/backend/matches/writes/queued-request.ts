@@ -19,6 +19,7 @@ export const CATCH_UP: MatchChange = { decide: (match) => match, isIdempotent: t
 export class QueuedRequest {
   /** Absent for a read. */
   readonly change: MatchChange | undefined
+  readonly userId: string | undefined
   /** In wall time. */
   readonly arrivedAtMs: number
   /** In monotonic time. */
@@ -32,8 +33,14 @@ export class QueuedRequest {
   #isPending = true
   readonly #result = Promise.withResolvers<Match | undefined>()
 
-  constructor(change: MatchChange | undefined, deadline: Deadline, runtime: Runtime) {
+  constructor(
+    change: MatchChange | undefined,
+    userId: string | undefined,
+    deadline: Deadline,
+    runtime: Runtime,
+  ) {
     this.change = change
+    this.userId = userId
     this.arrivedAtMs = runtime.wallNowMs()
     this.rank = this.arrivedAtMs + runtime.random('matches').next()
     this.queuedAtMs = runtime.monotonicNowMs()

@@ -185,6 +185,47 @@ describe('a queued move', () => {
     expect(feed.latest()).toMatchObject({ match: { state: { events: ['start', 'move ann', 'move ann'] } } })
   })
 
+  it('[MATCH-242] precedes the timer although another player’s write is lost', async () => {
+    const { store, connect, advance, sendMove, events } = await startMatch()
+    connect('ann')
+    await advance(4_000)
+    store.nextWrite = () => new Promise(() => {})
+    sendMove('ann')
+    await advance(10)
+    sendMove('bob')
+    await advance(8_000)
+    expect(await events()).toEqual(['move bob', 'timer'])
+  })
+
+  it('[MATCH-240] is not rejected while an earlier copy of it is being written', async () => {
+    const { match, store, runtime, advance, reduce } = await startMatch()
+    store.nextWrite = (send) => runtime.sleep(4_000).then(send)
+    const first = match.move('bob', 1, 'same')
+    await advance(2_500)
+
+    reduce.mockReturnValue({ error: 'Too late.' })
+    const codes = codesOf([first, match.move('bob', 1, 'same')])
+    await advance(2_000)
+    expect(await codes).toEqual(['ok', 'ok'])
+  })
+
+  it('[MATCH-244] is announced if the store loses the response to its write', async () => {
+    const { match, store, connectToMain, advance } = await startMatch()
+    const feed = connectToMain('ann')
+    await advance(200)
+    store.nextWrite = (send) => send().then(() => Promise.reject(new OutcomeUnknownError('timed out')))
+    void match.move('bob', 1, 'an ID')
+    await advance(200)
+    expect(feed.latest()).toMatchObject({ match: { state: { events: ['start', 'move ann', 'move bob'] } } })
+  })
+
+  it('[MATCH-243] has room although its player has queued too many reads', async () => {
+    const { match, advance } = await startMatch()
+    const codes = codesOf([...times(6, () => match.get(player('bob'))), match.move('bob', 1)])
+    await advance(200)
+    expect((await codes).slice(4)).toEqual(['ok', 'rate_limited', 'ok'])
+  })
+
   it('[MATCH-245] does not wait for a serial read', async () => {
     const { match, advance, sendMove, events } = await startMatch()
     void match.get()

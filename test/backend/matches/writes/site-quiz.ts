@@ -39,7 +39,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
           ticketChanged: (...change) => broadcast(site, (peer) => peer.followedTickets?.changed(...change)),
           writeDelayed: (notice) => {
             notices.push(notice)
-            broadcast(site, (peer) => peer.rightOfWay.receive(notice))
+            broadcast(site, (peer) => peer.writeArbiter.receive(notice))
           },
         },
       },

@@ -1,7 +1,7 @@
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
-import { checkRoom, MAX_TURN_MS, type Queued } from './limits.ts'
+import { checkQueueLimit, MAX_LOCK_MS, type Queued } from './limits.ts'
 
-export interface Turn extends Queued {
+export interface RowLock extends Queued {
   readonly row: string
 }
 
@@ -9,21 +9,21 @@ interface Waiter extends Queued {
   readonly start: () => void
 }
 
-export function ticketTurn(userId: string): Turn {
-  return { row: `ticket ${userId}`, userId }
+/** The player's own requests cannot crowd out those of the backend. */
+export function ticketLock(userId: string, isFromBackend = false): RowLock {
+  return { row: `ticket ${userId}`, userId: isFromBackend ? undefined : userId }
 }
 
-/** The player's own requests cannot crowd out an operation that takes this turn. */
-export function systemTicketTurn(userId: string): Turn {
-  return { row: ticketTurn(userId).row }
+export function systemTicketLock(userId: string): RowLock {
+  return ticketLock(userId, true)
 }
 
-export function matchTurn(matchId: string, userId?: string): Turn {
+export function matchLock(matchId: string, userId?: string): RowLock {
   return { row: `match ${matchId}`, userId }
 }
 
 /** Runs this server's operations on each row one at a time, so that they neither contend in the store nor fill the store limit. */
-export class Turns {
+export class RowLocks {
   readonly #runtime: Runtime
   /** The first waiter of each row is running. */
   readonly #waiters = new Map<string, Set<Waiter>>()
@@ -32,19 +32,19 @@ export class Turns {
     this.#runtime = runtime
   }
 
-  async take<T>(turn: Turn, deadline: Deadline, work: () => Promise<T>): Promise<T> {
-    const waiters = this.#waiters.get(turn.row) ?? new Set()
-    checkRoom(waiters, turn)
+  async take<T>(lock: RowLock, deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    const waiters = this.#waiters.get(lock.row) ?? new Set()
+    checkQueueLimit(waiters, lock)
 
     const started = Promise.withResolvers<void>()
-    const waiter = { userId: turn.userId, start: started.resolve }
-    const leave = () => this.#leave(turn.row, waiter)
-    this.#waiters.set(turn.row, waiters.add(waiter))
+    const waiter = { userId: lock.userId, start: started.resolve }
+    const leave = () => this.#leave(lock.row, waiter)
+    this.#waiters.set(lock.row, waiters.add(waiter))
 
     let limit: Deadline | undefined
     try {
       if (waiters.size > 1) await within(deadline, 'waiting for earlier requests', started.promise)
-      limit = this.#runtime.deadline(MAX_TURN_MS)
+      limit = this.#runtime.deadline(MAX_LOCK_MS)
       limit.onAbort(leave)
       return await work()
     } finally {

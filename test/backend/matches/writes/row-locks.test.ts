@@ -2,7 +2,7 @@ import { expect, it, jest } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../../support/memory-matches.ts'
-import { createCluster } from '../cluster.ts'
+import { ALLOCATOR, createCluster } from '../cluster.ts'
 import { codesOf, slowStore, times } from './slow-store.ts'
 
 it('[MATCH-243] a flood of one ticket runs one request at a time, and cannot prevent an erasure', async () => {
@@ -39,6 +39,34 @@ it('[MATCH-243] thirty players who join a lobby at once need two writes each', a
   const codes = codesOf(times(30, (index) => lobby.join(`guest-${index}`)))
   await cluster.advance(5_000)
   expect([await codes, store.writes]).toEqual([times(30, () => 'ok'), 60])
+})
+
+it('[MATCH-243] a player’s requests leave room for the backend’s', async () => {
+  const { get, put } = createCluster()
+  const codes = await codesOf([...times(6, () => get('eve')), put('eve', undefined, {}, true)])
+  expect(codes.slice(5)).toEqual(['rate_limited', 'ok'])
+})
+
+it('[MATCH-243] strangers who try to start a match do not block its failover', async () => {
+  const cluster = createCluster({ allocator: ALLOCATOR })
+  const match = await cluster.play('ann', 'bob')
+  slowStore(cluster, 150)
+
+  void codesOf(times(50, (index) => match.start(`stranger-${index}`)))
+  void codesOf([match.report(undefined, 1)])
+  await cluster.advance(2_000)
+  expect(cluster.allocations).toHaveLength(2)
+})
+
+it('[MATCH-246] a slow store causes at most 50 write notices per second', async () => {
+  const cluster = createCluster()
+  const matches = await Promise.all(times(60, (index) => cluster.lobby(`host-${index}`)))
+  const receive = jest.spyOn(cluster.main.writeArbiter, 'receive')
+  slowStore(cluster, 500)
+
+  void codesOf(matches.map((match, index) => match.leave(`host-${index}`)))
+  await cluster.advance(900)
+  expect(receive).toHaveBeenCalledTimes(50)
 })
 
 it('[MATCH-244] a cancellation is announced if its player hangs up during the write', async () => {

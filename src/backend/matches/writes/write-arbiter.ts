@@ -1,11 +1,13 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { MAX_TURN_MS } from './limits.ts'
+import { MAX_LOCK_MS } from './limits.ts'
 import type { QueuedRequest } from './queued-request.ts'
 
 /** Without contention, even a distant site's write finishes in this time, so an ordinary move causes no notice. */
 const ORDINARY_WRITE_MS = 400
 const CHECK_INTERVAL_MS = 100
 const MAX_NOTICES = 10_000
+/** A slow store delays every write, and each notice goes to every server. */
+const MAX_SENT_PER_SECOND = 50
 
 /** Announces that a server's write to a match is delayed, or no longer is. The lowest rank goes first. */
 export type WriteNotice = readonly [matchId: string, rank: number, isWaiting: boolean]
@@ -14,12 +16,13 @@ export type WriteNotice = readonly [matchId: string, rank: number, isWaiting: bo
  * Lets the server whose write to a match has waited longest go first. Otherwise, a distant site loses to the nearer ones
  * for as long as they keep writing. Notices only delay statements, so a lost, late or false one cannot corrupt a match.
  */
-export class RightOfWay {
+export class WriteArbiter {
   readonly #runtime: Runtime
   readonly #broadcast: (notice: WriteNotice) => void
   /** The other servers' notices by match and rank. Each controller aborts when its notice ends. */
   readonly #notices = new Map<string, Map<number, AbortController>>()
   #count = 0
+  #sent = { second: 0, count: 0 }
 
   constructor(runtime: Runtime, broadcast: (notice: WriteNotice) => void) {
     this.#runtime = runtime
@@ -34,13 +37,14 @@ export class RightOfWay {
       if (isContended()) break
     }
 
+    if (!this.#tryCountSent()) return
     this.#broadcast([matchId, request.rank, true])
     request.onSettled(() => this.#broadcast([matchId, request.rank, false]))
   }
 
   /** Waits for the servers that have announced earlier requests. Returns false if there was nothing to wait for. */
-  async giveWay(matchId: string, { rank, queuedAtMs }: QueuedRequest): Promise<boolean> {
-    const remainingMs = Math.floor(queuedAtMs + MAX_TURN_MS - this.#runtime.monotonicNowMs())
+  async yieldToPeers(matchId: string, { rank, queuedAtMs }: QueuedRequest): Promise<boolean> {
+    const remainingMs = Math.floor(queuedAtMs + MAX_LOCK_MS - this.#runtime.monotonicNowMs())
     const earlier = [...(this.#notices.get(matchId) ?? [])].filter(([otherRank]) => otherRank < rank)
     if (earlier.length === 0 || remainingMs <= 0) return false
 
@@ -54,6 +58,12 @@ export class RightOfWay {
     else if (!known && this.#count < MAX_NOTICES) void this.#remember(matchId, rank)
   }
 
+  #tryCountSent(): boolean {
+    const second = Math.floor(this.#runtime.monotonicNowMs() / 1_000)
+    if (second !== this.#sent.second) this.#sent = { second, count: 0 }
+    return ++this.#sent.count <= MAX_SENT_PER_SECOND
+  }
+
   /** A notice expires, because its server can fail. */
   async #remember(matchId: string, rank: number): Promise<void> {
     const ended = new AbortController()
@@ -61,7 +71,7 @@ export class RightOfWay {
     this.#notices.set(matchId, notices.set(rank, ended))
     this.#count += 1
 
-    await this.#runtime.sleep(MAX_TURN_MS, ended.signal)
+    await this.#runtime.sleep(MAX_LOCK_MS, ended.signal)
 
     ended.abort()
     this.#count -= 1
