@@ -37,7 +37,7 @@ export async function tryWriteRow<T extends Versioned>(
   deadline: Deadline,
 ): Promise<T | undefined> {
   const written = { ...next, version: nextVersion(previous ?? next) }
-  // If the caller disconnects, the write must still be announced, and must keep its row's turn.
+  // If the caller disconnects, the write must still be announced, and must keep its row's lock.
   const isApplied = await deadline.shield(() =>
     store.compareAndSet(table, key, previous?.version, toRow(written), deadline),
   )

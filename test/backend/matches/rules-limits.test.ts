@@ -294,6 +294,17 @@ describe('a view', () => {
     expect(countCalls('view')).toBeLessThanOrEqual(6)
   })
 
+  it('[MATCH-228] that times out for a large match under the short limit does not throttle the queue', async () => {
+    const { lobby, advance, connect, looping } = setUp({ teamSize: 20 })
+    const match = await lobby('ann', ...names(39))
+    await match.start('ann')
+    await match.move('ann', { cpuMs: 100 })
+    for (const userId of names(39)) looping.add(`view ${userId}`)
+    for (const userId of names(39)) connect(userId)
+    await advance(0)
+    expect(await outcomeOf(match.move('player-0', {}))).toBe('ok')
+  })
+
   it('[MATCH-228] reaches its player although two other views time out, even after the end', async () => {
     const { play, advance, connect, looping } = setUp({ teams: 3, minPlayers: 3 })
     const match = await play('ann', 'bob', 'cat')

@@ -105,5 +105,6 @@ it('[MATCH-16] a replaced game server gets 409 and cannot change the match state
   expect((await send(2, 'get', '')).body).toEqual(replaced)
 
   const { body: ended } = await send(2, 'post', '/end', { result: 'current' }).expect(200)
-  expect(ended).toMatchObject({ status: 'ended', result: 'current', state: { laps: 1 } })
+  expect(ended).toMatchObject({ status: 'ended', result: 'current' })
+  expect(ended).not.toHaveProperty('state')
 })

@@ -224,7 +224,9 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
         stateProblem,
       ),
       ...RULES_ERRORS,
-      429: retryableResponse('The player exceeded the rate limit, or five moves per second.'),
+      429: retryableResponse(
+        'The player exceeded the rate limit or five moves per second, has too many pending requests, or the rules are throttled.',
+      ),
     },
   },
   {

@@ -6,7 +6,7 @@ import type { QueueRules } from './queue-rules.ts'
 import { ViewCache } from './view-cache.ts'
 
 /** If this many views of a match have timed out, the others probably would too, and a match can have 100. */
-const MAX_SUSPENDED_VIEWS = 2
+const MAX_OVERRUN_VIEWS = 2
 
 /** Computes each player's view of a state once. A view that fails can delay the others, but not fail them. */
 export class PlayerViews {
@@ -30,8 +30,8 @@ export class PlayerViews {
       .filter((member) => member.userId !== userId)
       .map((member) => toCall(member.userId))
 
-    const suspended = others.filter(({ caller }) => budget.isSuspended(caller))
-    const mustWait = suspended.length >= MAX_SUSPENDED_VIEWS && !budget.canAffordTimeout
+    const overrun = others.filter(({ caller }) => budget.hasOverrun(caller))
+    const mustWait = overrun.length >= MAX_OVERRUN_VIEWS && !budget.canAffordTimeout
     if (mustWait || !budget.admit(own.caller)) {
       this.#failures.record(match, 'view', new RulesThrottledError(), userId)
       return undefined

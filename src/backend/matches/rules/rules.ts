@@ -36,7 +36,7 @@ export interface RulesPlayer {
 
 export type RulesOutcome<State = unknown> =
   | {
-      /** Rejects a move, a join or a start. The player receives this message. */
+      /** Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`. */
       readonly error: string
       /** The user IDs to reject at the start of a public match. The others return to the queue. Defaults to everyone. */
       readonly reject?: readonly string[] | undefined

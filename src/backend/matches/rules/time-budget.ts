@@ -86,6 +86,11 @@ export class TimeBudget {
     return this.#clock.monotonicNowMs() - timedOutAtMs < SUSPENSION_MS
   }
 
+  /** True if the caller's last call used up its time limit, even a shortened one. */
+  hasOverrun(caller: string): boolean {
+    return this.isSuspended(caller) || (this.#callers.get(caller)?.interruptedCpuMs ?? 0) >= SLOW_MS / 2
+  }
+
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */
   get isOverloaded(): boolean {
     return this.#clock.monotonicNowMs() - this.#overloadedAtMs < RETRY_WINDOW_MS

@@ -27,6 +27,8 @@ export class BatchWriter {
   #refilledAtMs = -Infinity
   /** The version that the last failed write expected. A local read of this version cannot be trusted. */
   #staleVersion = -1
+  /** The row before the last write whose outcome was unknown. */
+  #beforeUnknownWrite: Match | undefined
   /** The request for which this server notifies the others if its write is delayed. */
   #oldestRequest: QueuedRequest | undefined
 
@@ -86,7 +88,7 @@ export class BatchWriter {
   async #finishWithoutWrite(batch: Batch, slowAttempt: Promise<void> | undefined): Promise<void> {
     const { match, accepted, rejected } = batch
     const confirmsEarlierWrite = accepted.some(({ unconfirmedWrites }) => unconfirmedWrites > 0)
-    if (match && confirmsEarlierWrite) this.#deps.listener.matchChanged(match, match)
+    if (match && confirmsEarlierWrite) this.#deps.listener.matchChanged(match, this.#beforeUnknownWrite)
 
     if (!slowAttempt || rejected.size === 0) return respond(batch)
     // The slow attempt may still apply an earlier copy of a rejected move.
@@ -122,6 +124,7 @@ export class BatchWriter {
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError)) throw error
       isUnknown = true
+      this.#beforeUnknownWrite = row
       // Contention between sites causes unknown outcomes. Unlike the client's retry, one retry here keeps the arrival time.
       for (const request of changes)
         if (!request.change?.isIdempotent || request.unconfirmedWrites > 1) request.reject(error)
