@@ -97,7 +97,7 @@ export class OutageMonitor {
     this.#peers = peers
 
     const last = this.#ended.at(-1)
-    if (last) this.#ended = this.#ended.with(-1, this.#classify(last))
+    if (last) this.#ended = [...this.#ended.slice(0, -1), this.#classify(last)]
   }
 
   recordPeerWrite(): void {

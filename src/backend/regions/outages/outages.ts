@@ -25,7 +25,7 @@ export interface PeerOutages {
 export function addOutage(outages: readonly Outage[], outage: Outage): readonly Outage[] {
   const last = outages.at(-1)
   if (last && !last.isLocal && !outage.isLocal && outage.startMs <= last.endMs + GRACE_MS)
-    return outages.with(-1, { startMs: last.startMs, endMs: outage.endMs })
+    return [...outages.slice(0, -1), { startMs: last.startMs, endMs: outage.endMs }]
   return [...outages, outage].slice(-MAX_OUTAGES)
 }
 
