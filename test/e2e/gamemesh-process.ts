@@ -64,7 +64,10 @@ export function runGamemesh(argv: readonly string[], options: RunOptions): Runni
 
 /** Returns the process IDs of the servers that `gamemesh up` started. */
 export function serverPids(supervisor: number): number[] {
-  const children = spawnSync('pgrep', ['-P', String(supervisor)], { encoding: 'utf8' }).stdout
+  // The supervisor also runs the rules' bundler, before it launches any server.
+  const children = spawnSync('pgrep', ['-P', String(supervisor), '-f', ' serve$'], {
+    encoding: 'utf8',
+  }).stdout
   return children.trim().split(/\s+/).map(Number)
 }
 

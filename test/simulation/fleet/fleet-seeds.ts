@@ -75,9 +75,10 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
   }
 }
 
-/** Few random plans reach these situations, so the deep fleet tests cover them with plans of their own. */
+/** Few random plans reach these situations, so other fleet tests cover them with plans of their own. */
 const TESTED_SEPARATELY = new Set([
   'failover after a wait for capacity',
+  'wait for ready timed out',
   'lobby reopened after a failed allocation',
   'host left during the start',
   'late member admitted',
