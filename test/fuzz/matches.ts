@@ -222,7 +222,7 @@ const targets: Record<string, Target<Server>> = {
       },
       trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
     }
-    meshEvents().onMessage(toJson(mutate([{ offer, isWithdrawn: false }])))
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])), 'peer')
     await enter(`${id}-opponent`, 'ranked', id)
     await advance(MATCH_DELAY_MS)
     bodyOf(await request(`GET ${ticketPath(id)}`))
@@ -231,7 +231,7 @@ const targets: Record<string, Target<Server>> = {
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.
     const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, excluded: [1] })
-    meshEvents().onMessage(toJson(mutate([{ offer, isWithdrawn: false }])))
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])), 'peer')
     const { version } = await enter(id, 'duel', id)
     await advance(MATCH_DELAY_MS)
     const ticket = await readTicket(id)

@@ -176,6 +176,7 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   acceptsBatches: true,
   isAuthenticated: true,
   hasFeeds: true,
+  runId: '0123456789ab',
   drainedAt: 1,
   queuesDigest: '0123456789abcdef',
   retentionMs: 86_400_000,

@@ -101,9 +101,11 @@ export function memoryMatchmaking(
       servers: { list: () => [] },
       regionHealth: { storeAvailableSinceMs: -Infinity },
       discovery: {
+        runId: 'only',
+        peerName: () => undefined,
         members: () => [],
         isPartitioned: async () => false,
-        send: () => {},
+        send: async () => false,
         queryQueues: async () => new Map(),
       },
       publisher: { ticketChanged: () => {}, writeDelayed: () => {} },

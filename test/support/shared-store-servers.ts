@@ -28,7 +28,7 @@ export const MESH_OF_ONE: Mesh = {
   queryStats: async () => undefined,
   ping: async () => false,
   broadcast: () => {},
-  send: () => {},
+  send: async () => false,
   join: async () => {},
   close: async () => {},
 }

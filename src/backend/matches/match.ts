@@ -147,6 +147,8 @@ export interface Member {
   readonly queuedAtMs: number
   readonly joinedAtMs: number
   readonly previousMatchId?: string | undefined
+  /** The run ID of the server that has the member's WebSocket. Absent if the member has never had one. */
+  readonly server?: string | undefined
   readonly departure?: Departure
   /** Set once the member has started a lobby. It replaces `refilledAtMs` in the player's history. */
   readonly refilledAtMs?: number

@@ -18,6 +18,7 @@ const offerSchema = z.object({
   number: z.int(),
   createdAtMs: z.number(),
   expiresAtMs: z.number(),
+  server: z.string().optional(),
   request: z.object({
     queue: z.string(),
     skill: z.int().min(0).max(MAX_SKILL),

@@ -16,6 +16,8 @@ export interface Ticket {
   readonly digest?: string
   /** True if a game server or an operator created the ticket. */
   readonly isFromBackend?: boolean | undefined
+  /** The run ID of the server that created the ticket, if the player had a WebSocket there. */
+  readonly server?: string | undefined
   /** Includes this ticket's own match only if the ticket is closed. */
   readonly history?: PlayerHistory | undefined
   /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
@@ -122,7 +124,7 @@ export function isOpen({ ticket, match, status }: TicketState): boolean {
 }
 
 export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {
-  const { userId, request, createdAtMs, history } = offer
+  const { userId, request, createdAtMs, history, server } = offer
   return {
     userId,
     team,
@@ -133,5 +135,6 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     queuedAtMs: createdAtMs,
     joinedAtMs: nowMs,
     previousMatchId: history?.lastMatchId,
+    server,
   }
 }

@@ -7,7 +7,13 @@ import type { MemberInfo, NodeEvent } from '../../mesh/sdk/node-event.ts'
 import type { NodeOptions } from '../../mesh/sdk/node-options.ts'
 import { formatAddress, parseAddress } from '../../mesh/transport/addresses.ts'
 import { MAX_NAME_LENGTH } from '../../mesh/wire/limits.ts'
-import type { Mesh, MeshEvents, MeshMember, MeshView } from '../regions/discovery/mesh-port.ts'
+import {
+  type Mesh,
+  type MeshEvents,
+  type MeshMember,
+  type MeshView,
+  MESSAGE_TOPICS,
+} from '../regions/discovery/mesh-port.ts'
 import { parseServerDescriptor } from '../regions/discovery/server-registry.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 
@@ -20,7 +26,6 @@ const JOIN_TIMEOUT_MS = 4_000
 const DESCRIPTOR_KEY = 'server'
 /** The event name for all broadcasts. */
 const BROADCAST_NAME = 'changes'
-const MESSAGE_QUERY = 'message'
 const MESSAGE_TIMEOUT_MS = 1_000
 const VIEWS_QUERY = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
@@ -104,10 +109,8 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   node.respond(STATS_QUERY, ({ json }) =>
     new TextEncoder().encode(JSON.stringify(events.onStatsQuery?.(json) ?? {})),
   )
-  node.respond(MESSAGE_QUERY, ({ text }) => {
-    events.onMessage(text)
-    return undefined
-  })
+  for (const topic of MESSAGE_TOPICS)
+    node.respond(topic, ({ text }, { from }) => void events.onMessage(topic, text, from))
   return {
     name: node.name,
     address: node.address,
@@ -161,12 +164,18 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
         log.debug('failed to broadcast change events', { error: errorMessage(error) })
       })
     },
-    send(name, text) {
+    async send(name, topic, text) {
       try {
-        // A query is the only way to send a message to a single member. The response is ignored.
-        node.query(MESSAGE_QUERY, new TextEncoder().encode(text), { to: name, timeoutMs: MESSAGE_TIMEOUT_MS })
+        // A query is the only way to send a message to a single member.
+        const query = node.query(topic, new TextEncoder().encode(text), {
+          to: name,
+          timeoutMs: MESSAGE_TIMEOUT_MS,
+        })
+        const { responses } = await query.collect()
+        return responses.some(({ ok }) => ok)
       } catch (error) {
         log.debug('failed to send a message to another server', { server: name, error: errorMessage(error) })
+        return false
       }
     },
     async join(seeds) {

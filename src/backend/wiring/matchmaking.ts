@@ -64,7 +64,10 @@ export interface MatchmakingDeps extends MatchmakingPorts {
 export interface MatchmakingCluster {
   readonly servers: Pick<KnownServers, 'list'>
   readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
-  readonly discovery: Pick<ServerDiscovery, 'members' | 'isPartitioned' | 'send' | 'queryQueues'>
+  readonly discovery: Pick<
+    ServerDiscovery,
+    'runId' | 'peerName' | 'members' | 'isPartitioned' | 'send' | 'queryQueues'
+  >
   readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
 }
 
@@ -128,7 +131,18 @@ export function composeMatchmaking(
     checkCapacity: (userId) => followedTickets.checkCapacity(userId),
     renew: (state) => isEnabled && followedTickets.renew(state),
   }
-  const tickets = new TicketService({ ...deps, rows, ticketRows, gameServers, lobbies, rules, leases })
+  const findServer = (userId: string): string | undefined =>
+    followedTickets.hasFeed(userId) ? discovery.runId : undefined
+  const tickets = new TicketService({
+    ...deps,
+    rows,
+    ticketRows,
+    gameServers,
+    lobbies,
+    rules,
+    leases,
+    findServer,
+  })
   const followedTickets = new FollowedTickets({ tickets, offers, viewer, outageMonitor, runtime, log })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
@@ -207,7 +221,7 @@ function exchangeOffers(
   const offers = new OfferSender(runtime, (queue, json) => {
     metrics?.offersTransferred(queue, 'sent')
     const matcher = selectMatcher(queue, digest, mesh.members())
-    if (matcher && !matcher.isSelf) mesh.send(matcher.name, json)
+    if (matcher && !matcher.isSelf) void mesh.send(matcher.name, 'offers', json)
     else receiveOffers(json)
   })
   return { offers, receiveOffers }

@@ -1,4 +1,5 @@
 import { dispatchChanges } from '../live/change-events.ts'
+import type { MessageTopic } from '../regions/discovery/mesh-port.ts'
 import type { MeshParticipant } from '../regions/discovery/server-discovery.ts'
 import type { ComposeDeps } from './deps.ts'
 import { describeServer } from './describe-server.ts'
@@ -11,6 +12,9 @@ export function meshParticipant(
   events: ServerEvents,
   { sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
+  const receivers: Record<MessageTopic, (json: string, from: string) => void> = {
+    offers: matchmaking.receiveOffers,
+  }
   return {
     openMesh: role.openMesh,
     describe: (origin) => ({
@@ -24,7 +28,7 @@ export function meshParticipant(
     outageMonitor: matchmaking.outageMonitor,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
-      onMessage: matchmaking.receiveOffers,
+      onMessage: (topic, json, from) => receivers[topic](json, from),
       onQueuesQuery: matchmaking.queueReport,
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },

@@ -95,9 +95,15 @@ export function createCluster(
         servers: { list: () => REGIONS },
         regionHealth: faults,
         discovery: {
+          runId: self,
+          peerName: (runId) =>
+            runId === self || (runId === 'main' && !faults.isMainAlive) ? undefined : runId,
           members: () => [member('main', self), member('regional', self)],
           isPartitioned: async () => false,
-          send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
+          async send(_name, _topic, json) {
+            if (!faults.dropsOffers) main.receiveOffers(json)
+            return !faults.dropsOffers
+          },
           queryQueues: async () =>
             new Map(
               Object.entries(

@@ -204,7 +204,14 @@ describe('the queue overview', () => {
       manualRuntime().runtime,
       {},
       {
-        discovery: { members: () => [], isPartitioned: async () => false, send: () => {}, queryQueues },
+        discovery: {
+          members: () => [],
+          isPartitioned: async () => false,
+          runId: 'only',
+          peerName: () => undefined,
+          send: async () => false,
+          queryQueues,
+        },
       },
     )
     await Promise.all([appDeps.queueOverview(), appDeps.queueOverview()])

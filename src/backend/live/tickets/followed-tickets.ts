@@ -74,6 +74,10 @@ export class FollowedTickets implements TicketLeases {
     if (player.feeds.size === 0) this.#unfollow(player)
   }
 
+  hasFeed(userId: string): boolean {
+    return (this.#byUser.get(userId)?.feeds.size ?? 0) > 0
+  }
+
   checkCapacity(userId: string): void {
     if (!this.#hasRoomFor(userId))
       throw new OverloadedError(`this server already follows ${this.size} tickets`)

@@ -1,5 +1,8 @@
 import type { ServerDescriptor } from './server-registry.ts'
 
+export const MESSAGE_TOPICS = ['offers'] as const
+export type MessageTopic = (typeof MESSAGE_TOPICS)[number]
+
 /** This server's view of one server in the mesh. */
 export interface MeshMember {
   readonly name: string
@@ -44,8 +47,8 @@ export interface Mesh {
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
   broadcast(message: string): void
-  /** Sends a message to one member. */
-  send(name: string, message: string): void
+  /** Sends up to 32 KiB to one member. Resolves with true if the member acknowledges the message within a second. */
+  send(name: string, topic: MessageTopic, message: string): Promise<boolean>
   /** Joins the mesh through any of the addresses. If no address works, rejects with all of the errors. */
   join(addresses: readonly string[]): Promise<void>
   /** Notifies the other members that this server is leaving, and then closes the node. */
@@ -60,7 +63,7 @@ export interface MeshEvents {
   /** Called when a member broadcasts a message. */
   onBroadcast(message: string): void
   /** Called when a member sends a message to this server only. */
-  onMessage(message: string): void
+  onMessage(topic: MessageTopic, message: string, from: string): void
   /** Returns this server's response to a member's `queryQueues`. */
   onQueuesQuery(): object
   /** Returns this server's response to a member's `queryStats`. The request is unvalidated. */

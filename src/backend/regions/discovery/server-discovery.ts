@@ -5,7 +5,7 @@ import { parseAddress } from '../../../mesh/transport/addresses.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { RegionHealth } from '../failover/region-health.ts'
 import type { KnownServers } from './known-servers.ts'
-import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
+import type { Mesh, MeshEvents, MeshMember, MeshView, MessageTopic, OpenMesh } from './mesh-port.ts'
 import { hasSignificantChange } from './descriptor-changes.ts'
 import { withReachableUrl } from './reachable-url.ts'
 import {
@@ -31,6 +31,8 @@ const ADVERTISE_INTERVAL_MS = 500
 /** The maximum time that a new server spends on peer discovery before it starts serving requests. */
 const DISCOVERY_TIMEOUT_MS = 2_000
 const MAX_JOIN_ADDRESSES = 16
+/** Each member of a match stores a run ID, so the ID is short. */
+const RUN_ID_LENGTH = 12
 const PINGS_PER_REGION = 2
 /** The minimum time between join attempts. It is long enough that attempts never overlap. */
 const JOIN_INTERVAL_MS = 5_000
@@ -67,6 +69,8 @@ export interface MeshParticipant {
  * If the store or the mesh fails, the server relies on its last known state and on heartbeats.
  */
 export class ServerDiscovery {
+  /** Identifies this run of this server. */
+  readonly runId: string
   /** When this server last renewed its lease, on the monotonic clock. */
   leaseRenewedAtMs = -Infinity
   readonly #deps: ServerDiscoveryDeps
@@ -86,6 +90,8 @@ export class ServerDiscovery {
   #failedJoins = 0
   #nextJoinAtMs = 0
   readonly #peersWithSubscribers = new Set<string>()
+  /** The mesh names of the peers that are alive, by run ID. */
+  readonly #peerNames = new Map<string, string>()
   /** When this server last started or canceled the drain of a region. */
   #drainedAt: number | undefined
   /** The last `drainedAt` seen from each peer, on that peer's clock. */
@@ -93,6 +99,7 @@ export class ServerDiscovery {
 
   constructor(deps: ServerDiscoveryDeps) {
     this.#deps = deps
+    this.runId = deps.runtime.newId().slice(-RUN_ID_LENGTH)
   }
 
   /**
@@ -125,6 +132,11 @@ export class ServerDiscovery {
 
   members(): readonly MeshMember[] {
     return this.#mesh?.members() ?? []
+  }
+
+  /** Returns undefined unless the run belongs to another server that is alive in the mesh. */
+  peerName(runId: string): string | undefined {
+    return this.#peerNames.get(runId)
   }
 
   async queryViews(): Promise<readonly MeshView[]> {
@@ -175,8 +187,8 @@ export class ServerDiscovery {
     if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
   }
 
-  send(name: string, message: string): void {
-    this.#mesh?.send(name, message)
+  async send(name: string, topic: MessageTopic, message: string): Promise<boolean> {
+    return this.#mesh?.send(name, topic, message) ?? false
   }
 
   /** Starts or cancels a region's drain and notifies all servers. A drained region gets no new sessions. */
@@ -263,6 +275,7 @@ export class ServerDiscovery {
       ...handlers,
       onStop: (reason) => {
         servers.markMeshStopped()
+        this.#peerNames.clear()
         log.error('this server is no longer in the mesh; restart it to rejoin', { reason })
       },
     })
@@ -273,6 +286,7 @@ export class ServerDiscovery {
 
   #onMemberChange({ name, address, status, isSelf, descriptor }: MeshMember): void {
     if (isSelf) return
+    this.#recordRun(name, status === 'alive' ? descriptor?.runId : undefined)
     if (descriptor?.hasFeeds && (status === 'alive' || status === 'suspect'))
       this.#peersWithSubscribers.add(name)
     else this.#peersWithSubscribers.delete(name)
@@ -297,9 +311,15 @@ export class ServerDiscovery {
     })
   }
 
+  #recordRun(name: string, runId: string | undefined): void {
+    for (const [knownId, knownName] of this.#peerNames)
+      if (knownName === name) this.#peerNames.delete(knownId)
+    if (runId !== undefined) this.#peerNames.set(runId, name)
+  }
+
   #currentDescriptor(mesh: Mesh): ServerDescriptor {
     assert(this.#participant, 'the mesh opens only after discovery has started')
-    const descriptor = this.#participant.describe(mesh.origin)
+    const descriptor = { ...this.#participant.describe(mesh.origin), runId: this.runId }
     return this.#drainedAt === undefined ? descriptor : { ...descriptor, drainedAt: this.#drainedAt }
   }
 

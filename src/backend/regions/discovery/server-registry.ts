@@ -6,6 +6,8 @@ import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.t
 /** What a server publishes about itself in the registry and the mesh. */
 export interface ServerDescriptor extends RegionRegistration {
   readonly role: 'main' | 'regional'
+  /** Identifies one run of the server. Unlike the server's name, it changes with each restart. */
+  readonly runId?: string
   /**
    * True if this server needs change events from its peers, because its clients subscribe to session updates.
    */
@@ -150,6 +152,7 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   role: (role) => role === 'main' || role === 'regional',
   region: (region) => isString(region) && isRegionName(region),
   instance: isString,
+  runId: optional(isString),
   baseUrl: isUrl,
   playerUrl: optional(isUrl),
   intervalMs: Number.isFinite,
