@@ -3,16 +3,22 @@ import type { z } from 'zod'
 import type { ticketRequest } from '../../src/backend/schemas/match-requests.ts'
 import { matchResponse, ticketResponse } from '../../src/backend/schemas/match.ts'
 import type { Offer } from '../../src/backend/matchmaking/ticket.ts'
+import { parseMatchMessage } from '../../src/backend/live/routing/match-message.ts'
+import { readRow } from '../../src/backend/matches/versioned-rows.ts'
+import { withDeadline } from '../../src/base/runtime-port.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { bearer, JSON_HEADERS, type LogLine } from '../backend/api/fixture.ts'
 import { matchServer, OPERATOR } from '../backend/api/match-fixture.ts'
 import { vacancy } from '../backend/matchmaking/matcher/support.ts'
+import { manualRuntime } from '../support/manual-runtime.ts'
 import type { Suite, Target } from './harness.ts'
 import { toJson, toQuery } from './mutations.ts'
 import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
 
 /** Long enough for an offer to reach the matcher and for a round to run. */
 const MATCH_DELAY_MS = 300
+/** Long enough for a server to check each match that it follows. */
+const FOLLOW_TICK_MS = 500
 
 interface UnusedMatch {
   readonly userId: string
@@ -227,6 +233,23 @@ const targets: Record<string, Target<Server>> = {
     await advance(MATCH_DELAY_MS)
     bodyOf(await request(`GET ${ticketPath(id)}`))
     return (await readTicket(`${id}-opponent`)).status === 'matched'
+  },
+  async 'a match row from another server'(server, mutate, id) {
+    const { request, store, advance, meshEvents } = server
+    const { path, view } = await server.newMatch(id, 'secrets')
+    const readStored = () =>
+      withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
+        readRow(store, 'matches', view.match_id, 'serial', deadline),
+      )
+    const row = await readStored()
+
+    const json = toJson(mutate({ rows: [row], versions: [[id, [1, 1]]] }))
+    meshEvents().onMessage('matches', json, 'peer')
+    await advance(FOLLOW_TICK_MS)
+
+    assert.deepEqual(await readStored(), row)
+    assert.ok(isAccepted(await request(`POST ${path}/end`, toJson({ result: null }))))
+    return parseMatchMessage(json).rows.length > 0
   },
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.

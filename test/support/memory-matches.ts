@@ -81,6 +81,16 @@ export function memoryMatchPorts(overrides: Partial<MatchmakingPorts> = {}): Mat
   }
 }
 
+export const NO_PEERS: MatchmakingCluster['discovery'] = {
+  runId: 'only',
+  peerName: () => undefined,
+  members: () => [],
+  isPartitioned: async () => false,
+  canPeerUseStore: async () => false,
+  send: async () => false,
+  queryQueues: async () => new Map(),
+}
+
 /** The matchmaking services of a server in the region `eu` that has no peers. Call `start()` to run the matcher. */
 export function memoryMatchmaking(
   runtime: Runtime,
@@ -100,14 +110,7 @@ export function memoryMatchmaking(
     {
       servers: { list: () => [] },
       regionHealth: { storeAvailableSinceMs: -Infinity },
-      discovery: {
-        runId: 'only',
-        peerName: () => undefined,
-        members: () => [],
-        isPartitioned: async () => false,
-        send: async () => false,
-        queryQueues: async () => new Map(),
-      },
+      discovery: NO_PEERS,
       publisher: { ticketChanged: () => {}, writeDelayed: () => {} },
       ...cluster,
     },

@@ -25,6 +25,7 @@ export const MESH_OF_ONE: Mesh = {
   describe: () => {},
   queryViews: async () => [],
   queryQueues: async () => new Map(),
+  queryStore: async () => false,
   queryStats: async () => undefined,
   ping: async () => false,
   broadcast: () => {},

@@ -6,7 +6,7 @@ import type { WriteNotice } from '../matches/writes/write-arbiter.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import { type PlayerState, stateJsonFields } from '../players/player.ts'
 import type { Session } from '../sessions/session.ts'
-import type { TicketPosition } from './tickets/ticket-position.ts'
+import { ticketChangeSchema, type TicketPosition } from './tickets/ticket-position.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
@@ -38,7 +38,7 @@ const changeBatch = z.object({
   players: z.array(z.tuple([z.string(), z.string()])),
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
-  tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])),
+  tickets: z.array(ticketChangeSchema),
   writes: z.array(z.tuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly()),
   /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),

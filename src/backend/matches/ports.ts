@@ -114,6 +114,8 @@ export interface Allocator {
 /** Is notified of this server's writes after the store has acknowledged them. */
 export interface MatchListener {
   matchChanged(match: Match, previous: Match | undefined): void
+  /** A player has retried a change that the match already has. The server that wrote it may have failed to announce it. */
+  changeRepeated(match: Match): void
 }
 
 export interface MatchMetrics {

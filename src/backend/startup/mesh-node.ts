@@ -31,6 +31,8 @@ const VIEWS_QUERY = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
 const QUEUES_QUERY = 'queues'
 const QUEUES_TIMEOUT_MS = 1_000
+const STORE_QUERY = 'store'
+const STORE_TIMEOUT_MS = 1_000
 const STATS_QUERY = 'stats'
 const STATS_TIMEOUT_MS = 2_000
 
@@ -109,6 +111,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   node.respond(STATS_QUERY, ({ json }) =>
     new TextEncoder().encode(JSON.stringify(events.onStatsQuery?.(json) ?? {})),
   )
+  node.respond(STORE_QUERY, () => events.onStoreQuery?.() ?? false)
   for (const topic of MESSAGE_TOPICS)
     node.respond(topic, ({ text }, { from }) => void events.onMessage(topic, text, from))
   return {
@@ -148,6 +151,12 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       const body = new TextEncoder().encode(JSON.stringify(request))
       const { responses } = await node.query(STATS_QUERY, body, { to, timeoutMs: STATS_TIMEOUT_MS }).collect()
       return responses.find(({ ok }) => ok)?.payload.json
+    },
+    async queryStore(to) {
+      const { responses } = await node
+        .query(STORE_QUERY, undefined, { to, timeoutMs: STORE_TIMEOUT_MS })
+        .collect()
+      return responses.some(({ ok, payload }) => ok && payload.json === true)
     },
     async ping(names) {
       const to = node

@@ -37,10 +37,7 @@ export function composeLiveFeeds(
   events.on('sessionChanged', (id, version) => feeds.sessionChanged(id, version))
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
-  events.on('ticketChanged', (userId, position) => {
-    matchmaking.outageMonitor.recordPeerWrite()
-    matchmaking.followedTickets?.changed(userId, position)
-  })
+  events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
   events.on('writeDelayed', (notice) => matchmaking.writeArbiter.receive(notice))
   return feeds
 }

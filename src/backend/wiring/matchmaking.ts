@@ -2,8 +2,9 @@ import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundTracer } from '../../base/tracer-port.ts'
 import type { ChangePublisher } from '../live/change-events.ts'
+import { parseMatchMessage } from '../live/routing/match-message.ts'
+import { MatchRouter } from '../live/routing/match-router.ts'
 import { FollowedTickets } from '../live/tickets/followed-tickets.ts'
-import type { TicketPosition } from '../live/tickets/ticket-position.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { MatchClock } from '../matches/rules/match-clock.ts'
 import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
@@ -66,7 +67,7 @@ export interface MatchmakingCluster {
   readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
   readonly discovery: Pick<
     ServerDiscovery,
-    'runId' | 'peerName' | 'members' | 'isPartitioned' | 'send' | 'queryQueues'
+    'runId' | 'peerName' | 'members' | 'isPartitioned' | 'canPeerUseStore' | 'send' | 'queryQueues'
   >
   readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
 }
@@ -89,17 +90,27 @@ export function composeMatchmaking(
   const digest = queuesDigest(queues)
 
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
-  const listener = matchListener(
-    monitor,
-    (match) => sender.matchChanged(match),
-    (userId, position, match) => {
-      followedTickets.changed(userId, position, match)
-      publisher.ticketChanged(userId, position)
+  const router = new MatchRouter({ discovery, publisher, runtime })
+  const announce = (match: Match, previous: Match | undefined) => {
+    router.publish(match, previous)
+    followedTickets.matchChanged(match)
+  }
+  const listener: MatchListener & TicketListener = {
+    ticketChanged(ticket) {
+      monitor.ticketChanged(ticket)
+      followedTickets.ticketWritten(ticket)
     },
-  )
+    matchChanged(match, previous) {
+      monitor.matchChanged(match, previous)
+      sender.matchChanged(match)
+      if (!isSave(match, previous)) announce(match, previous)
+    },
+    changeRepeated: (match) => announce(match, match),
+  }
   const outageMonitor = new OutageMonitor({
     store,
     isPartitioned: () => discovery.isPartitioned(),
+    canPeerUseStore: () => discovery.canPeerUseStore(),
     rulesBusyMs: () => rules.busyMs,
     runtime,
     log,
@@ -108,7 +119,8 @@ export function composeMatchmaking(
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
-  const rows = new MatchRows({ store, listener, rules, clock, writeArbiter, runtime })
+  const followedMatch = (userId: string): Match | undefined => followedTickets.currentMatch(userId)
+  const rows = new MatchRows({ store, followedMatch, listener, rules, clock, writeArbiter, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
@@ -143,7 +155,16 @@ export function composeMatchmaking(
     leases,
     findServer,
   })
-  const followedTickets = new FollowedTickets({ tickets, offers, viewer, outageMonitor, runtime, log })
+  const followedTickets = new FollowedTickets({
+    tickets,
+    router,
+    publisher,
+    offers,
+    viewer,
+    outageMonitor,
+    runtime,
+    log,
+  })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
   const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
@@ -168,6 +189,11 @@ export function composeMatchmaking(
     outageMonitor,
     writeArbiter,
     receiveOffers,
+    receiveMatches(json: string): void {
+      const { rows: received, versions } = parseMatchMessage(json)
+      for (const match of received) followedTickets.matchChanged(match)
+      for (const change of versions) followedTickets.changed(...change)
+    },
     queueReport,
     start(): void {
       if (!isEnabled) return
@@ -181,27 +207,6 @@ export function composeMatchmaking(
       followedTickets.stop()
       await matchmaker.stop()
       await tasks.stop()
-    },
-  }
-}
-
-/** Counts each change, sends the result of a match that has ended, and calls `notify` for each player who can see the change. */
-function matchListener(
-  monitor: QueueMonitor,
-  sendResult: (match: Match) => void,
-  notify: (userId: string, position: TicketPosition, match?: Match) => void,
-): MatchListener & TicketListener {
-  return {
-    ticketChanged(ticket) {
-      monitor.ticketChanged(ticket)
-      notify(ticket.userId, [ticket.version, 0])
-    },
-    matchChanged(match, previous) {
-      monitor.matchChanged(match, previous)
-      sendResult(match)
-      if (isSave(match, previous)) return
-      for (const [index, { userId, ticketVersion }] of match.members.entries())
-        if (!previous?.members[index]?.departure) notify(userId, [ticketVersion, match.version], match)
     },
   }
 }

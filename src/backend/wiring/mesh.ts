@@ -13,6 +13,7 @@ export function meshParticipant(
   { sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
   const receivers: Record<MessageTopic, (json: string, from: string) => void> = {
+    matches: matchmaking.receiveMatches,
     offers: matchmaking.receiveOffers,
   }
   return {
@@ -30,6 +31,7 @@ export function meshParticipant(
       onBroadcast: (json) => dispatchChanges(json, events),
       onMessage: (topic, json, from) => receivers[topic](json, from),
       onQueuesQuery: matchmaking.queueReport,
+      onStoreQuery: () => matchmaking.outageMonitor.canUseStore,
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },
   }

@@ -52,6 +52,8 @@ export function createCluster(
   const allocations: AllocationRequest[] = []
   const deliveries: { url: string; id: string; body: string }[] = []
   const errors: unknown[] = []
+  /** The direct messages with match rows, and the user IDs whose versions were broadcast. */
+  const sent = { messages: [] as string[], broadcasts: [] as string[] }
   /** Tests replace these members to inject faults. */
   const faults = {
     store: { ...memory } satisfies MatchStore,
@@ -61,6 +63,9 @@ export function createCluster(
     dropsEvents: false,
     dropsOffers: false,
     dropsReports: false,
+    /** The number of direct messages with match rows that are lost next. */
+    lostMessages: 0,
+    canPeerUseStore: false,
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({
@@ -70,6 +75,17 @@ export function createCluster(
     status: name === 'main' && !faults.isMainAlive ? 'dead' : 'alive',
     descriptor: { ...REGISTRATION, region: name, role: name, ...main.descriptor },
   })
+  const sendMatches = async (name: string, json: string) => {
+    const receiver = name === 'main' ? main : regional
+    sent.messages.push(json)
+    if (faults.dropsEvents || faults.lostMessages > 0) {
+      faults.lostMessages = Math.max(0, faults.lostMessages - 1)
+      await runtime.sleep(1_000)
+      return false
+    }
+    receiver.receiveMatches(json)
+    return true
+  }
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
     memoryMatchmaking(
       runtime,
@@ -100,7 +116,9 @@ export function createCluster(
             runId === self || (runId === 'main' && !faults.isMainAlive) ? undefined : runId,
           members: () => [member('main', self), member('regional', self)],
           isPartitioned: async () => false,
-          async send(_name, _topic, json) {
+          canPeerUseStore: async () => faults.canPeerUseStore,
+          async send(name, topic, json) {
+            if (topic === 'matches') return sendMatches(name, json)
             if (!faults.dropsOffers) main.receiveOffers(json)
             return !faults.dropsOffers
           },
@@ -116,6 +134,7 @@ export function createCluster(
             if (!faults.dropsEvents) (self === 'main' ? regional : main).writeArbiter.receive(notice)
           },
           ticketChanged(userId, position) {
+            sent.broadcasts.push(userId)
             if (!faults.dropsEvents)
               (self === 'main' ? regional : main).followedTickets?.changed(userId, position)
           },
@@ -190,6 +209,7 @@ export function createCluster(
     regional,
     memory,
     faults,
+    sent,
     allocations,
     deliveries,
     /** The fields of each error in the log. */

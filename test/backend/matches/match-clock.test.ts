@@ -165,19 +165,18 @@ describe('a connected member', () => {
   })
 
   it('[MATCH-205] is disconnected during an outage only if another server can write', async () => {
-    const { cutStore, restoreStore, advance, regional, ann, connect } = await startTurn()
+    const { cutStore, restoreStore, advance, faults, ann, connect } = await startTurn()
     const idle = connect('cid')
     cutStore()
     await advance(20_000)
     // The peer merely notices the recovery first.
     restoreStore()
-    regional.outageMonitor.recordPeerWrite()
+    faults.canPeerUseStore = true
     await advance(10_000)
     expect(ann.closed()).toBeUndefined()
 
     cutStore()
     await advance(3_000)
-    regional.outageMonitor.recordPeerWrite()
     await advance(10_000)
     expect([ann.closed(), idle.closed()]).toMatchObject([{ code: 1012 }, undefined])
   })

@@ -24,11 +24,11 @@ it('[MATCH-7, LOAD-10] a server polls only the row of a running match, once for 
   const { matchId } = await play('ann', 'bob')
   faults.dropsEvents = true
   const read = jest.spyOn(faults.store, 'read')
-  await advance(10_000)
+  await advance(50_000)
   expect(read.mock.calls.map(([table]) => table)).toEqual(Array(5).fill('matches'))
   const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
   await main.appDeps.matches.update(matchId, ann, { stateVersion: 0, stateJson: '"X"' }, context)
-  await advance(2_500)
+  await advance(10_500)
   expect(feeds.map((feed) => feed.latest())).toMatchObject([
     { match: { state: 'X' } },
     { match: { state: 'X' } },

@@ -6,7 +6,7 @@ import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { within } from '../../../src/base/runtime-port.ts'
 import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { memoryMatchmaking, testQueues } from '../../support/memory-matches.ts'
+import { memoryMatchmaking, NO_PEERS, testQueues } from '../../support/memory-matches.ts'
 import { requestContext } from '../../support/request-context.ts'
 import { ALLOCATOR, createCluster, host, player, READY } from '../matches/cluster.ts'
 
@@ -203,16 +203,7 @@ describe('the queue overview', () => {
     const { appDeps } = memoryMatchmaking(
       manualRuntime().runtime,
       {},
-      {
-        discovery: {
-          members: () => [],
-          isPartitioned: async () => false,
-          runId: 'only',
-          peerName: () => undefined,
-          send: async () => false,
-          queryQueues,
-        },
-      },
+      { discovery: { ...NO_PEERS, queryQueues } },
     )
     await Promise.all([appDeps.queueOverview(), appDeps.queueOverview()])
     await appDeps.queueOverview()

@@ -16,6 +16,7 @@ async function startMonitor() {
   const monitor = new OutageMonitor({
     store,
     isPartitioned: async () => false,
+    canPeerUseStore: async () => false,
     rulesBusyMs: () => rules.busyMs,
     runtime,
     log: silentLogger,

@@ -5,12 +5,14 @@ import type { OfferSender } from '../../matchmaking/offers.ts'
 import { PlayerOffer } from '../../matchmaking/player-offer.ts'
 import { ProgressTimer } from '../../matchmaking/progress-timer.ts'
 import { isOpen, isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
+import type { MatchRouter } from '../routing/match-router.ts'
 import { PollSchedule } from './poll-schedule.ts'
 import { TicketFeeds } from './ticket-feeds.ts'
 import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
 
 export interface FollowedPlayerDeps {
   readonly offers: Pick<OfferSender, 'add'>
+  readonly router: Pick<MatchRouter, 'isRoutedHere'>
   readonly viewer: MatchViewer
   readonly runtime: Runtime
 }
@@ -26,14 +28,16 @@ export class FollowedPlayer {
   leaseEndsAtMs = 0
   /** The ticket and match versions from the latest change event. The field is reset when a poll starts. */
   notified: TicketPosition | undefined
+  /** The position of an open ticket that this server wrote without a broadcast. */
+  unannounced: TicketPosition | undefined
   readonly #runtime: Runtime
   #state: TicketState | undefined
 
-  constructor(userId: string, { offers, viewer, runtime }: FollowedPlayerDeps) {
+  constructor(userId: string, { offers, router, viewer, runtime }: FollowedPlayerDeps) {
     this.userId = userId
     this.feeds = new TicketFeeds(viewer, runtime)
     this.offer = new PlayerOffer(offers)
-    this.schedule = new PollSchedule(viewer.clock, runtime)
+    this.schedule = new PollSchedule(viewer.clock, router, runtime)
     this.#runtime = runtime
   }
 
@@ -67,6 +71,7 @@ export class FollowedPlayer {
     if (!state) return
 
     if (isOpen(state)) this.schedule.bringForward(state, this.offer.isActive)
+    else if (!this.notified) this.unannounced = undefined
     this.feeds.push(state)
   }
 

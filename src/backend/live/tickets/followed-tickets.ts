@@ -3,13 +3,14 @@ import { every } from '../../../base/runtime-port.ts'
 import { isReadOnly } from '../../../platform/http/callers.ts'
 import type { Match } from '../../matches/match.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
-import type { TicketState } from '../../matchmaking/ticket.ts'
+import type { Ticket, TicketState } from '../../matchmaking/ticket.ts'
+import type { ChangePublisher } from '../change-events.ts'
 import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
 import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
 import { OutageNotifier, type OutageNotifierDeps } from './outage-notifier.ts'
 import { TicketPoller, type TicketPollerDeps } from './ticket-poller.ts'
-import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
+import { isBefore, memberChange, positionOf, type TicketPosition } from './ticket-position.ts'
 
 const TICK_MS = 500
 /**
@@ -19,7 +20,9 @@ const REQUEST_LEASE_MS = 10_000
 /** How many tickets a server follows in addition to those of its live feeds, which have their own limit. */
 const MAX_WITHOUT_FEED = 20_000
 
-export type FollowedTicketsDeps = FollowedPlayerDeps & TicketPollerDeps & OutageNotifierDeps
+export interface FollowedTicketsDeps extends FollowedPlayerDeps, TicketPollerDeps, OutageNotifierDeps {
+  readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
+}
 
 /** Decides whose tickets this server follows: those of players who have a feed here or recently sent a request. */
 export class FollowedTickets implements TicketLeases {
@@ -71,7 +74,11 @@ export class FollowedTickets implements TicketLeases {
 
     this.#byFeed.delete(feed)
     player.feeds.remove(feed)
-    if (player.feeds.size === 0) this.#unfollow(player)
+    if (player.feeds.size > 0) return
+
+    // The player may have switched to another server while the ticket was being created.
+    if (player.unannounced) this.#deps.publisher.ticketChanged(player.userId, player.unannounced)
+    this.#unfollow(player)
   }
 
   hasFeed(userId: string): boolean {
@@ -94,13 +101,37 @@ export class FollowedTickets implements TicketLeases {
     if (!isBefore(positionOf(state), player.position)) player.update(state)
   }
 
-  /** Handles a change event from any server. If this server changed a match, `match` is the row that it wrote. */
-  changed(userId: string, position: TicketPosition, match?: Match): void {
+  /** Returns the player's match, unless this server has reason to doubt that its row is the latest. */
+  currentMatch(userId: string): Match | undefined {
     const player = this.#byUser.get(userId)
-    if (!player) return
+    const match = player?.notified ? undefined : player?.playing?.match
+    return match && this.#deps.router.isRoutedHere(match) ? match : undefined
+  }
 
-    if (match) player.updateMatch(match)
-    if (!isBefore(player.position, position)) return
+  /** Handles this server's write to a ticket. The other servers need to know only if the player is not connected here. */
+  ticketWritten({ userId, version }: Ticket): void {
+    const position = [version, 0] as const
+    const player = this.#byUser.get(userId)
+    if (player && player.feeds.size > 0) player.unannounced = position
+    else this.#deps.publisher.ticketChanged(userId, position)
+    this.changed(userId, position)
+  }
+
+  /** Handles a row that any server has written. */
+  matchChanged(match: Match): void {
+    for (const member of match.members) {
+      const player = this.#byUser.get(member.userId)
+      // A player who is known to have left must not cause a read on every move.
+      if (!player || (member.departure && !player.hasOpenTicket)) continue
+      player.updateMatch(match)
+      this.changed(...memberChange(match, member))
+    }
+  }
+
+  /** Handles a change event that has only the new versions. */
+  changed(userId: string, position: TicketPosition): void {
+    const player = this.#byUser.get(userId)
+    if (!player || !isBefore(player.position, position)) return
 
     if (!player.notified || isBefore(player.notified, position)) player.notified = position
     this.#poller.request(userId)

@@ -1,12 +1,20 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { MatchClock } from '../../matches/rules/match-clock.ts'
-import { isRunningOnGameServer, isRunningWithRules, type RulesMatch } from '../../matches/match.ts'
+import {
+  isRunningOnGameServer,
+  isRunningWithRules,
+  type Match,
+  type RulesMatch,
+} from '../../matches/match.ts'
 import { isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
+import type { MatchRouter } from '../routing/match-router.ts'
 
-/** The poll interval for a player who is in a queue or a match, unless a game server runs that match and it offers no seats. */
+/** The poll interval for a waiting ticket, a lobby, and a match that offers seats or whose rows may not reach this server. */
 const ACTIVE_POLL_MS = 2_000
+/** The poll interval for a running match whose rows are sent to this server. */
+const ROUTED_POLL_MS = 10_000
 const IDLE_POLL_MS = 30_000
 /**
  * The interval between serial reads. Other polls use local reads, which can miss a write from another site until the
@@ -17,34 +25,50 @@ const SERIAL_POLL_MS = 10_000
 /** Decides when one ticket is polled next, and whether that poll is a serial read. */
 export class PollSchedule {
   readonly #clock: MatchClock
+  readonly #router: Pick<MatchRouter, 'isRoutedHere'>
   readonly #runtime: Runtime
   #nextAtMs: number
+  /** An earlier poll, which happens only if this server cannot rely on receiving the match's rows by then. */
+  #fallback: { readonly atMs: number; readonly match: Match } | undefined
   #nextSerialAtMs = 0
   /** The longest delay after a failed poll. */
   #retryMs = ACTIVE_POLL_MS
 
-  constructor(clock: MatchClock, runtime: Runtime) {
+  constructor(clock: MatchClock, router: Pick<MatchRouter, 'isRoutedHere'>, runtime: Runtime) {
     this.#clock = clock
+    this.#router = router
     this.#runtime = runtime
     this.#nextAtMs = runtime.monotonicNowMs() + SECOND_POLL_MS
   }
 
   isDue(nowMs: number): boolean {
-    return this.#nextAtMs <= nowMs
+    if (this.#nextAtMs <= nowMs) return true
+    if (!this.#fallback || nowMs < this.#fallback.atMs) return false
+
+    const { match } = this.#fallback
+    if (!this.#router.isRoutedHere(match)) return true
+    // A poll saves the pause before another server fires the timer.
+    return isRunningWithRules(match) && this.#clock.hasUnsavedLocalPause(match, this.#runtime.wallNowMs())
   }
 
   pollIn(delayMs: number): void {
     this.#nextAtMs = this.#runtime.monotonicNowMs() + delayMs
+    this.#fallback = undefined
   }
 
   /** Schedules the next poll at the idle interval. For an open ticket, `bringForward` then shortens the wait. */
   postpone(readAtMs: number): void {
     this.#nextAtMs = readAtMs + IDLE_POLL_MS
+    this.#fallback = undefined
   }
 
   bringForward(state: TicketState, hasOffer: boolean): void {
-    const delayMs = pollDelayMs(state, hasOffer, this.#clock)
-    this.#nextAtMs = Math.min(this.#nextAtMs, this.#runtime.monotonicNowMs() + delayMs)
+    const nowMs = this.#runtime.monotonicNowMs()
+    this.#nextAtMs = Math.min(this.#nextAtMs, nowMs + pollDelayMs(state, hasOffer, this.#clock))
+
+    const { match } = state
+    if (match && !match.hosting)
+      this.#fallback = { atMs: this.#fallback?.atMs ?? nowMs + ACTIVE_POLL_MS, match }
   }
 
   needsSerialRead(nowMs: number): boolean {
@@ -77,14 +101,17 @@ export class PollSchedule {
 }
 
 function pollDelayMs(state: TicketState, hasOffer: boolean, clock: MatchClock): number {
-  if (!isPlaying(state)) return ACTIVE_POLL_MS
-  if (isRunningWithRules(state.match)) return Math.min(timerDelayMs(state.match, clock), ACTIVE_POLL_MS)
-  return isRunningOnGameServer(state.match) && !hasOffer ? IDLE_POLL_MS : ACTIVE_POLL_MS
+  if (!isPlaying(state) || state.match.status !== 'running') return ACTIVE_POLL_MS
+
+  const { match } = state
+  if (isRunningOnGameServer(match) && !hasOffer) return IDLE_POLL_MS
+  const intervalMs = hasOffer ? ACTIVE_POLL_MS : ROUTED_POLL_MS
+  return isRunningWithRules(match) ? Math.min(timerDelayMs(match, clock), intervalMs) : intervalMs
 }
 
 /** Reading a match fires its timer, so a poll must happen when the timer is due. */
 function timerDelayMs(match: RulesMatch, clock: MatchClock): number {
   const delayMs = clock.timerDelayMs(match)
   // If a timer is long overdue, this server lacks the rules or has throttled them.
-  return delayMs > -ACTIVE_POLL_MS ? delayMs : Infinity
+  return delayMs > -ACTIVE_POLL_MS ? delayMs : ACTIVE_POLL_MS
 }

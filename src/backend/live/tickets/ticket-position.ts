@@ -1,7 +1,18 @@
+import { z } from 'zod'
+import type { Match, Member } from '../../matches/match.ts'
 import type { TicketState } from '../../matchmaking/ticket.ts'
 
 /** The versions of a ticket and its match. Comparing two positions shows which snapshot is newer. */
 export type TicketPosition = readonly [ticketVersion: number, matchVersion: number]
+
+/** Announces that a player's ticket or match has reached a position. */
+export type TicketChange = readonly [userId: string, position: TicketPosition]
+
+export const ticketChangeSchema = z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])
+
+export function memberChange({ version }: Match, { userId, ticketVersion }: Member): TicketChange {
+  return [userId, [ticketVersion, version]]
+}
 
 export function positionOf(state: TicketState | undefined): TicketPosition {
   return [state?.ticket.version ?? 0, state?.match?.version ?? 0]

@@ -8,7 +8,7 @@ const MAX_LOCAL_PAUSE_MS = 60_000
 const MAX_EXTENSION_MS = 3_600_000
 /** If a match is settled further into the future than this, a server with a wrong clock has written it. */
 const MAX_AHEAD_MS = 3 * GRACE_MS
-/** Longer than the interval between the polls of a match. */
+/** Longer than the interval between the polls of a match that has an unsaved local pause. */
 const URGENT_TIMER_MS = 4_000
 
 export interface ClockReading {
@@ -69,9 +69,12 @@ export class MatchClock {
 
     const settled = this.settle(match, atMs)
     const postponesExpiry = match.expiresAtMs <= atMs && settled.expiresAtMs > match.expiresAtMs
-    const hasLocalPause = settled.clock.localPausedMs > match.clock.localPausedMs
     const isTimerNear = (match.timerAtMs ?? Infinity) + match.clock.pausedMs - atMs < URGENT_TIMER_MS
-    return postponesExpiry || (hasLocalPause && isTimerNear) ? settled : match
+    return postponesExpiry || (isTimerNear && this.hasUnsavedLocalPause(match, atMs)) ? settled : match
+  }
+
+  hasUnsavedLocalPause(match: RulesMatch, atMs: number): boolean {
+    return this.settle(match, atMs).clock.localPausedMs > match.clock.localPausedMs
   }
 
   /** Match time would otherwise stand still until this server's wall clock reaches the settled time. */

@@ -17,6 +17,8 @@ const WRITE_BURST = 6
 
 export interface BatchWriterDeps extends CatchUpDeps, WriteMatchDeps {
   readonly writeArbiter: WriteArbiter
+  /** Returns the player's match if this server probably has its latest row. */
+  readonly followedMatch: (userId: string) => Match | undefined
 }
 
 /** Commits the batches of one match. */
@@ -62,7 +64,7 @@ export class BatchWriter {
     for (const level of levels) {
       if (level === 'serial' && (await this.#yieldToPeers(requests))) return
 
-      const row = await readRow<Match>(this.#deps.store, 'matches', this.#matchId, level, deadline)
+      const row = await this.#read(requests, level, deadline)
       if (level === 'local' && (!row || row.version <= this.#staleVersion)) continue
       if (batch && batch.match?.version === row?.version) break
 
@@ -84,11 +86,28 @@ export class BatchWriter {
     if (batch) await this.#finishWithoutWrite(batch, slowAttempt)
   }
 
+  /** The followed row replaces the first local read, which can be stale too. */
+  async #read(
+    requests: readonly QueuedRequest[],
+    level: MatchReadLevel,
+    deadline: Deadline,
+  ): Promise<Match | undefined> {
+    const { store, followedMatch } = this.#deps
+    const { userId, attempts } = requests[0] ?? {}
+    const followed =
+      level === 'local' && attempts === 0 && userId !== undefined ? followedMatch(userId) : undefined
+
+    if (followed?.matchId === this.#matchId && followed.version > this.#staleVersion) return followed
+    return readRow<Match>(store, 'matches', this.#matchId, level, deadline)
+  }
+
   /** Responds to a batch that changed nothing, after a serial read has confirmed the row. */
   async #finishWithoutWrite(batch: Batch, slowAttempt: Promise<void> | undefined): Promise<void> {
     const { match, accepted, rejected } = batch
     const confirmsEarlierWrite = accepted.some(({ unconfirmedWrites }) => unconfirmedWrites > 0)
     if (match && confirmsEarlierWrite) this.#deps.listener.matchChanged(match, this.#beforeUnknownWrite)
+    else if (match && accepted.some(({ change }) => change?.userId !== undefined))
+      this.#deps.listener.changeRepeated(match)
 
     if (!slowAttempt || rejected.size === 0) return respond(batch)
     // The slow attempt may still apply an earlier copy of a rejected move.

@@ -1,6 +1,6 @@
 import type { ServerDescriptor } from './server-registry.ts'
 
-export const MESSAGE_TOPICS = ['offers'] as const
+export const MESSAGE_TOPICS = ['offers', 'matches'] as const
 export type MessageTopic = (typeof MESSAGE_TOPICS)[number]
 
 /** This server's view of one server in the mesh. */
@@ -43,6 +43,8 @@ export interface Mesh {
    * member does not respond.
    */
   queryStats(name: string, request: object): Promise<unknown>
+  /** Resolves with true if the member responds within a second that it can use the store. */
+  queryStore(name: string): Promise<boolean>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
@@ -68,6 +70,8 @@ export interface MeshEvents {
   onQueuesQuery(): object
   /** Returns this server's response to a member's `queryStats`. The request is unvalidated. */
   onStatsQuery?(request: unknown): object | undefined
+  /** Returns this server's response to a member's `queryStore`. */
+  onStoreQuery?(): boolean
   /** Called when the node stops unexpectedly. The node's last member list is no longer valid. */
   onStop(reason: string): void
 }

@@ -54,7 +54,10 @@ export interface ServerDiscoveryDeps {
 
 /** Defines what this server publishes to the mesh, and how it handles the other servers' messages. */
 export interface MeshParticipant {
-  readonly handlers: Pick<MeshEvents, 'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery'>
+  readonly handlers: Pick<
+    MeshEvents,
+    'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery' | 'onStoreQuery'
+  >
   readonly openMesh: OpenMesh
   /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
   readonly describe: (origin: string) => ServerDescriptor
@@ -128,6 +131,16 @@ export class ServerDiscovery {
     )
     const silent = responses.filter((response) => response.status === 'fulfilled' && !response.value)
     return silent.length > 0 && silent.length >= regions.length / 2
+  }
+
+  /** Queries one random peer, so that an outage of the whole store causes only a few messages per server. */
+  async canPeerUseStore(): Promise<boolean> {
+    const peers = this.members().filter(
+      ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && descriptor?.queuesDigest,
+    )
+    const peer = peers[Math.floor(this.#deps.runtime.random('store-queries').next() * peers.length)]
+    if (!peer || !this.#mesh) return false
+    return this.#mesh.queryStore(peer.name).catch(() => false)
   }
 
   members(): readonly MeshMember[] {

@@ -16,6 +16,8 @@ const MAX_PROBE_INTERVAL_MS = 1_000
 /** Servers notice a recovery at slightly different times. A server is cut off only if it lags a peer by this much. */
 const CUT_OFF_AFTER_MS = 2_000
 const CUT_OFF_AFTER_CHECKS = 2
+/** Short enough that a success from before a stall has expired by the time that any server declares the outage. */
+const RECENT_SUCCESS_MS = 1_200
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
@@ -23,6 +25,7 @@ export interface OutageMonitorDeps {
   readonly rulesBusyMs: () => number
   /** Resolves with true if at least half of the regions are unreachable. */
   readonly isPartitioned: () => Promise<boolean>
+  readonly canPeerUseStore: () => Promise<boolean>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -41,8 +44,8 @@ export class OutageMonitor {
   #lastSuccess: { readonly atMs: number; readonly rulesBusyMs: number } | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
-  /** When a peer first announced a write during the current outage. */
-  #peerWroteAtMs: number | undefined
+  /** When a peer first reported during the current outage that it can use the store. */
+  #peerHealthyAtMs: number | undefined
   /** The number of consecutive checks that found this server partitioned. */
   #partitionedChecks = 0
 
@@ -65,10 +68,14 @@ export class OutageMonitor {
     return this.#current() !== undefined
   }
 
+  get canUseStore(): boolean {
+    return this.#deps.runtime.wallNowMs() - (this.#lastSuccess?.atMs ?? -Infinity) < RECENT_SUCCESS_MS
+  }
+
   /** True if this server cannot use the store, although another server probably can. */
   get isCutOff(): boolean {
     if (this.#partitionedChecks >= CUT_OFF_AFTER_CHECKS) return this.isInOutage
-    return this.#deps.runtime.monotonicNowMs() - (this.#peerWroteAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
+    return this.#deps.runtime.monotonicNowMs() - (this.#peerHealthyAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
   }
 
   start(): void {
@@ -80,6 +87,7 @@ export class OutageMonitor {
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
     // Probes overlap, so that a slow store is no outage, and a lost probe does not hide a recovery.
     void every(runtime, this.#stop.signal, async () => void this.#probe(), intervalMs)
+    void every(runtime, this.#stop.signal, () => this.#checkPeer(), intervalMs)
     void every(runtime, this.#stop.signal, () => this.#checkPartition(), intervalMs)
   }
 
@@ -100,10 +108,6 @@ export class OutageMonitor {
     if (last) this.#ended = [...this.#ended.slice(0, -1), this.#classify(last)]
   }
 
-  recordPeerWrite(): void {
-    if (this.isInOutage) this.#peerWroteAtMs ??= this.#deps.runtime.monotonicNowMs()
-  }
-
   async #probe(): Promise<void> {
     const { store, runtime, log } = this.#deps
     try {
@@ -114,7 +118,13 @@ export class OutageMonitor {
     }
   }
 
-  /** A site that is cut off from the store can also be cut off from its peers' announcements. */
+  async #checkPeer(): Promise<void> {
+    const { canPeerUseStore, runtime } = this.#deps
+    const isPeerHealthy = this.isInOutage && (await canPeerUseStore())
+    if (isPeerHealthy && this.isInOutage) this.#peerHealthyAtMs ??= runtime.monotonicNowMs()
+  }
+
+  /** A site that is cut off from the store can also be cut off from its peers. */
   async #checkPartition(): Promise<void> {
     const isPartitioned = this.isInOutage && (await this.#deps.isPartitioned())
     this.#partitionedChecks = isPartitioned ? this.#partitionedChecks + 1 : 0
@@ -124,7 +134,7 @@ export class OutageMonitor {
     const { rulesBusyMs, runtime, log } = this.#deps
     const outage = this.#current()
     this.#lastSuccess = { atMs: runtime.wallNowMs(), rulesBusyMs: rulesBusyMs() }
-    this.#peerWroteAtMs = undefined
+    this.#peerHealthyAtMs = undefined
     if (!outage) return
 
     this.#ended = addOutage(this.#ended, this.#classify(outage))

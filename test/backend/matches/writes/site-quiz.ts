@@ -5,7 +5,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { memoryMatchmaking, testQueues } from '../../../support/memory-matches.ts'
+import { memoryMatchmaking, NO_PEERS, testQueues } from '../../../support/memory-matches.ts'
 import { type Site, SITES } from '../../../support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS } from '../../../support/sites/network.ts'
 import { Client } from '../../live/feeds-fixture.ts'
@@ -35,6 +35,18 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
       runtime,
       { queues, store: paxos.storeAt(site) },
       {
+        discovery: {
+          ...NO_PEERS,
+          runId: site,
+          peerName: (runId) => (runId === site ? undefined : runId),
+          async send(name, _topic, json) {
+            const oneWayMs = paxos.network.roundTripMs(site, name as Site) / 2
+            await runtime.sleep(oneWayMs)
+            servers[name as Site].receiveMatches(json)
+            await runtime.sleep(oneWayMs)
+            return true
+          },
+        },
         publisher: {
           ticketChanged: (...change) => broadcast(site, (peer) => peer.followedTickets?.changed(...change)),
           writeDelayed: (notice) => {

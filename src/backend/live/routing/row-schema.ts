@@ -1,0 +1,92 @@
+import { z } from 'zod'
+import type { ClockState, Match, MatchFields, Member } from '../../matches/match.ts'
+import { MAX_MEMBERS } from '../../matches/roster.ts'
+
+/** Makes the compiler require a schema for every field of `T`. */
+type Shape<T> = Record<keyof T, z.ZodType>
+
+const MAX_DATE_MS = 8.64e15
+const time = z.number().min(0).max(MAX_DATE_MS)
+const seats = z.int().min(0).max(MAX_MEMBERS)
+
+const member = z.object({
+  userId: z.string(),
+  team: seats,
+  skill: z.int(),
+  dataJson: z.string().optional(),
+  partyKey: z.string().optional(),
+  ticketVersion: z.int(),
+  queuedAtMs: time,
+  joinedAtMs: time,
+  previousMatchId: z.string().optional(),
+  server: z.string().optional(),
+  departure: z.object({ order: z.int(), atMs: time }).optional(),
+  refilledAtMs: z.number().optional(),
+  moveTimesMs: z.array(time).optional(),
+  moveIds: z.array(z.tuple([z.string(), z.int()])).optional(),
+  forgottenVersion: z.int().optional(),
+} satisfies Shape<Member>)
+
+const clock = z.object({
+  pausedMs: z.number(),
+  settledAtMs: time,
+  localPausedMs: z.number(),
+} satisfies Shape<ClockState>)
+
+const lobby = z.object({ code: z.string(), expiresAtMs: time, admitsStrangers: z.boolean() })
+
+const fields = z.object({
+  matchId: z.string(),
+  version: z.int(),
+  queue: z.string(),
+  pool: z.string(),
+  regions: z.array(z.string()),
+  teams: seats,
+  teamSize: seats,
+  members: z.array(member),
+  rosterVersion: z.int(),
+  backfill: z.boolean(),
+  expiresAtMs: time,
+  stateJson: z.string(),
+  stateVersion: z.int(),
+  updateIds: z.array(z.string()),
+  updateTimesMs: z.array(time),
+  lobby: lobby.optional(),
+  hosting: z.undefined().optional(),
+  webhook: z.enum(['pending', 'delivered']).optional(),
+  trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
+} satisfies Shape<MatchFields>)
+
+const running = fields.extend({ status: z.literal('running'), startedAtMs: time })
+
+const match = z.discriminatedUnion('status', [
+  fields.extend({ status: z.literal('lobby'), lobby }),
+  z.discriminatedUnion('mode', [
+    running.extend({ mode: z.literal('shared_state') }),
+    running.extend({
+      mode: z.literal('rules'),
+      rulesSecret: z.string(),
+      excludedUserHashes: z.array(z.int()).optional(),
+      clock,
+      timerAtMs: z.number().optional(),
+    }),
+  ]),
+  fields.extend({
+    status: z.literal('ended'),
+    startedAtMs: time.optional(),
+    endedAtMs: time,
+    endReason: z.string(),
+    resultJson: z.string(),
+    hasRules: z.boolean(),
+  }),
+])
+
+/** Other rows change too rarely to be worth sending, so their members' servers read them from the store. */
+export function isSendable({ status, hosting }: Match): boolean {
+  return status !== 'void' && !hosting
+}
+
+/** Checks the structure of a row from another server. Its content is trusted, because that server can also write to the store. */
+export function isValidRow(row: unknown): row is Match {
+  return match.safeParse(row).success
+}

@@ -1,0 +1,147 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import type { Rules } from '../../../../src/backend/index.ts'
+import { directRules } from '../../../support/direct-rules.ts'
+import { createCluster } from '../../matches/cluster.ts'
+
+/** The state is the list of moves. */
+const RULES: Rules<unknown[]> = {
+  reduce: (state, event) => ({ state: event.type === 'move' ? [...(state ?? []), event.move] : [] }),
+  view: (state) => state,
+}
+
+/** Starts a match between ann on the regional server and bob on the main server. */
+async function startDuel() {
+  const cluster = createCluster({ rules: directRules(RULES) })
+  const { main, faults, sent, context } = cluster
+  await cluster.advance(5_000)
+  const ann = cluster.connect('ann')
+  const bob = cluster.connectToMain('bob')
+  const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: { eu: 10 } }
+  await main.appDeps.tickets.create({ userId: 'bob', request }, context())
+  const match = await cluster.play('ann')
+  await cluster.advance(3_000)
+
+  sent.messages.length = 0
+  return {
+    ...cluster,
+    match,
+    ann,
+    read: jest.spyOn(faults.store, 'read'),
+    write: jest.spyOn(faults.store, 'compareAndSet'),
+    bobSees: (): unknown[] => Object(bob.latest()).match.state,
+    bobMoves: (move: unknown) =>
+      main.appDeps.matches.move(
+        match.matchId,
+        { userId: 'bob', moveJson: JSON.stringify(move), stateVersion: 0 },
+        context(),
+      ),
+  }
+}
+
+describe('a move', () => {
+  it('[MATCH-400] costs one write and one message, and nothing about its match is broadcast', async () => {
+    const { match, bobMoves, bobSees, read, write, sent } = await startDuel()
+    await match.move('ann', 1)
+    expect(bobSees()).toEqual([1])
+    await bobMoves(2)
+
+    expect(read).not.toHaveBeenCalled()
+    expect(write).toHaveBeenCalledTimes(2)
+    expect(sent.messages).toHaveLength(2)
+    expect(sent.broadcasts).toEqual([])
+  })
+
+  it('[MATCH-400] applies to the stored row if the followed row is stale', async () => {
+    const { match, faults, bobMoves, bobSees } = await startDuel()
+    faults.dropsEvents = true
+    await match.move('ann', 1)
+    await bobMoves(2)
+    expect(bobSees()).toEqual([1, 2])
+  })
+
+  it.each([
+    { lost: 1, broadcasts: [] },
+    { lost: 2, broadcasts: ['bob'] },
+  ])(
+    '[MATCH-401] reaches the opponent $lost s late if $lost messages are lost',
+    async ({ lost, broadcasts }) => {
+      const { match, faults, sent, advance, bobSees } = await startDuel()
+      faults.lostMessages = lost
+      await match.move('ann', 1)
+      await advance(lost * 1_000)
+
+      expect(bobSees()).toEqual([1])
+      expect(sent.messages).toHaveLength(2)
+      expect(sent.broadcasts).toEqual(broadcasts)
+    },
+  )
+
+  it('[MATCH-401] is not undone by a late copy of an earlier message', async () => {
+    const { match, main, sent, advance, bobSees } = await startDuel()
+    await match.move('ann', 1)
+    await match.move('ann', 2)
+    await advance(10)
+    main.receiveMatches(String(sent.messages[0]))
+    expect(bobSees()).toEqual([1, 2])
+  })
+
+  it('[MATCH-401] is announced by its retry if the first announcement never arrived', async () => {
+    const { match, faults, advance, bobSees } = await startDuel()
+    faults.dropsEvents = true
+    await match.move('ann', 1, 'id')
+    await advance(2_500)
+    expect(bobSees()).toEqual([])
+
+    faults.dropsEvents = false
+    await match.move('ann', 1, 'id')
+    expect(bobSees()).toEqual([1])
+  })
+
+  it("[MATCH-401] is broadcast as a version if the opponent's server is unreachable", async () => {
+    const { match, faults, sent } = await startDuel()
+    faults.isMainAlive = false
+    await match.move('ann', 1)
+    expect(sent).toEqual({ messages: [], broadcasts: ['bob'] })
+  })
+
+  it('[MATCH-401] is read from the store if its row does not fit into a message', async () => {
+    const { match, sent, advance, read, bobSees } = await startDuel()
+    // The row escapes each quotation mark twice.
+    const move = '"'.repeat(8_000)
+    await match.move('ann', move)
+    await advance(0)
+
+    expect(bobSees()).toEqual([move])
+    expect(read).toHaveBeenCalledTimes(1)
+    expect(sent.broadcasts).toEqual([])
+  })
+})
+
+describe('a running match', () => {
+  it('[MATCH-402] is polled every 10 s on each server', async () => {
+    const { advance, read } = await startDuel()
+    await advance(30_000)
+    expect(read).toHaveBeenCalledTimes(2 * 3)
+  })
+
+  it("[MATCH-402] is polled within 2 s once the opponent's server is unreachable", async () => {
+    const { advance, faults, bobMoves, ann } = await startDuel()
+    Object.assign(faults, { dropsEvents: true, isMainAlive: false })
+    await bobMoves(1)
+    await advance(2_000)
+    expect(ann.latest()).toMatchObject({ match: { state: [1] } })
+  })
+})
+
+it('[MATCH-403] a ticket follows its player, who switched servers while creating it', async () => {
+  const { connect, connectToMain, put, advance, sent } = createCluster()
+  const [oldFeed, newFeed] = [connect('ann'), connectToMain('ann')]
+  await advance(3_000)
+  await put('ann')
+  await advance(0)
+  expect(sent.broadcasts).toEqual([])
+
+  oldFeed.close()
+  await advance(0)
+  expect(newFeed.latest()).toMatchObject({ status: 'waiting' })
+})
