@@ -20,6 +20,12 @@ const MAX_PENDING = 10_000
 /** A batch counts moved sessions by source and destination region. This is the maximum number of region pairs. */
 const MAX_MOVES_PER_BATCH = 100
 
+export type ChangeKind = 'session' | 'ticket' | 'write_notice' | 'removal' | 'score' | 'score_route'
+
+export interface ChangeMetrics {
+  changeEventDropped(kind: ChangeKind): void
+}
+
 /** Receives change events from any server in the cluster. */
 export interface ChangeListener extends PlayerListener {
   /** Called when a session has changed. The session's version is now at least `version`. */
@@ -50,6 +56,7 @@ const changeBatch = z.object({
  */
 export class ChangePublisher implements PlayerListener {
   readonly #send: (json: string, toAllServers: boolean) => void
+  readonly #metrics: ChangeMetrics | undefined
   readonly #throttle: Throttle
   readonly #sessions = new Map<string, number>()
   readonly #players = new Map<string, string>()
@@ -59,8 +66,13 @@ export class ChangePublisher implements PlayerListener {
   readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
 
   /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
-  constructor(runtime: Runtime, send: (json: string, toAllServers: boolean) => void) {
+  constructor(
+    runtime: Runtime,
+    send: (json: string, toAllServers: boolean) => void,
+    metrics?: ChangeMetrics,
+  ) {
     this.#send = send
+    this.#metrics = metrics
     this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
@@ -70,29 +82,30 @@ export class ChangePublisher implements PlayerListener {
       const [, , count] = this.#moves.get(`${from} ${to}`) ?? [from, to, 0]
       this.#moves.set(`${from} ${to}`, [from, to, count + 1])
     }
-    if (this.#sessions.size < MAX_PENDING) this.#sessions.set(sessionId, version)
-    this.#throttle.schedule()
+    this.#enqueue('session', this.#sessions, sessionId, version)
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    if (this.#players.size < MAX_PENDING) this.#players.set(id, `{${stateJsonFields(state)}}`)
-    this.#throttle.schedule()
+    this.#enqueue('score', this.#players, id, `{${stateJsonFields(state)}}`)
   }
 
   playerRemoved(id: string, timestamp: bigint): void {
     this.#players.delete(id)
-    if (this.#removed.size < MAX_PENDING) this.#removed.set(id, String(timestamp))
-    this.#throttle.schedule()
+    this.#enqueue('removal', this.#removed, id, String(timestamp))
   }
 
   ticketChanged(userId: string, position: TicketPosition): void {
-    if (this.#tickets.size < MAX_PENDING) this.#tickets.set(userId, position)
-    this.#throttle.schedule()
+    this.#enqueue('ticket', this.#tickets, userId, position)
   }
 
   writeDelayed(notice: WriteNotice): void {
     const [matchId, rank] = notice
-    if (this.#writes.size < MAX_PENDING) this.#writes.set(`${matchId} ${rank}`, notice)
+    this.#enqueue('write_notice', this.#writes, `${matchId} ${rank}`, notice)
+  }
+
+  #enqueue<V>(kind: ChangeKind, pending: Map<string, V>, key: string, value: V): void {
+    if (pending.size < MAX_PENDING || pending.has(key)) pending.set(key, value)
+    else this.#metrics?.changeEventDropped(kind)
     this.#throttle.schedule()
   }
 

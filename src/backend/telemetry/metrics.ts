@@ -1,4 +1,5 @@
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
+import type { ChangeMetrics } from '../live/change-events.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
@@ -13,7 +14,7 @@ export type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'rejected'
  * The server's Prometheus metrics. Labels must have low cardinality. Use route templates, region names or constants as
  * labels, and never use IDs.
  */
-export interface Metrics extends SessionEvents, StoreEvents, RegionEvents {
+export interface Metrics extends SessionEvents, StoreEvents, RegionEvents, ChangeMetrics {
   requestFinished(route: string, method: string, status: number, seconds: number): void
   storeOperationFinished(operation: string, outcome: StoreOutcome, seconds: number): void
   /** Registers the gauges that are read on each scrape. Call it only once. */
@@ -72,6 +73,11 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     'to_region',
     'state',
   )
+  const droppedChanges = counter(
+    'change_events_dropped_total',
+    'Change events that this server could not deliver to another server, by kind. Polls deliver the changes later.',
+    'kind',
+  )
   const storeDuration = histogram(
     'store_duration_seconds',
     'Duration of store operations, by operation and outcome.',
@@ -89,6 +95,7 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     sessionExpired: () => expiries.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
+    changeEventDropped: (kind) => droppedChanges.inc({ kind }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
     observe({ activeSessions, liveFeeds, storeLimit, regionAvailability, regionsAlive, breakersOpen }) {

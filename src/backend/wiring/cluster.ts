@@ -12,7 +12,7 @@ export type ClusterFeature = ReturnType<typeof composeCluster>
 
 /** Builds this server's view of the other servers, and the broadcasts that notify them of its changes. */
 export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
-  const { config, registry, store, storeLimit, runtime, log } = deps
+  const { config, registry, store, storeLimit, metrics, runtime, log } = deps
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
@@ -21,7 +21,7 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
   const onRenewal = (hasSucceeded: boolean) =>
     expiryPause.recordRenewal(hasSucceeded && !storeLimit.isSheddingHighPriority)
   const discovery = new ServerDiscovery({ registry, servers, regionHealth, onRenewal, runtime, log })
-  const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll))
+  const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll), metrics)
   events.on('localSessionChange', (type, session) => {
     // A new session has no subscribers yet, so no change event is needed.
     if (type !== 'started') publisher.sessionChanged(session)

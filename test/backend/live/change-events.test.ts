@@ -1,6 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
 import type { PlayerState } from '../../../src/backend/players/player.ts'
+import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { activeSession } from '../api/fixture.ts'
 
@@ -32,6 +33,17 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
   expect(received.sessions).toEqual([[activeSession.sessionId, 1]])
   expect(received.players.size).toBe(100)
   expect(received.players.get('player 99')).toEqual({ score: 7n, timestamp: 1n, metadata })
+})
+
+it('[LIVE-3] changes that do not fit in the queue are counted', async () => {
+  const metrics = createMetrics('eu')
+  const publisher = new ChangePublisher(manualRuntime().runtime, () => {}, metrics)
+
+  for (let id = 0; id < 10_003; id++) publisher.ticketChanged(`player ${id}`, [1, 1])
+  publisher.ticketChanged('player 0', [1, 2])
+
+  const { text } = await metrics.text()
+  expect(text).toContain('gamemesh_change_events_dropped_total{kind="ticket",server_region="eu"} 3')
 })
 
 it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a","{}"]]}', '{"sessions":7}'])(

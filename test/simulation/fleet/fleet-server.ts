@@ -329,6 +329,7 @@ const noMetrics: Metrics = {
   sessionExpired: () => {},
   startForwarded: () => {},
   breakerChanged: () => {},
+  changeEventDropped: () => {},
   storeOperationFinished: () => {},
   observe: () => {},
   text: async () => ({ contentType: 'text/plain', text: '' }),
