@@ -26,6 +26,9 @@ const SCENARIO_NAMES = [
   'play-restart-all',
   'play-restart-single',
   'play-cut',
+  'play-frozen-server',
+  'play-kill-75',
+  'play-freeze-75',
   'play-idle',
 ] as const
 export type ScenarioName = (typeof SCENARIO_NAMES)[number]

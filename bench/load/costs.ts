@@ -7,6 +7,7 @@ import { measureRoundTrips, startSiteServers } from '../sites/part.ts'
 import {
   measureStatements,
   NOT_SERVER_POLLS,
+  POLL_CYCLE_SECONDS,
   startDeployment,
   startProxiedCluster,
   startServers,
@@ -15,8 +16,6 @@ import { Population, SCORE_INTERVAL_MS } from './population.ts'
 import { atLeast, atMost, report, type Scenario } from './scenario.ts'
 
 const HOUR_MS = 3_600_000
-/** A server reads each connected session this often, so every period of this length has the same idle load. */
-const POLL_CYCLE_SECONDS = 30
 
 /** Each figure is the number of statements beyond those that the same players cause while they are idle. */
 export const statements: Scenario = async (directory) => {

@@ -9,6 +9,8 @@ import { Population, type PopulationOptions } from './population.ts'
 
 /** Matches every statement except each server's lease and token polls. */
 export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
+/** A server reads each connected session this often, so every period of this length has the same idle load. */
+export const POLL_CYCLE_SECONDS = 30
 /** A match has one player in each region, so the queue must not limit latency. */
 export const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
 

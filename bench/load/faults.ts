@@ -2,14 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createApi } from '../../test/support/sites/api.ts'
 import { percentile } from '../statistics.ts'
-import { type Deployment, measureStatements, startDeployment } from './deployment.ts'
+import { type Deployment, measureStatements, POLL_CYCLE_SECONDS, startDeployment } from './deployment.ts'
 import { type Player, type Population, SCORE_INTERVAL_MS } from './population.ts'
 import { countPerSecond, recoverySeconds } from './recovery.ts'
 import { atLeast, atMost, type Check, report, type Scenario, type Timeline } from './scenario.ts'
 
 export const TYPICAL_PLAYERS = { size: 400, inMatches: 0.1 }
 const WARM_UP_MS = 10_000
-const STEADY_SECONDS = 15
 /** How long the cluster runs at its limited capacity before the fault. */
 const LEAD_IN_MS = 5_000
 /** Long enough to see that a recovery within the target lasts. */
@@ -40,7 +39,7 @@ export const surge: Scenario = async (directory) => {
   const steady = await measureSteadyLoad(deployment)
   // Measure what scores cost, so that cheaper scores do not make the surge smaller.
   population.scorePacer.speed = 4
-  const statementsPerSpeed = ((await measureStatements(proxy, 10)) - steady) / 3
+  const statementsPerSpeed = ((await measureStatements(proxy, POLL_CYCLE_SECONDS)) - steady) / 3
   population.scorePacer.speed = 1
   const capacity = await limitCapacity(deployment, steady, 0.4)
   const startMs = performance.now()
@@ -133,13 +132,17 @@ export const longStall: Scenario = async (directory) => {
   }
 }
 
-export async function measureSteadyLoad({ proxy }: Deployment): Promise<number> {
+export async function measureSteadyLoad({ proxy }: Pick<Deployment, 'proxy'>): Promise<number> {
   await sleep(WARM_UP_MS)
-  return measureStatements(proxy, STEADY_SECONDS)
+  return measureStatements(proxy, POLL_CYCLE_SECONDS)
 }
 
 /** Sets the capacity so that the steady load uses the given share of it. */
-export async function limitCapacity({ proxy }: Deployment, steady: number, share: number): Promise<number> {
+export async function limitCapacity(
+  { proxy }: Pick<Deployment, 'proxy'>,
+  steady: number,
+  share: number,
+): Promise<number> {
   proxy.capacity = steady / share
   console.error(`  ${steady.toFixed(0)} of ${proxy.capacity.toFixed(0)} statements per second are in use`)
   await sleep(LEAD_IN_MS)

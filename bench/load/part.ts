@@ -11,7 +11,9 @@ import type { Check, Outcome, Scenario } from './scenario.ts'
 import {
   clusterRestart,
   flappingStore,
+  frozenServer,
   idlePlayers,
+  regionLossInPlay,
   singleServerRestart,
   stalledPlay,
   storeCut,
@@ -40,6 +42,9 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'play-restart-all': clusterRestart,
   'play-restart-single': singleServerRestart,
   'play-cut': storeCut,
+  'play-frozen-server': frozenServer,
+  'play-kill-75': regionLossInPlay('killed'),
+  'play-freeze-75': regionLossInPlay('frozen'),
   'play-idle': idlePlayers,
 }
 

@@ -29,7 +29,7 @@ export function playerToken(userId: string): string {
 }
 
 /**
- * Starts a protected cluster for timed matches on Cassandra. In each duel, the first player is in the first region and
+ * Starts a protected cluster for timed matches on Cassandra. By default, a duel's first player is in the first region and
  * the second player is in the second region. Without regions, the main server is the only server.
  */
 export async function startArena(directory: string, regions: readonly string[] = ['eu', 'us']) {
@@ -44,16 +44,16 @@ export async function startArena(directory: string, regions: readonly string[] =
   const duels: Duel[] = []
   const clients = stack.use(new DisposableStack())
 
-  function connectPlayer(duelNumber: number, seat: number) {
+  function connectPlayer(duelNumber: number, seat: number, homes: readonly string[]) {
     const userId = `player-${duelNumber}-${seat}`
-    return startSession(urls, userId, regions[seat] ?? 'main', { token: playerToken(userId) })
+    return startSession(urls, userId, homes[seat] ?? 'main', { token: playerToken(userId) })
   }
 
-  async function addDuels(count: number, { hasIdlePlayer = false } = {}): Promise<Duel[]> {
+  async function addDuels(count: number, { hasIdlePlayer = false, homes = regions } = {}): Promise<Duel[]> {
     const first = duels.length
     const numbers = Array.from({ length: count }, (_, index) => first + index)
     const connectPair = async (number: number) => {
-      const sessions = await Promise.all([connectPlayer(number, 0), connectPlayer(number, 1)])
+      const sessions = await Promise.all([connectPlayer(number, 0, homes), connectPlayer(number, 1, homes)])
       duels.push(clients.use(new Duel(sessions, hasIdlePlayer)))
     }
 
@@ -66,6 +66,14 @@ export async function startArena(directory: string, regions: readonly string[] =
     proxy.capacity = 0
     await sleep(ms)
     proxy.capacity = Infinity
+  }
+
+  async function failFirstRegion(fault: 'killed' | 'frozen'): Promise<void> {
+    const [, server] = servers
+    if (!server) throw new Error('the arena has no regions')
+
+    if (fault === 'killed') await server.kill()
+    else server.freeze()
   }
 
   /** Kills every server, starts them again after the delay, and resolves when all are ready. */
@@ -89,9 +97,11 @@ export async function startArena(directory: string, regions: readonly string[] =
   return Object.assign(stack.move(), {
     urls,
     duels,
+    proxy,
     euStoreLink,
     addDuels,
     stallStore,
+    failFirstRegion,
     restartServers,
     finish,
   })

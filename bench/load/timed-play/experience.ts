@@ -3,10 +3,13 @@ import type { PlayedDuel } from './arena.ts'
 import type { Duel } from './duel.ts'
 import { TURN_MS } from './rules.ts'
 
+export type Experience = ReturnType<typeof summarize>
+
 export function summarize(played: readonly PlayedDuel[]) {
   const active = played.filter(({ duel }) => !duel.hasIdlePlayer)
   return {
     matchesWithLostTurn: active.filter(({ state }) => state.turns.some(({ isLost }) => isLost)).length,
+    playersWithLostTurn: new Set(active.flatMap(losersOfTurns)).size,
     maxOverchargeMs: Math.max(...active.flatMap(overchargesMs)),
     longestWaitMs: Math.max(...active.flatMap(({ duel }) => waitsMs(duel))),
     errors: active.flatMap(({ duel }) => duel.errors),
@@ -63,11 +66,15 @@ function overchargesMs({ duel, state }: PlayedDuel): number[] {
 }
 
 /** Returns the time from each move until a player saw a later turn. */
-function waitsMs(duel: Duel): number[] {
+export function waitsMs(duel: Duel): number[] {
   return [...duel.turns.values()].flatMap(({ movedAtMs }) => {
     const next = duel.firstTurnAfter(movedAtMs)
     return next ? next.seenAtMs - movedAtMs : []
   })
+}
+
+function losersOfTurns({ state: { turns, players } }: PlayedDuel): string[] {
+  return players.filter((_, seat) => turns.some(({ isLost }, number) => isLost && number % 2 === seat))
 }
 
 function lostMoveIds({ duel, state }: PlayedDuel): number[] {

@@ -2,14 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sumMetric } from '../../server-cluster.ts'
 import { percentile } from '../../statistics.ts'
+import { measureStatements } from '../deployment.ts'
+import { limitCapacity, measureSteadyLoad } from '../faults.ts'
 import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
 import { type Arena, startArena } from './arena.ts'
+import type { Duel } from './duel.ts'
 import {
+  type Experience,
   hasResumed,
   notificationDelaysMs,
   pendingMoveDelaysMs,
   summarize,
   timerDelayMs,
+  waitsMs,
 } from './experience.ts'
 import { HostilePlayer } from './hostile-player.ts'
 import { TURN_MS } from './rules.ts'
@@ -21,6 +26,8 @@ const IDLE_MATCHES = 5
 const LEAD_IN_MS = 8_000
 /** Covers a whole turn, and the time that players get to reconnect. */
 const RESUME_TIMEOUT_MS = 30_000
+/** Covers the pause for a failed server and a whole turn after it. */
+const AFTER_REGION_LOSS_SECONDS = 35
 const POLL_MS = 200
 const OVERCHARGE = 'most time taken from a chess clock'
 const PENDING_MOVES = 'pending moves land after the recovery within'
@@ -76,6 +83,56 @@ export const storeCut: Scenario = async (directory) => {
   ])
 }
 
+/** The players save no scores, so the store's capacity is low and a server has little work that it can shed. */
+export function regionLossInPlay(fault: 'killed' | 'frozen'): Scenario {
+  return async (directory) => {
+    await using arena = await startArena(directory)
+    await arena.addDuels(MATCHES)
+    await arena.addDuels(MATCHES / 2, { homes: ['eu', 'eu'] })
+    await arena.addDuels(MATCHES / 2, { homes: ['us', 'us'] })
+    const sessions = arena.duels.flatMap((duel) => duel.sessions)
+    await limitCapacity(arena, await measureSteadyLoad(arena), 0.75)
+
+    const disconnected = new Set<string>()
+    for (const session of sessions.filter(({ region }) => region === 'us'))
+      session.on('state', ({ now }) => now === 'live' || disconnected.add(session.userId))
+
+    await arena.failFirstRegion(fault)
+    await measureStatements(arena.proxy, AFTER_REGION_LOSS_SECONDS)
+    const stuck = await findStuckDuels(arena.duels)
+    const othersDisconnected = disconnected.size
+
+    arena.proxy.capacity = Infinity
+    const experience = summarize(await arena.finish())
+    return titled(`A region is ${fault} at 75% load during timed matches`, [
+      atMost('players who lost a turn', (100 * experience.playersWithLostTurn) / sessions.length, 1, '%'),
+      ...checkMoves(experience),
+      atMost('matches that did not resume', stuck.length, 0),
+      atMost('other players disconnected', othersDisconnected, 0),
+      report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
+    ])
+  }
+}
+
+/** The store has spare capacity, so the wait shows how quickly clients and servers detect the fault. */
+export const frozenServer: Scenario = async (directory) => {
+  await using arena = await startArena(directory)
+  const duels = await arena.addDuels(MATCHES)
+  await sleep(LEAD_IN_MS)
+
+  await arena.failFirstRegion('frozen')
+  await sleep(TURN_MS)
+
+  const stuck = await findStuckDuels(duels)
+  const stallSeconds = duels.map((duel) => Math.max(...waitsMs(duel)) / 1_000)
+  return titled('One server is frozen', [
+    ...checkExperience(summarize(await arena.finish())),
+    atMost('matches that did not resume', stuck.length, 0),
+    report("median of each match's longest wait", percentile(stallSeconds, 0.5), ' s'),
+    atMost("p90 of each match's longest wait", percentile(stallSeconds, 0.9), 2.5, ' s'),
+  ])
+}
+
 export const idlePlayers: Scenario = async (directory) => {
   await using arena = await startArena(directory)
   await arena.addDuels(MATCHES)
@@ -125,9 +182,7 @@ async function startPlaying(arena: Arena): Promise<void> {
 /** Call this at the recovery. It lets every match resume, and then stops the players. */
 async function measureRecovery({ duels, finish }: Arena) {
   const recoveredAtMs = performance.now()
-  const findStuck = () => duels.filter((duel) => !hasResumed(duel, recoveredAtMs))
-  await waitUntil(() => findStuck().length === 0)
-  const stuck = findStuck()
+  const stuck = await findStuckDuels(duels)
   const stuckTimers = stuck.filter(({ hasIdlePlayer }) => hasIdlePlayer).length
 
   const experience = summarize(await finish())
@@ -142,11 +197,24 @@ async function measureRecovery({ duels, finish }: Arena) {
   }
 }
 
-function checkExperience(experience: ReturnType<typeof summarize>): Check[] {
-  const { matchesWithLostTurn, errors, longestWaitMs, lostMoves, repeatedMoves } = experience
+/** Waits for every match to play another turn, and returns those that did not. */
+async function findStuckDuels(duels: readonly Duel[]): Promise<Duel[]> {
+  const startMs = performance.now()
+  const findStuck = () => duels.filter((duel) => !hasResumed(duel, startMs))
+  await waitUntil(() => findStuck().length === 0)
+  return findStuck()
+}
+
+function checkExperience(experience: Experience): Check[] {
+  return [
+    atMost(`matches that lost a turn, of ${MATCHES}`, experience.matchesWithLostTurn, 0),
+    ...checkMoves(experience),
+  ]
+}
+
+function checkMoves({ errors, longestWaitMs, lostMoves, repeatedMoves }: Experience): Check[] {
   if (errors.length > 0) console.error(`  errors: ${[...new Set(errors)].join(', ')}`)
   return [
-    atMost(`matches that lost a turn, of ${MATCHES}`, matchesWithLostTurn, 0),
     report('errors shown', errors.length),
     report('longest wait', longestWaitMs / 1_000, ' s'),
     atMost('moves lost or applied twice', lostMoves + repeatedMoves, 0),
