@@ -15,9 +15,10 @@ import { SCORE_INTERVAL_MS } from './population.ts'
 import { promptShare } from './recovery.ts'
 import { atLeast, report, type Scenario } from './scenario.ts'
 
-/** The real client pings after three ticks without a message. */
+/** Outside a match, the real client pings after ten ticks without a message, or two after an unacknowledged one. */
 const TICK_MS = 500
-const PING_AFTER_TICKS = 3
+const PING_AFTER_TICKS = 10
+const UNACKNOWLEDGED_PING_AFTER_TICKS = 2
 /** A server reads each connected session every 30 s, so a shorter measurement would miss some of the work. */
 const MEASURE_MS = 30_000
 const CONNECT_TIMEOUT_MS = 10_000
@@ -59,7 +60,9 @@ async function fillServer(directory: string, env: Env, size: number, storeName: 
     }),
   )
   pacers.use(
-    new Pacer(players, SCORE_INTERVAL_MS, ({ socket, unsaved }) => {
+    new Pacer(players, SCORE_INTERVAL_MS, (player) => {
+      const { socket, unsaved, idleTicks } = player
+      player.idleTicks = Math.max(idleTicks, PING_AFTER_TICKS - UNACKNOWLEDGED_PING_AFTER_TICKS)
       const score = { sentAtMs: performance.now(), savedAtMs: Infinity }
       unsaved.push(score)
       socket.send(JSON.stringify({ type: 'score', score: scores.push(score), write: Date.now() }))

@@ -32,7 +32,7 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   abandoned: abandonedSessions,
   leaderboard,
   'mass-move': massMove,
-  'full-embedded': fullEmbedded(11_000),
+  'full-embedded': fullEmbedded(15_000),
   'large-embedded': fullEmbedded(19_000, { MAX_WEBSOCKETS: '20000' }),
   'full-cassandra': fullCassandra,
   'play-stall-8': stalledPlay(8),

@@ -36,6 +36,7 @@ interface ConnectionHooks {
   /** Returns the URL path of the live feed. The path includes the last session version that the client has seen. */
   path(): string
   isInRunningMatch(): boolean
+  awaitsMatchUpdates(): boolean
   isScoreInFlight(): boolean
   /** Returns the unsaved score's message, which the caller must send. */
   unsavedScore(): object | undefined
@@ -237,7 +238,7 @@ export class Connection {
   #tick(): void {
     const { link } = this.#state
     if (!link) return
-    link.tick()
+    link.tick(this.#hooks.awaitsMatchUpdates())
     if (this.#hooks.isScoreInFlight() && ++this.#unsavedTicks >= this.#maxUnsavedTicks)
       this.#dispatch({ type: 'scoreOverdue', sinceMs: Date.now() - this.#unsavedTicks * TICK_MS })
     if (Math.random() < RETURN_PROBABILITY) this.#returnToRegion()

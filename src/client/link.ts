@@ -5,8 +5,10 @@ import { CHECK_AFTER_MS, respondsToPing, type Server, type Servers, silenceMs } 
  * The client pings the server after this many ticks without a message. The client counts ticks instead of elapsed time,
  * so that time in sleep mode does not count.
  */
-const PING_AFTER_TICKS = 3
-const HIDDEN_PING_AFTER_TICKS = 10
+const IDLE_PING_AFTER_TICKS = 10
+/** A player who waits for a match or an opponent's move must notice a frozen server sooner. */
+const MATCH_PING_AFTER_TICKS = 3
+const UNACKNOWLEDGED_PING_AFTER_TICKS = 2
 /**
  * A grace period at the end of the wait for a pong. If the page was blocked or its timers were throttled, the pong may
  * have arrived but still be unread. The grace period has its own timer, which lets the client read the pong before
@@ -56,6 +58,8 @@ export class Link {
   /** The timeout of the connection attempt, or of the ping in flight. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #idleTicks = 0
+  /** The ticks since the client sent a message, or undefined if a message has arrived since then. */
+  #unacknowledgedTicks: number | undefined
   /** The region list that the client last sent to this server, sorted by latency. */
   #nearest: string
   #renewTokenAtMs = Infinity
@@ -104,6 +108,7 @@ export class Link {
   }
 
   send(message: object): void {
+    this.#unacknowledgedTicks ??= 0
     this.#socket?.send(JSON.stringify(message))
   }
 
@@ -112,14 +117,17 @@ export class Link {
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#idleTicks = 0
+    this.#unacknowledgedTicks = undefined
     this.#isConfirmed = true
   }
 
   /** Call this twice per second while the link is the current socket. */
-  tick(): void {
+  tick(awaitsMatchUpdates: boolean): void {
     this.isStable = true
-    const pingAfterTicks = globalThis.document?.hidden ? HIDDEN_PING_AFTER_TICKS : PING_AFTER_TICKS
-    if (++this.#idleTicks >= pingAfterTicks || this.#nearestRegions() !== this.#nearest) this.ping()
+    this.#idleTicks += 1
+    if (this.#unacknowledgedTicks !== undefined) this.#unacknowledgedTicks += 1
+
+    if (this.#isPingDue(awaitsMatchUpdates)) this.ping()
     if (Date.now() > this.#renewTokenAtMs) this.#sendToken().catch(() => {})
   }
 
@@ -144,6 +152,15 @@ export class Link {
     this.#listener = undefined
     clearTimeout(this.#timer)
     this.#socket?.close()
+  }
+
+  #isPingDue(awaitsMatchUpdates: boolean): boolean {
+    const isUrgent = awaitsMatchUpdates && !globalThis.document?.hidden
+    return (
+      this.#idleTicks >= (isUrgent ? MATCH_PING_AFTER_TICKS : IDLE_PING_AFTER_TICKS) ||
+      (this.#unacknowledgedTicks ?? 0) >= UNACKNOWLEDGED_PING_AFTER_TICKS ||
+      this.#nearestRegions() !== this.#nearest
+    )
   }
 
   /** Finds out whether the server of a slow attempt is up. Browsers reveal nothing about a pending handshake. */

@@ -164,6 +164,7 @@ export class GameSession {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
       isInRunningMatch: () => this.#tickets.isInRunningMatch,
+      awaitsMatchUpdates: () => this.#tickets.awaitsMatchUpdates,
       isScoreInFlight: () => this.#scores.isInFlight,
       unsavedScore: () => this.#scores.message(),
       opened: () => this.#handleOpen(),
@@ -171,6 +172,7 @@ export class GameSession {
       dropped: (atMs) => {
         this.#isLive = false
         this.#disconnectedAtMs = atMs
+        this.#tickets.distrustFeed()
         this.#events.emit('state', { now: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
@@ -316,6 +318,7 @@ export class GameSession {
   }
 
   #handleOpen(): void {
+    this.#tickets.distrustFeed()
     this.#sendWatch()
     this.#sendScore()
     if (this.#isLive) return
@@ -340,7 +343,7 @@ export class GameSession {
 
   #handleMessage(message: Message): void {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
-    else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
+    else if (message.type === 'ticket') this.#tickets.applyFromFeed(message as Message & Ticket)
     else if (message.type === 'clock') this.#handleClock(message as Message & ClockMessage)
     else if (message.type === 'busy') this.#connection.serverBusy()
     else if (message.type === 'players') this.#applyPlayers(message.players ?? [], message.removed ?? [])

@@ -58,8 +58,8 @@ interface TicketsDeps extends Omit<MatchDeps, 'ticketVersion' | 'clock' | 'subsc
  * queue for 10 s.
  */
 const POLL_MS = 8_000
-/** The poll interval while a game server runs the match. It is longer because such a match rarely changes. */
-const GAME_SERVER_POLL_MS = 30_000
+/** The poll interval of a running match that the feed delivers, or that rarely changes because a game server runs it. */
+const SLOW_POLL_MS = 30_000
 /** The maximum number of times that `play` retries after another tab or device changes the player's ticket. */
 const MAX_CONFLICTS = 5
 const MAX_DATA_LENGTH = 256
@@ -88,6 +88,7 @@ export class Tickets {
   #pending: { readonly cancel: AbortController; readonly result: Promise<unknown> } | undefined
   #wake: (() => void) | undefined
   #pollTimer: ReturnType<typeof setTimeout> | undefined
+  #isFeedTrusted = false
 
   constructor(deps: TicketsDeps) {
     this.#deps = deps
@@ -157,6 +158,18 @@ export class Tickets {
     this.#wake?.()
   }
 
+  applyFromFeed(ticket: Ticket): void {
+    this.#isFeedTrusted = true
+    this.apply(ticket)
+  }
+
+  /** Polls at the shorter interval until the feed delivers a ticket again. */
+  distrustFeed(): void {
+    if (!this.#isFeedTrusted) return
+    this.#isFeedTrusted = false
+    this.#schedulePoll()
+  }
+
   applyClock(matchId: string, reading: ClockReading): void {
     if (matchId === this.#match?.id) this.#clock?.apply(reading)
   }
@@ -164,6 +177,11 @@ export class Tickets {
   /** A match on a game server does not count, because it goes on without this client's socket. */
   get isInRunningMatch(): boolean {
     return this.#isPlaying && this.#match?.status === 'running' && !this.#ticket?.match?.join_token
+  }
+
+  /** A queue and a lobby count too, because the first turn can begin at any moment. */
+  get awaitsMatchUpdates(): boolean {
+    return this.#isOpen && !this.#ticket?.match?.join_token
   }
 
   get #isOpen(): boolean {
@@ -310,8 +328,8 @@ export class Tickets {
   #schedulePoll(): void {
     clearTimeout(this.#pollTimer)
     if (!this.#isOpen || this.#deps.stopped.aborted) return
-    const delayMs = this.#ticket?.match?.join_token ? GAME_SERVER_POLL_MS : POLL_MS
-    this.#pollTimer = setTimeout(() => this.#poll(), delayMs)
+    const isSlow = this.#ticket?.match?.join_token || (this.isInRunningMatch && this.#isFeedTrusted)
+    this.#pollTimer = setTimeout(() => this.#poll(), isSlow ? SLOW_POLL_MS : POLL_MS)
   }
 
   /** A busy server can reach its store, so its feed needs no fallback. */

@@ -188,3 +188,22 @@ describe('a server that has lost the store and closes the socket', () => {
     expect(hosts()).toEqual(['eu', 'us', 'eu'])
   })
 })
+
+describe('a running match', () => {
+  it('[CLIENT-481] is polled every 30 s while the socket delivers it', async () => {
+    await start()
+    await game.pass(61_000)
+    expect(game.sent('ticket')).toHaveLength(2)
+  })
+
+  it.each([
+    ['there is no socket', true],
+    ['the new socket delivers no ticket', false],
+  ])('[CLIENT-481] is polled every 8 s while %s', async (_title, rejectsSockets) => {
+    await start()
+    game.rejectsSockets = rejectsSockets
+    game.socket.closeWith(1006)
+    await game.pass(8_500)
+    expect(game.sent('ticket')).toHaveLength(1)
+  })
+})

@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import { Servers } from '../../src/client/servers.ts'
 import { GameSession } from '../../src/client/session.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { MATCH } from './virtual-match.ts'
 import { enableMockTimers } from '../support/mock-timers.ts'
 
 useFakeSockets()
@@ -46,14 +47,38 @@ async function pass(ms: number, responder?: FakeSocket): Promise<void> {
 
 const hosts = () => FakeSocket.all.map(({ url }) => new URL(url).host)
 
-it('[CLIENT-2] an idle client sends 40 pings per minute', async () => {
+function receiveTicket(fields: object): void {
+  home.receive({ type: 'ticket', number: 1, version: 1, status: 'matched', ...fields })
+}
+
+it.each([
+  ['without a ticket', 12, undefined],
+  ['in a queue', 40, { status: 'waiting' }],
+  ['in a lobby', 40, { match: { ...MATCH, status: 'lobby' } }],
+  ['in a match', 40, { match: MATCH }],
+  ['on a game server', 12, { match: { ...MATCH, join_token: 'token' } }],
+  ['after a match', 12, { match: { ...MATCH, status: 'ended' } }],
+])('[CLIENT-480] an idle client %s sends %i pings per minute', async (_title, pings, ticket) => {
+  if (ticket) receiveTicket(ticket)
   await pass(60_000, home)
-  expect(home.sent).toHaveLength(40)
+  expect(home.sent).toHaveLength(pings)
   expect(hosts()).toEqual(['us'])
 })
 
+it.each([
+  ['is idle', 6_100, () => {}],
+  ['is in a match', 2_600, () => receiveTicket({ match: MATCH })],
+  ['has sent a message', 2_100, () => session.watch(['ben'])],
+])('[CLIENT-480] a client that %s leaves a frozen server within %i ms', async (_title, ms, act) => {
+  act()
+  await pass(ms - 100)
+  expect(hosts()).toEqual(['us'])
+  await pass(100)
+  expect(hosts()).toEqual(['us', 'eu'])
+})
+
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
-  await pass(2_600)
+  await pass(6_100)
   expect(FakeSocket.newest.url).toBe(
     'ws://eu/game/sessions/id/live?after=0&nearest=us,eu,asia&unreachable=us',
   )
@@ -68,7 +93,7 @@ it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest 
 })
 
 it('[CLIENT-2] a late pong cancels the search for another server without affecting the game', async () => {
-  await pass(2_600)
+  await pass(6_100)
   home.receive()
   FakeSocket.newest.receive()
   await pass(20_000, home)
@@ -79,7 +104,7 @@ it('[CLIENT-2] a late pong cancels the search for another server without affecti
 })
 
 it('[CLIENT-2] a page whose timers were suspended reads the pending pong before it reports the server', async () => {
-  await pass(1_500)
+  await pass(5_000)
   mock.timers.setTime(Date.now() + 60_000)
   mock.timers.tick(0)
   home.receive()
@@ -88,7 +113,7 @@ it('[CLIENT-2] a page whose timers were suspended reads the pending pong before 
 })
 
 it('[CLIENT-2] a failed socket that fires only `error`, as in Node 20, does not delay trying the next server', async () => {
-  await pass(2_600)
+  await pass(6_100)
   FakeSocket.newest.dispatchEvent(new Event('error'))
   await pass(100)
   expect(hosts()).toEqual(['us', 'eu', 'asia'])

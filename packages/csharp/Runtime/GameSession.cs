@@ -148,6 +148,7 @@ namespace Gamemesh
 
         internal string FeedPath => $"/game/sessions/{Id}/live?after={_version}";
         internal bool IsInRunningMatch => _tickets.IsInRunningMatch;
+        internal bool AwaitsMatchUpdates => _tickets.AwaitsMatchUpdates;
         private bool IsStopped => _stop.IsCancellationRequested;
 
         /// <summary>
@@ -273,6 +274,7 @@ namespace Gamemesh
 
         internal void HandleOpen()
         {
+            _tickets.DistrustFeed();
             SendWatch();
             SendScore();
             if (_isLive)
@@ -291,6 +293,7 @@ namespace Gamemesh
         {
             _isLive = false;
             _disconnectedAtMs = atMs;
+            _tickets.DistrustFeed();
             _stateChanged.Set(ConnectionState.Reconnecting);
         }
 
@@ -314,7 +317,7 @@ namespace Gamemesh
                     Apply(update.Session);
                     break;
                 case TicketMessage update:
-                    _tickets.Apply(update.Ticket);
+                    _tickets.ApplyFromFeed(update.Ticket);
                     break;
                 case ClockMessage clock:
                     HandleClock(clock);

@@ -78,8 +78,8 @@ const common = {
     desc: 'Maximum number of sessions per second that this server moves out of draining or unavailable regions.',
   }),
   MAX_WEBSOCKETS: socketLimit({
-    default: 12_000,
-    desc: "Maximum number of players' WebSockets on this server. Players beyond the limit connect to another server. Each WebSocket needs a file descriptor and about 60 KB of memory. The default fills one 2 GHz core, so measure before you raise it.",
+    default: 16_000,
+    desc: "Maximum number of players' WebSockets on this server. Players beyond the limit connect to another server. Each WebSocket needs a file descriptor and about 60 KB of memory. At the default, players outside a match fill one 2 GHz core, so measure before you raise it.",
   }),
   REQUEST_TIMEOUT_SECONDS: timeout({
     default: undefined,

@@ -18,7 +18,7 @@ const MAX_BUFFERED_BYTES = 64 * 1024
 const SLOW_CLIENT_TIMEOUT_MS = 10_000
 const MAX_QUEUED_PLAYERS = 1_000
 const MAX_MESSAGES_PER_SECOND = 20
-/** Pings detect connections that have dropped without being closed. */
+/** Pings detect connections that have dropped without being closed. Only a silent client needs them. */
 const PING_INTERVAL_MS = 20_000
 const PONG_TIMEOUT_MS = 10_000
 
@@ -128,7 +128,7 @@ export class Feed {
       this.isOpen = false
       return this.socket.terminate()
     }
-    if (nowMs - this.#pingedAtMs >= PING_INTERVAL_MS) {
+    if (nowMs - Math.max(this.#pingedAtMs, this.lastReceivedAtMs) >= PING_INTERVAL_MS) {
       this.#pingedAtMs = nowMs
       this.socket.ping()
     }

@@ -35,7 +35,7 @@ describe('server configuration', () => {
         mainAcceptsSessions: true,
         failoverAfterMs: 300_000,
         movesPerSecond: 100,
-        maxWebSockets: 12_000,
+        maxWebSockets: 16_000,
         logLevel: 'info',
       },
     })

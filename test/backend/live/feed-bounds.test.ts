@@ -68,6 +68,17 @@ describe('a live feed with limits', () => {
     expect(client.closed).toBe('cut')
   })
 
+  it('[LIVE-482] pings a client only after 20 s of silence', async () => {
+    const { connect, advance } = await createFeeds()
+    const client = await connect()
+    await advance(15_000)
+    client.say({ type: 'ping' })
+    await advance(19_000)
+    expect(client.pings).toBe(0)
+    await advance(2_000)
+    expect(client.pings).toBe(1)
+  })
+
   it('[LIVE-6] buffers only the newest state for a client that is not reading', async () => {
     const { connect, move, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()

@@ -22,6 +22,7 @@ export class Client implements ClientSocket {
   readonly messages: Record<string, unknown>[] = []
   closed: { readonly code: number; readonly reason: string } | 'cut' | undefined
   respondsToPings = true
+  pings = 0
 
   send(text: string): void {
     this.messages.push(JSON.parse(text))
@@ -38,6 +39,7 @@ export class Client implements ClientSocket {
   }
 
   ping(): void {
+    this.pings += 1
     if (this.respondsToPings) this.listener?.pong()
   }
 

@@ -66,6 +66,26 @@ scenario('[CLIENT-6] Lost response: a start creates one session', async ({ clean
   })
 })
 
+scenario(
+  '[CLIENT-480, CLIENT-481] Idle player: pings often only in a match, and does not poll for 9 s',
+  async (context) => {
+    const { cleanup, unique: pool } = context
+    const idle = await joinThroughProxy(context)
+    const playing = await joinThroughProxy(context)
+    const opponent = await cluster.startOpponent(cleanup)
+    await Promise.all([playing.player.call('play', { queue: 'duel', pool }), opponent.play('duel', { pool })])
+
+    const startMs = performance.now()
+    idle.network.pongs = playing.network.pongs = 0
+    await sleep(9_000)
+
+    expect(idle.network.pongs).toBeLessThanOrEqual(Math.ceil((performance.now() - startMs) / 4_500))
+    expect(playing.network.pongs).toBeGreaterThan(3)
+    expect(playing.network.requests(startMs).filter(({ path }) => path.endsWith('/ticket'))).toEqual([])
+    return `${playing.network.pongs} pings in a match, ${idle.network.pongs} outside`
+  },
+)
+
 const DAMAGE: Record<string, (network: FaultyProxy) => void> = {
   'is reset': (network) => network.drop(),
   'is cut in the middle of a message': (network) => network.cutNextFrame(),

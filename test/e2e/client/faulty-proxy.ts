@@ -47,6 +47,8 @@ export class FaultyProxy {
   #cutsNextFrame = false
   /** How many connections were made. */
   count = 0
+  /** How many `ping` messages the servers have responded to. */
+  pongs = 0
   /** While true, new connections get a 502, as they do from a load balancer whose servers are down. */
   isBadGateway = false
 
@@ -168,6 +170,7 @@ export class FaultyProxy {
     let before = Promise.resolve()
     from.on('data', (data: Buffer) => {
       const isMessage = data[0] === TEXT_FRAME
+      if (isMessage && data.includes('{"type":"pong"}')) this.pongs += 1
       if (isMessage && this.#socketLifetimeMs !== undefined)
         setTimeout(() => from.destroy(), this.#socketLifetimeMs).unref()
       const cuts = this.#cutsNextFrame && isMessage

@@ -332,7 +332,7 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            _link.Tick();
+            _link.Tick(_session.AwaitsMatchUpdates);
             if (_scores.IsInFlight)
             {
                 _unsavedTicks++;

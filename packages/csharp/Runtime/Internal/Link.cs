@@ -17,7 +17,14 @@ namespace Gamemesh.Internal
         /// The client counts ticks instead of elapsed time, so that time in sleep mode does not
         /// count.
         /// </summary>
-        private const int PingAfterTicks = 3;
+        private const int IdlePingAfterTicks = 10;
+
+        /// <summary>
+        /// A player who waits for a match or an opponent's move must notice a frozen server sooner.
+        /// </summary>
+        private const int MatchPingAfterTicks = 3;
+
+        private const int UnacknowledgedPingAfterTicks = 2;
 
         /// <summary>
         /// A second, short timer lets a process that was suspended read the pong before it gives
@@ -38,6 +45,11 @@ namespace Gamemesh.Internal
 
         /// <summary>Null once the link has closed.</summary>
         private Connection? _owner;
+
+        /// <summary>
+        /// The ticks since the client sent a message, or null if a message has arrived since then.
+        /// </summary>
+        private int? _unacknowledgedTicks;
 
         private IWebSocket? _socket;
         private Task _lastWrite = Task.CompletedTask;
@@ -89,6 +101,7 @@ namespace Gamemesh.Internal
 
         public void Send(string message)
         {
+            _unacknowledgedTicks ??= 0;
             _lastWrite = WriteAsync(_lastWrite, timedOut => _socket!.SendAsync(message, timedOut));
         }
 
@@ -100,16 +113,21 @@ namespace Gamemesh.Internal
         {
             _timeout.Clear();
             _idleTicks = 0;
+            _unacknowledgedTicks = null;
             _isConfirmed = true;
         }
 
         /// <summary>Call this twice per second while the link is the current socket.</summary>
-        public void Tick()
+        public void Tick(bool awaitsMatchUpdates)
         {
             IsStable = true;
             _idleTicks++;
+            _unacknowledgedTicks++;
 
-            var isPingDue = _idleTicks >= PingAfterTicks || Nearest != _sentNearest;
+            var maxIdleTicks = awaitsMatchUpdates ? MatchPingAfterTicks : IdlePingAfterTicks;
+            var isPingDue = _idleTicks >= maxIdleTicks
+                || _unacknowledgedTicks >= UnacknowledgedPingAfterTicks
+                || Nearest != _sentNearest;
             if (isPingDue && !_timeout.IsSet)
             {
                 Ping();

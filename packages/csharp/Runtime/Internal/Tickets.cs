@@ -15,7 +15,8 @@ namespace Gamemesh.Internal
         /// </summary>
         private const int PollMs = 8_000;
 
-        private const int GameServerPollMs = 30_000;
+        /// <summary>For a running match that the feed delivers or a game server runs.</summary>
+        private const int SlowPollMs = 30_000;
 
         /// <summary>
         /// The number of retries after another device changes the player's ticket.
@@ -34,6 +35,7 @@ namespace Gamemesh.Internal
 
         private Task _play = Task.CompletedTask;
         private CancellationTokenSource? _cancelPlay;
+        private bool _isFeedTrusted;
 
         public Tickets(Api api, string userId, Dispatcher events, CancellationToken stopped)
         {
@@ -52,6 +54,11 @@ namespace Gamemesh.Internal
         /// </summary>
         public bool IsInRunningMatch =>
             IsPlaying && _match!.Status == MatchStatus.Running && _ticket.Match?.JoinToken == null;
+
+        /// <summary>
+        /// A queue and a lobby count too, because the first turn can begin at any moment.
+        /// </summary>
+        public bool AwaitsMatchUpdates => IsOpen && _ticket.Match?.JoinToken == null;
 
         private string Path => $"/game/players/{Uri.EscapeDataString(_userId)}/ticket";
         private bool IsWaiting => _ticket.Status == TicketStatus.Waiting;
@@ -128,6 +135,22 @@ namespace Gamemesh.Internal
 
             SchedulePoll();
             _changed.Notify();
+        }
+
+        public void ApplyFromFeed(TicketSnapshot ticket)
+        {
+            _isFeedTrusted = true;
+            Apply(ticket);
+        }
+
+        /// <summary>Polls at the shorter interval until the feed delivers a ticket again.</summary>
+        public void DistrustFeed()
+        {
+            if (_isFeedTrusted)
+            {
+                _isFeedTrusted = false;
+                SchedulePoll();
+            }
         }
 
         public void ApplyClock(ClockMessage message)
@@ -315,7 +338,9 @@ namespace Gamemesh.Internal
             }
             else
             {
-                _poll.Set(_ticket.Match?.JoinToken != null ? GameServerPollMs : PollMs, Poll);
+                var isSlow = _ticket.Match?.JoinToken != null
+                    || (IsInRunningMatch && _isFeedTrusted);
+                _poll.Set(isSlow ? SlowPollMs : PollMs, Poll);
             }
         }
 

@@ -83,7 +83,7 @@ function nextMove(session: GameSession): Promise<string> {
 }
 
 it.each(['SIGSTOP', 'SIGKILL'] as const)(
-  '[CLIENT-2, SITE-34] after %s of the nearest region and main, the player is in the next region within 6 s',
+  '[CLIENT-2, SITE-34] after %s of the nearest region and main, an active player is in the next region within 6 s',
   async (signal) => {
     await using cluster = new ProcessCluster()
     const servers = await startServers(cluster)
@@ -92,8 +92,8 @@ it.each(['SIGSTOP', 'SIGKILL'] as const)(
     const moved = nextMove(session)
     const startMs = performance.now()
     for (const server of [servers.us, servers.main]) server.child.kill(signal)
-    expect(await moved).toBe('eu')
     session.score(2)
+    expect(await moved).toBe('eu')
     await session.saved()
     expect(performance.now() - startMs).toBeLessThan(6_000)
     const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
