@@ -220,9 +220,10 @@ const sessionOf = (id: string) => ({
   status: 'active',
 })
 
-/** Broadcasts a change event. Resolves with whether a live feed received the player, whose state must be valid. */
+/** Sends score events. Resolves with whether a live feed received a player, whose state must be valid. */
 async function isDelivered({ peer, advance, feed }: Main, payload: unknown): Promise<boolean> {
-  await Promise.all([peer.broadcast('changes', Buffer.from(toJson(payload))), advance(300)])
+  const query = peer.query('scores', Buffer.from(toJson(payload)), { to: '10.0.0.1:80' })
+  await Promise.all([query.collect(), advance(300)])
   const players = feed().flatMap((message) => message.players ?? [])
   for (const { id, score, timestamp, metadata = {} } of players)
     assert.deepEqual(
@@ -232,10 +233,10 @@ async function isDelivered({ peer, advance, feed }: Main, payload: unknown): Pro
   return players.length > 0
 }
 
-const storedPlayer = (id: string) => ({
-  score: 7,
-  timestamp: Number(id.slice(2)),
-  metadata: PLAYER.metadata,
+const scoreEvent = (id: string, metadata: unknown = PLAYER.metadata) => ({
+  type: 'score',
+  id,
+  state: { score: '7', timestamp: id.slice(2), metadata: toJson(metadata) },
 })
 
 const views = z.array(
@@ -321,27 +322,38 @@ const targets: Record<string, Target<Main>> = {
     const { regions } = regionStatusList.parse(bodyOf(await main.request('GET /api/regions/status')))
     return regions.some(({ region }) => region === 'asia')
   },
-  'change events': (main, mutate, id) =>
-    isDelivered(
-      main,
-      mutate({
-        sessions: [[main.sessionId, 1]],
-        players: [[id, toJson(storedPlayer(id))]],
-        removed: [[`removed ${id}`, '1']],
-        tickets: [['watcher', [1, 1]]],
-        writes: [['00000000-0000-4000-8000-000000000000', 1.5, true]],
-        moves: [['eu', 'us', 1]],
-      }),
-    ),
-  'a player in a change event': (main, mutate, id) =>
-    isDelivered(main, {
-      sessions: [],
-      removed: [],
-      tickets: [],
-      writes: [],
-      moves: [],
-      players: [[id, toJson(mutate(storedPlayer(id)))]],
-    }),
+  async 'change events'(main, mutate, id) {
+    const batch = mutate({
+      sessions: [[main.sessionId, 1]],
+      removed: [[`removed ${id}`, '1']],
+      tickets: [['watcher', [1, 1]]],
+      writes: [['00000000-0000-4000-8000-000000000000', 1.5, true]],
+      moves: [['eu', 'us', 1]],
+    })
+    await Promise.all([main.peer.broadcast('changes', Buffer.from(toJson(batch))), main.advance(300)])
+    return main.feed().some(({ removed }) => removed)
+  },
+  async 'score events'(main, mutate, id) {
+    const descriptor = createDescriptor(id)
+    main.peer.describe({ server: toJson(descriptor) })
+    const events = [
+      { type: 'writer', id },
+      { type: 'watcher', id },
+      { type: 'watcher', id, hasStopped: true },
+      { type: 'route', id, watchers: [descriptor.runId] },
+      { type: 'floor', score: '5' },
+      scoreEvent(id),
+    ]
+    const wasDelivered = await isDelivered(main, mutate({ from: descriptor.runId, events }))
+
+    // Main uses the route and the floor only when it writes a score.
+    bodyOf(await main.request(`PUT /game/players/${id}`, '{"score":9}'))
+    await main.advance(100)
+    main.feed()
+    return wasDelivered
+  },
+  'the metadata in a score event': (main, mutate, id) =>
+    isDelivered(main, { from: 'peer', events: [scoreEvent(id, mutate(PLAYER.metadata))] }),
   async 'the view of a server for the console'({ hostile, advance, page }, mutate, id) {
     hostile.view = toJson(mutate({ [id]: 'alive' }))
     await advance(1500)

@@ -4,7 +4,6 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
 import type { WriteNotice } from '../matches/writes/write-arbiter.ts'
 import type { PlayerListener } from '../players/player-service.ts'
-import { type PlayerState, stateJsonFields } from '../players/player.ts'
 import type { Session } from '../sessions/session.ts'
 import { ticketChangeSchema, type TicketPosition } from './tickets/ticket-position.ts'
 
@@ -27,7 +26,7 @@ export interface ChangeMetrics {
 }
 
 /** Receives change events from any server in the cluster. */
-export interface ChangeListener extends PlayerListener {
+export interface ChangeListener extends Pick<PlayerListener, 'playerRemoved'> {
   /** Called when a session has changed. The session's version is now at least `version`. */
   sessionChanged(sessionId: string, version: number): void
   sessionsMoved(from: string, to: string, sessions: number): void
@@ -36,12 +35,9 @@ export interface ChangeListener extends PlayerListener {
 }
 
 const MATCH_ID = /^[\da-f-]{36}$/
-const PLAYER_STATE = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(?:,"metadata":(\{.*\}))?\}$/s
 
 const changeBatch = z.object({
   sessions: z.array(z.tuple([z.string(), z.int()])),
-  /** Pairs of a player ID and its state, in the format of `PLAYER_STATE`. */
-  players: z.array(z.tuple([z.string(), z.string()])),
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
   tickets: z.array(ticketChangeSchema),
@@ -54,12 +50,11 @@ const changeBatch = z.object({
  * Broadcasts local changes to the other servers, so that those servers can update their WebSocket clients.
  * Delivery is best effort, because every server also polls the store.
  */
-export class ChangePublisher implements PlayerListener {
+export class ChangePublisher {
   readonly #send: (json: string, toAllServers: boolean) => void
   readonly #metrics: ChangeMetrics | undefined
   readonly #throttle: Throttle
   readonly #sessions = new Map<string, number>()
-  readonly #players = new Map<string, string>()
   readonly #removed = new Map<string, string>()
   readonly #tickets = new Map<string, TicketPosition>()
   readonly #writes = new Map<string, WriteNotice>()
@@ -85,12 +80,7 @@ export class ChangePublisher implements PlayerListener {
     this.#enqueue('session', this.#sessions, sessionId, version)
   }
 
-  playerChanged(id: string, state: PlayerState): void {
-    this.#enqueue('score', this.#players, id, `{${stateJsonFields(state)}}`)
-  }
-
   playerRemoved(id: string, timestamp: bigint): void {
-    this.#players.delete(id)
     this.#enqueue('removal', this.#removed, id, String(timestamp))
   }
 
@@ -126,12 +116,12 @@ export class ChangePublisher implements PlayerListener {
       tickets: take(this.#tickets, () => 40),
       writes: take(this.#writes, () => 0).map(([, notice]) => notice),
       removed: take(this.#removed, () => 30),
-      players: take(this.#players, (json) => 2 * Buffer.byteLength(json)),
       moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
     }
     this.#moves.clear()
-    this.#send(JSON.stringify(batch), batch.moves.length > 0)
-    const pending = [this.#sessions, this.#tickets, this.#writes, this.#removed, this.#players]
+    // Even a server without feeds counts moved sessions, and holds recent scores.
+    this.#send(JSON.stringify(batch), batch.moves.length > 0 || batch.removed.length > 0)
+    const pending = [this.#sessions, this.#tickets, this.#writes, this.#removed]
     if (pending.some(({ size }) => size > 0)) this.#throttle.schedule()
   }
 }
@@ -140,20 +130,10 @@ export class ChangePublisher implements PlayerListener {
 export function dispatchChanges(json: string, listener: ChangeListener): void {
   const batch = changeBatch.safeParse(tryParseJson(json)).data
   if (!batch) return
-  const { sessions, players, removed, moves, tickets, writes } = batch
+  const { sessions, removed, moves, tickets, writes } = batch
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
   for (const notice of writes) listener.writeDelayed(notice)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
-  for (const [id, state] of players) {
-    const [, score, timestamp, metadata] = PLAYER_STATE.exec(state) ?? []
-    // Ignore invalid metadata, because it is later copied into client messages without escaping.
-    if (!score || !timestamp || tryParseJson(metadata ?? '{}') === undefined) continue
-    listener.playerChanged(id, {
-      score: BigInt(score),
-      timestamp: BigInt(timestamp),
-      ...(metadata && { metadata }),
-    })
-  }
 }

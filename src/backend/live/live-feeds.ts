@@ -31,7 +31,7 @@ export interface LiveFeedsDeps
 
 /** Opens and closes the clients' WebSockets, and routes their messages. */
 export class LiveFeeds {
-  /** Notify this listener of every change to a player, on any server. */
+  /** Notify this listener of local changes to players, and of those that other servers send. */
   readonly players: PlayerSubscriptions
   readonly #deps: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()

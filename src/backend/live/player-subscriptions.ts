@@ -5,9 +5,10 @@ import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { problemCode } from '../../platform/http/problems.ts'
 import { MAX_BEST_PLAYERS } from '../schemas/player.ts'
 import type { PlayerListener, PlayerService } from '../players/player-service.ts'
-import type { PlayerState } from '../players/player.ts'
+import { MIN_SCORE, type PlayerState } from '../players/player.ts'
 import type { Feed } from './feed.ts'
 import type { Watch } from './protocol.ts'
+import type { ScoreInterest, ScoreRouter } from './scores/score-router.ts'
 import { TOP_CANDIDATES, TopPlayers } from './top-players.ts'
 import { WatchedPlayers } from './watched-players.ts'
 
@@ -17,15 +18,17 @@ const POLL_INTERVAL_MS = 10_000
 const MAX_PLAYERS_PER_POLL = 1_000
 /** The minimum interval between leaderboard reads. Clients that connect within the interval share one read. */
 const LEADERBOARD_INTERVAL_MS = 1_000
+const BELOW_ALL_SCORES = MIN_SCORE - 1n
 
 export interface PlayerSubscriptionsDeps {
   readonly players: Pick<PlayerService, 'read' | 'best'>
+  readonly scoreRouter: Pick<ScoreRouter, 'watch' | 'watchAbove'>
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 /** Reads the players and the leaderboard that feeds watch: once when a feed subscribes, and then periodically. */
-export class PlayerSubscriptions implements PlayerListener {
+export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
   readonly #deps: PlayerSubscriptionsDeps
   readonly #stopped: AbortSignal
   readonly #watchedPlayers: WatchedPlayers
@@ -37,6 +40,8 @@ export class PlayerSubscriptions implements PlayerListener {
   #rankedIds = new Set<string>()
   /** The lowest score on the leaderboard, or undefined if the leaderboard is not full. */
   #lowestRankedScore: bigint | undefined
+  /** The score to beat to become a candidate for the top, as of the last read. In a tie, the earlier score wins. */
+  #topFloor: bigint | undefined
   #pollCursor = 0
   #pollAtMs = 0
 
@@ -46,10 +51,22 @@ export class PlayerSubscriptions implements PlayerListener {
     this.#watchedPlayers = new WatchedPlayers(deps.runtime)
   }
 
+  get floor(): bigint | undefined {
+    if (this.#watchedPlayers.isAllWatched) return BELOW_ALL_SCORES
+    return this.#top.hasWatchers ? this.#topFloor : undefined
+  }
+
+  isWatched(id: string): boolean {
+    return this.#watchedPlayers.has(id) || this.#top.candidates.has(id)
+  }
+
   /** Replaces the players that a feed watches, and sends their current states. */
   async watch(feed: Feed, players: Watch): Promise<void> {
     this.remove(feed)
     if (players !== 'top') this.#watchedPlayers.watch(feed, players)
+    if (players === 'all') this.#deps.scoreRouter.watchAbove(BELOW_ALL_SCORES)
+    else if (players !== 'top') this.#deps.scoreRouter.watch(players)
+
     try {
       if (players === 'top') {
         const isFirst = !this.#top.hasWatchers
@@ -92,6 +109,8 @@ export class PlayerSubscriptions implements PlayerListener {
 
   tick(nowMs: number): void {
     this.#top.tick(nowMs)
+    // The floor alone would hide a candidate's fall.
+    this.#deps.scoreRouter.watch(this.#top.candidates.keys())
   }
 
   pollAt(monotonicMs: number): void {
@@ -118,8 +137,9 @@ export class PlayerSubscriptions implements PlayerListener {
     }
   }
 
-  #refreshTop(): Promise<void> {
-    return this.#top.refresh(() => this.#getLeaderboard())
+  async #refreshTop(): Promise<void> {
+    await this.#top.refresh(() => this.#getLeaderboard())
+    if (this.floor !== undefined) this.#deps.scoreRouter.watchAbove(this.floor)
   }
 
   async #pollLeaderboard(): Promise<void> {
@@ -154,6 +174,7 @@ export class PlayerSubscriptions implements PlayerListener {
     const best = await this.#withContext((context) => players.best(TOP_CANDIDATES, context))
     if (this.#watchedPlayers.isAllWatched) for (const { id } of best) this.#addRanked(id)
     this.#lowestRankedScore = best[MAX_BEST_PLAYERS - 1]?.state.score
+    this.#topFloor = best[TOP_CANDIDATES - 1]?.state.score ?? BELOW_ALL_SCORES
     return best
   }
 

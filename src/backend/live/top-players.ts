@@ -34,6 +34,10 @@ export class TopPlayers {
     return this.#feeds.size > 0
   }
 
+  get candidates(): ReadonlyMap<string, PlayerState> {
+    return this.#candidates
+  }
+
   add(feed: Feed): void {
     this.#feeds.add(feed)
     this.#sendSnapshot(feed)

@@ -9,7 +9,6 @@ import { playersMessages } from './protocol.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
-const MAX_PLAYERS_PER_MESSAGE = 100
 const MAX_TRACKED_PLAYERS = 50_000
 /** The oldest entries are evicted in bulk, because finding a map's first entry gets slower with each deletion. */
 const EVICTED_PLAYERS = 5_000
@@ -49,6 +48,11 @@ export class WatchedPlayers implements PlayerListener {
   /** The IDs of the players that are watched individually. */
   get watchedIds(): readonly string[] {
     return [...this.#watchers.keys()]
+  }
+
+  /** Returns true if the player is watched individually. */
+  has(id: string): boolean {
+    return this.#watchers.has(id)
   }
 
   watch(feed: Feed, players: 'all' | readonly string[]): void {
@@ -151,9 +155,8 @@ export class WatchedPlayers implements PlayerListener {
   }
 
   #sendBatch(): void {
-    const batch = new Map([...this.#pendingUpdates].slice(0, MAX_PLAYERS_PER_MESSAGE))
-    for (const id of batch.keys()) this.#pendingUpdates.delete(id)
-    if (this.#pendingUpdates.size > 0) this.#throttle.schedule()
+    const batch = new Map(this.#pendingUpdates)
+    this.#pendingUpdates.clear()
     if (this.#watchingAll.size > 0) {
       const messages = playersMessages(batch)
       for (const feed of this.#watchingAll) feed.sendPlayers(messages)

@@ -1,4 +1,6 @@
 import { ChangePublisher } from '../live/change-events.ts'
+import { ScoreRouter } from '../live/scores/score-router.ts'
+import type { PlayerListener } from '../players/player-service.ts'
 import { KnownServers } from '../regions/discovery/known-servers.ts'
 import { RegionHealth } from '../regions/failover/region-health.ts'
 import { RegionNames } from '../regions/region-names.ts'
@@ -10,7 +12,7 @@ import type { LimitedDeps } from './limited-stores.ts'
 
 export type ClusterFeature = ReturnType<typeof composeCluster>
 
-/** Builds this server's view of the other servers, and the broadcasts that notify them of its changes. */
+/** Builds this server's view of the other servers, and the messages that notify them of its changes. */
 export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
   const { config, registry, store, storeLimit, metrics, runtime, log } = deps
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
@@ -26,5 +28,22 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
     // A new session has no subscribers yet, so no change event is needed.
     if (type !== 'started') publisher.sessionChanged(session)
   })
-  return { servers, regionHealth, regionNames, discovery, expiryPause, publisher }
+
+  const scoreRouter = new ScoreRouter({ discovery, onScore: events.playerChanged, metrics, runtime })
+  events.on('playerRemoved', (id, timestamp) => scoreRouter.playerRemoved(id, timestamp))
+  const playerPublisher: PlayerListener = {
+    playerChanged: (id, state) => scoreRouter.playerChanged(id, state),
+    playerRemoved: (id, timestamp) => publisher.playerRemoved(id, timestamp),
+  }
+
+  return {
+    servers,
+    regionHealth,
+    regionNames,
+    discovery,
+    expiryPause,
+    publisher,
+    scoreRouter,
+    playerPublisher,
+  }
 }

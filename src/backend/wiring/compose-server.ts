@@ -30,7 +30,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const cluster = composeCluster(deps, events)
   const sessions = composeSessions(deps, events, cluster)
   const role = composeRole(deps, cluster, sessions)
-  const players = new PlayerService(deps.players, runtime, [events, cluster.publisher])
+  const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher])
   const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
     { ...deps.matchmaking, region: config.region, storeLimit, findRegion, runtime, log },
@@ -54,9 +54,11 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     appDeps: composeApi(deps, features),
     start() {
       cluster.discovery.start(meshParticipant(deps, events, features))
+      cluster.scoreRouter.start(feeds.players)
       for (const service of [...jobs, ...sockets]) service.start()
     },
     async stop() {
+      cluster.scoreRouter.stop()
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to this server.
       await Promise.all([cluster.discovery, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))

@@ -1,17 +1,20 @@
 import { EventEmitter } from 'node:events'
 import type { ChangeListener } from '../live/change-events.ts'
+import type { PlayerListener } from '../players/player-service.ts'
 import type { SessionListener } from '../sessions/session-events.ts'
 
-type EventArguments = { [Name in keyof ChangeListener]: Parameters<ChangeListener[Name]> } & {
+type Listener = ChangeListener & PlayerListener
+
+type EventArguments = { [Name in keyof Listener]: Parameters<Listener[Name]> } & {
   /** This server has started, moved or ended a session. */
   localSessionChange: Parameters<SessionListener>
 }
 
 /**
  * Carries changes between the features of one server, so that a feature does not need to know who follows its changes.
- * Each `ChangeListener` method emits the event of the same name.
+ * Each `Listener` method emits the event of the same name.
  */
-export class ServerEvents extends EventEmitter<EventArguments> implements ChangeListener {
+export class ServerEvents extends EventEmitter<EventArguments> implements Listener {
   readonly sessionChanged = this.#emitter('sessionChanged')
   readonly sessionsMoved = this.#emitter('sessionsMoved')
   readonly playerChanged = this.#emitter('playerChanged')
@@ -19,7 +22,7 @@ export class ServerEvents extends EventEmitter<EventArguments> implements Change
   readonly ticketChanged = this.#emitter('ticketChanged')
   readonly writeDelayed = this.#emitter('writeDelayed')
 
-  #emitter<Name extends keyof ChangeListener>(name: Name) {
+  #emitter<Name extends keyof Listener>(name: Name) {
     return (...args: EventArguments[Name]) => void (this as EventEmitter).emit(name, ...args)
   }
 }

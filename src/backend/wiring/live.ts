@@ -15,6 +15,7 @@ export function composeLiveFeeds(
   const feeds = new LiveFeeds({
     store,
     players,
+    scoreRouter: cluster.scoreRouter,
     tickets: matchmaking.followedTickets,
     scoreWriters: config.scoreWriters,
     leaseRenewedAtMs: () => cluster.discovery.leaseRenewedAtMs,

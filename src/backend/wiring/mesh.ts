@@ -10,11 +10,12 @@ import type { Features } from './features.ts'
 export function meshParticipant(
   { config, isStopping }: ComposeDeps,
   events: ServerEvents,
-  { sessions, role, matchmaking, feeds, webConsole }: Features,
+  { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
   const receivers: Record<MessageTopic, (json: string, from: string) => void> = {
     matches: matchmaking.receiveMatches,
     offers: matchmaking.receiveOffers,
+    scores: (json) => cluster.scoreRouter.receive(json),
   }
   return {
     openMesh: role.openMesh,

@@ -1,6 +1,5 @@
 import { expect, it } from '@jest/globals'
 import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
-import type { PlayerState } from '../../../src/backend/players/player.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { activeSession } from '../api/fixture.ts'
@@ -12,13 +11,12 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
   publisher.sessionChanged(activeSession)
   await advance(0)
   expect(sent).toHaveLength(1)
-  const metadata = JSON.stringify({ text: '"'.repeat(2_000) })
-  for (let id = 0; id < 100; id++)
-    publisher.playerChanged(`player ${id}`, { score: 7n, timestamp: 1n, metadata })
+  const longId = (index: number) => `${'"'.repeat(100)} ${index}`
+  for (let index = 0; index < 1_000; index++) publisher.playerRemoved(longId(index), 7n)
   await advance(49)
   expect(sent).toHaveLength(1)
   await advance(10_000)
-  const received = { sessions: [] as unknown[], players: new Map<string, PlayerState>() }
+  const received = { sessions: [] as unknown[], removed: new Map<string, bigint>() }
   for (const text of sent) {
     expect(Buffer.byteLength(text)).toBeLessThan(32_768)
     dispatchChanges(text, {
@@ -26,13 +24,12 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
       sessionsMoved: () => {},
       ticketChanged: () => {},
       writeDelayed: () => {},
-      playerRemoved: () => {},
-      playerChanged: (id, state) => received.players.set(id, state),
+      playerRemoved: (id, timestamp) => received.removed.set(id, timestamp),
     })
   }
   expect(received.sessions).toEqual([[activeSession.sessionId, 1]])
-  expect(received.players.size).toBe(100)
-  expect(received.players.get('player 99')).toEqual({ score: 7n, timestamp: 1n, metadata })
+  expect(received.removed.size).toBe(1_000)
+  expect(received.removed.get(longId(999))).toBe(7n)
 })
 
 it('[LIVE-3] changes that do not fit in the queue are counted', async () => {
@@ -46,7 +43,7 @@ it('[LIVE-3] changes that do not fit in the queue are counted', async () => {
   expect(text).toContain('gamemesh_change_events_dropped_total{kind="ticket",server_region="eu"} 3')
 })
 
-it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a","{}"]]}', '{"sessions":7}'])(
+it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"removed":[["a","{}"]]}', '{"sessions":7}'])(
   '[LIVE-3] malformed change events are ignored: %s',
   (text) => {
     const fail = () => {
@@ -55,7 +52,6 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a"
     expect(() =>
       dispatchChanges(text, {
         sessionChanged: fail,
-        playerChanged: fail,
         playerRemoved: fail,
         sessionsMoved: fail,
         ticketChanged: fail,

@@ -55,6 +55,16 @@ export class Client implements ClientSocket {
   }
 }
 
+/** Replays the client's messages, as a game does to display a leaderboard. */
+export function leaderboardOf({ messages }: Client): Map<string, number> {
+  const board = new Map<string, number>()
+  for (const { players = [], removed = [] } of messages) {
+    for (const { id, score } of players as { id: string; score: number }[]) board.set(id, score)
+    for (const id of removed as string[]) board.delete(id)
+  }
+  return board
+}
+
 /** Creates one server's feeds, with an in-memory store and virtual time. */
 export async function createFeeds(
   deps: Partial<LiveFeedsDeps> = {},
@@ -68,6 +78,7 @@ export async function createFeeds(
   const feeds = new LiveFeeds({
     store,
     players,
+    scoreRouter: { watch: () => {}, watchAbove: () => {} },
     scoreWriters: 'players',
     leaseRenewedAtMs: () => -Infinity,
     rateLimiter: new PlayerRateLimiter(runtime),

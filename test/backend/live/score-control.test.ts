@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
 import type { LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
+import { encodeScoreEvent } from '../../../src/backend/live/scores/score-events.ts'
 import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
@@ -30,11 +31,17 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
       sessionsMoved: () => {},
       ticketChanged: () => {},
       writeDelayed: () => {},
-      playerChanged: (id, state) => feeds.players.playerChanged(id, state),
       playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
     })
   })
-  const remote = new PlayerService(store, runtime, [publisher])
+  const toLocal: PlayerListener = {
+    playerChanged(id, state) {
+      mesh.sent.push(encodeScoreEvent({ type: 'score', id, state }))
+      if (!mesh.isLossy) feeds.players.playerChanged(id, state)
+    },
+    playerRemoved: (id, timestamp) => publisher.playerRemoved(id, timestamp),
+  }
+  const remote = new PlayerService(store, runtime, [toLocal])
   const context = () => ({ requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger })
   return {
     ...local,

@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { type Client, createFeeds } from './feeds-fixture.ts'
+import { createFeeds, leaderboardOf } from './feeds-fixture.ts'
 
 /** Returns a server on which `player-0` has the score 0, `player-1` has 1, and so on. */
 async function createServer(size: number) {
@@ -24,16 +24,6 @@ async function createServer(size: number) {
       return client
     },
   }
-}
-
-/** Replays the client's messages, as a game does to display a leaderboard. */
-function leaderboardOf({ messages }: Client): Map<string, number> {
-  const board = new Map<string, number>()
-  for (const { players = [], removed = [] } of messages) {
-    for (const { id, score } of players as { id: string; score: number }[]) board.set(id, score)
-    for (const id of removed as string[]) board.delete(id)
-  }
-  return board
 }
 
 describe('a client that watches the top', () => {

@@ -1,10 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { parseBigIntJson, parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
-import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
+import {
+  encodeScoreEvent,
+  encodeScoreMessage,
+  parseScoreMessage,
+} from '../../../src/backend/live/scores/score-events.ts'
 import { playerCodec, type PlayerState, readMetadata } from '../../../src/backend/players/player.ts'
 import { applyRemoval, applyWrite, needsNewStamp, NO_ROW } from '../../../src/backend/players/player-row.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
 import { keep, NOON, SECOND } from './samples.ts'
 
 describe('writing a player', () => {
@@ -48,41 +51,27 @@ describe('sending a player to other servers', () => {
     fc.constantFrom<unknown>(1e20, -1e20, Number.MAX_VALUE, '}}', '\u2028'),
   )
 
-  async function throughChangeEvent(state: PlayerState): Promise<PlayerState[]> {
-    const { runtime, advance } = manualRuntime()
-    const received: PlayerState[] = []
-    const ignore = () => {}
-    const publisher = new ChangePublisher(runtime, (json) =>
-      dispatchChanges(json, {
-        sessionChanged: ignore,
-        sessionsMoved: ignore,
-        ticketChanged: ignore,
-        writeDelayed: ignore,
-        playerRemoved: ignore,
-        playerChanged: (_id, changed) => received.push(changed),
-      }),
-    )
-    publisher.playerChanged('ann', state)
-    await advance(100)
-    return received
+  function throughChangeEvent(state: PlayerState): PlayerState[] {
+    const json = encodeScoreMessage('run', [encodeScoreEvent({ type: 'score', id: 'ann', state })])
+    return parseScoreMessage(json).events.flatMap((event) => (event.type === 'score' ? event.state : []))
   }
 
-  it('[PLAYER-2] preserves any metadata that JSON.stringify can write', async () => {
-    await fc.assert(
-      fc.asyncProperty(fc.dictionary(key, value, { minKeys: 1 }), async (input) => {
+  it('[PLAYER-2] preserves any metadata that JSON.stringify can write', () => {
+    fc.assert(
+      fc.property(fc.dictionary(key, value, { minKeys: 1 }), (input) => {
         const json = JSON.stringify(input)
         const metadata = readMetadata(parseBigIntJson(json) ?? null)
         if (!metadata.ok) throw new Error(metadata.detail)
         const state = { score: -(2n ** 63n), timestamp: NOON + 1n, metadata: metadata.text ?? '' }
-        expect(await throughChangeEvent(state)).toEqual([state])
+        expect(throughChangeEvent(state)).toEqual([state])
         expect(playerCodec.decode(playerCodec.encode(state))).toEqual(state)
         expect(parseWithEscapedKeys(state.metadata)).toEqual(parseWithEscapedKeys(json))
       }),
     )
   })
 
-  it('[PLAYER-2] ignores metadata that is not one JSON object', async () => {
+  it('[PLAYER-2] ignores metadata that is not one JSON object', () => {
     for (const metadata of ['{"a"}', '{},"id":{}', '7'])
-      expect(await throughChangeEvent({ score: 1n, timestamp: NOON, metadata })).toEqual([])
+      expect(throughChangeEvent({ score: 1n, timestamp: NOON, metadata })).toEqual([])
   })
 })

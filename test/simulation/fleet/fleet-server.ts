@@ -245,7 +245,7 @@ export class FleetServer {
       openMeshNode({
         addresses: { listen: address, advertise: address },
         httpPort: PORT,
-        events,
+        events: mesh.withRepeats(events, simProcess),
         log,
         overrides: mesh.overrides(address, simProcess, runtime),
       })

@@ -1,3 +1,4 @@
+import type { MeshEvents } from '../../../src/backend/regions/discovery/mesh-port.ts'
 import type { RandomStream } from '../../../src/base/rng.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
 import type { NodeEnvironment } from '../../../src/mesh/sdk/create-node.ts'
@@ -14,6 +15,8 @@ interface Listening {
 
 /** Carries mesh frames between servers, over the same simulated links as their HTTP requests. */
 export class MeshLinks {
+  /** Called with each frame that reaches a server. */
+  onFrame: ((from: string, to: string, frame: Uint8Array) => void) | undefined
   readonly #listening = new Map<string, Listening>()
   readonly #scheduler: Scheduler
   readonly #links: Links
@@ -32,6 +35,22 @@ export class MeshLinks {
       timers: { monotonicNowMs: () => runtime.monotonicNowMs(), arm: simProcess.arm },
       wallMs: () => runtime.wallNowMs(),
       random: runtime.random('mesh'),
+    }
+  }
+
+  /**
+   * While the links hold up frames, some direct messages also arrive a second time, late. Repeating the frame would
+   * test nothing, because the mesh discards duplicate requests.
+   */
+  withRepeats(events: MeshEvents, simProcess: SimProcess): MeshEvents {
+    return {
+      ...events,
+      onMessage: (...message) => {
+        const { heldUpShare, heldUpMs } = this.#links.quality
+        events.onMessage(...message)
+        if (heldUpShare > 0 && this.#random.next() < heldUpShare)
+          simProcess.arm(this.#random.next() * heldUpMs, () => events.onMessage(...message))
+      },
     }
   }
 
@@ -63,7 +82,10 @@ export class MeshLinks {
     this.#travel(from, to, () => {
       const target = this.#listening.get(to)
       if (target?.simProcess.isAlive)
-        return target.simProcess.deliver(() => target.handler.onFrame(from, frame))
+        return target.simProcess.deliver(() => {
+          this.onFrame?.(from, to, frame)
+          target.handler.onFrame(from, frame)
+        })
       this.#travel(to, from, () => sender.deliver(() => handler()?.onUnreachable(to, 'ECONNREFUSED')))
     })
   }

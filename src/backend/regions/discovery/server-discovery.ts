@@ -147,6 +147,11 @@ export class ServerDiscovery {
     return this.#mesh?.members() ?? []
   }
 
+  /** The runs of the other servers that are alive in the mesh. */
+  get peerRunIds(): readonly string[] {
+    return [...this.#peerNames.keys()]
+  }
+
   /** Returns undefined unless the run belongs to another server that is alive in the mesh. */
   peerName(runId: string): string | undefined {
     return this.#peerNames.get(runId)

@@ -1,0 +1,161 @@
+import { every } from '../../../base/runtime-port.ts'
+import { HashRing } from '../../../mesh/membership/hash-ring.ts'
+import type { PlayerListener } from '../../players/player-service.ts'
+import type { PlayerState } from '../../players/player.ts'
+import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
+import { PlayerDirectory } from './player-directory.ts'
+import { Registrations, RENEWAL_INTERVAL_MS } from './registrations.ts'
+import { parseScoreMessage, type ScoreEvent } from './score-events.ts'
+import { ScoreOutbox, type ScoreOutboxDeps } from './score-outbox.ts'
+import { ScorePublisher } from './score-publisher.ts'
+
+const TICK_MS = 250
+/** A watch ends only at a review, so a client that turns a watch on and off causes almost no messages. */
+const REVIEW_INTERVAL_MS = 10_000
+/** A server stays registered as a player's writer for this long after the last write. */
+const WRITER_IDLE_MS = 120_000
+/** A home does little work, so the ring need not be well balanced. */
+const POINTS_PER_SERVER = 32
+
+export interface ScoreRouterDeps extends ScoreOutboxDeps {
+  readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerRunIds' | 'peerName' | 'send'>
+  /** Called with each score from another server. */
+  readonly onScore: PlayerListener['playerChanged']
+}
+
+/** The scores that this server's feeds need. */
+export interface ScoreInterest {
+  isWatched(id: string): boolean
+  /** If set, the feeds also need every score above this one. */
+  readonly floor: bigint | undefined
+}
+
+/**
+ * Routes each score to the servers that need it. A hash of the player's ID selects one server as the player's home.
+ * Writers and watchers register there, and the home sends the list of watchers to the writers. Scores then go straight
+ * from writer to watcher. Servers are identified by run ID, so a restarted server counts as a new one.
+ */
+export class ScoreRouter implements PlayerListener {
+  readonly #deps: ScoreRouterDeps
+  readonly #stop = new AbortController()
+  readonly #outbox: ScoreOutbox
+  readonly #publisher: ScorePublisher
+  readonly #directory: PlayerDirectory
+  readonly #written: Registrations
+  readonly #watched: Registrations
+  #peers = new Set<string>()
+  #homes = new HashRing()
+  #floor: bigint | undefined
+  #renewFloorAtMs = Infinity
+
+  constructor(deps: ScoreRouterDeps) {
+    const { metrics, runtime } = deps
+    const send = this.#send.bind(this)
+    const homeOf = (id: string) => this.#homes.nodeOf(id)
+
+    this.#deps = deps
+    this.#outbox = new ScoreOutbox(deps, this.#stop.signal)
+    this.#publisher = new ScorePublisher(runtime, this.#sendToLivePeers.bind(this))
+    this.#directory = new PlayerDirectory({ send, metrics, runtime })
+    this.#written = new Registrations('writer', { homeOf, send, metrics, runtime })
+    this.#watched = new Registrations('watcher', { homeOf, send, metrics, runtime })
+  }
+
+  start(interest: ScoreInterest): void {
+    const repeat = (task: () => Promise<void>, intervalMs: number) =>
+      void every(this.#deps.runtime, this.#stop.signal, task, () => intervalMs)
+    repeat(async () => this.#tick(), TICK_MS)
+    repeat(async () => this.#review(interest), REVIEW_INTERVAL_MS)
+  }
+
+  stop(): void {
+    this.#stop.abort()
+  }
+
+  /** Call this for the scores that this server writes. */
+  playerChanged(id: string, state: PlayerState): void {
+    this.#publisher.publish(id, state)
+    this.#written.add(id)
+  }
+
+  /** Call this for removals on any server, so that a new watcher does not get a removed score. */
+  playerRemoved(id: string, timestamp: bigint): void {
+    this.#publisher.forget(id, timestamp)
+  }
+
+  /** Requests the players' scores, until a review finds that the players are no longer watched. */
+  watch(ids: Iterable<string>): void {
+    for (const id of ids) this.#watched.add(id)
+  }
+
+  /** Requests every score above `floor`. Only a review raises the floor. */
+  watchAbove(floor: bigint): void {
+    if (this.#floor === undefined || floor < this.#floor) this.#announceFloor(floor)
+  }
+
+  receive(json: string): void {
+    const { from, events } = parseScoreMessage(json)
+    for (const event of events) this.#handle(from, event)
+  }
+
+  #handle(from: string, event: ScoreEvent): void {
+    switch (event.type) {
+      case 'score':
+        return this.#deps.onScore(event.id, event.state)
+      case 'floor':
+        return this.#publisher.setFloor(from, event.score)
+      case 'route':
+        // A former home has an outdated list.
+        if (from === this.#homes.nodeOf(event.id)) this.#publisher.setWatchers(event.id, event.watchers)
+        return
+      default:
+        if (event.hasStopped) this.#directory.unregister(event.type, event.id, from)
+        else this.#directory.register(event.type, event.id, from)
+    }
+  }
+
+  #tick(): void {
+    this.#publisher.sweep()
+
+    const { runId, peerRunIds } = this.#deps.discovery
+    const newPeers = peerRunIds.filter((peer) => !this.#peers.has(peer))
+    if (newPeers.length === 0 && peerRunIds.length === this.#peers.size) return
+
+    this.#peers = new Set(peerRunIds)
+    this.#homes = new HashRing(peerRunIds.length > 0 ? [runId, ...peerRunIds] : [], POINTS_PER_SERVER)
+    this.#watched.moveToNewHomes()
+    this.#written.moveToNewHomes()
+
+    if (this.#floor !== undefined) this.#send(newPeers, { type: 'floor', score: this.#floor })
+    for (const peer of newPeers) this.#publisher.catchUp(peer)
+  }
+
+  #review(interest: ScoreInterest): void {
+    this.#directory.sweep()
+    this.#watched.review((id) => interest.isWatched(id))
+    this.#written.review((_id, idleMs) => idleMs < WRITER_IDLE_MS)
+
+    const isRenewalDue = this.#deps.runtime.monotonicNowMs() >= this.#renewFloorAtMs
+    if (interest.floor !== this.#floor || isRenewalDue) this.#announceFloor(interest.floor)
+  }
+
+  #announceFloor(floor: bigint | undefined): void {
+    this.#floor = floor
+    this.#renewFloorAtMs =
+      floor === undefined ? Infinity : this.#deps.runtime.monotonicNowMs() + RENEWAL_INTERVAL_MS
+    this.#send([...this.#peers], { type: 'floor', score: floor })
+  }
+
+  #send(servers: readonly string[], event: ScoreEvent): void {
+    const { runId } = this.#deps.discovery
+    const peers = servers.filter((server) => server !== runId)
+    this.#outbox.send(peers, event)
+    if (servers.includes(runId)) this.#handle(runId, event)
+  }
+
+  /** A dead server stays in routes until its registrations expire. */
+  #sendToLivePeers(servers: readonly string[], event: ScoreEvent): void {
+    const peers = servers.filter((server) => this.#peers.has(server))
+    this.#outbox.send(peers, event)
+  }
+}
