@@ -355,9 +355,10 @@ function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
     return match
       ? normalizeCode(match.code ?? '') === normalizeCode(target.code)
       : !!ticket && !ticket.from_backend
-  return (
-    queue === target.queue && (!target.lobby || (match ? match.code !== undefined : !ticket?.from_backend))
-  )
+  if (queue !== target.queue) return false
+  if (target.lobby) return match ? match.code !== undefined : !ticket?.from_backend
+  // The caller of `play` expects a match that has started.
+  return !match || match.started_at !== undefined
 }
 
 function normalizeCode(code: string): string {

@@ -17,7 +17,7 @@ export function reduce(
   if (event.type === 'start' || state === null) return { state: { count: 0 } }
   if (event.type === 'timer') return loop()
   if (event.type === 'join') return { state }
-  if (event.type === 'leave') return { state }
+  if (event.type !== 'move') return { state }
 
   if (event.move === 'count') return { state: { ...state, count: state.count + 1 } }
   if (event.move === 'move') return loop()

@@ -32,6 +32,7 @@ export const DUEL: Queue = {
   serverTimeoutMs: 10_000,
   webhook: undefined,
   maxDurationMs: 7_200_000,
+  awayMs: undefined,
 }
 
 /** Each queue is a one-on-one, shared-state queue named `duel`, except for the given fields. */

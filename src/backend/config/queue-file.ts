@@ -24,6 +24,7 @@ const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
 const MAX_ALLOCATION_WAIT_SECONDS = 600
 const MIN_SERVER_TIMEOUT_SECONDS = 3
 const MAX_SERVER_TIMEOUT_SECONDS = 600
+const MAX_AWAY_SECONDS = 600
 
 export interface QueueFile {
   /** Valid only if `errors` is empty. */
@@ -96,6 +97,7 @@ function parseQueue(
     report(`teams and team_size allow ${players} players in a match; the maximum is ${MAX_MATCH_PLAYERS}`)
   const ticketsBy = read('tickets_by', TICKETS_BY, 'player' as const)
   const rulesPath = read('rules', PATH, undefined)
+  const awaySeconds = read('away_seconds', number(1, MAX_AWAY_SECONDS), undefined)
   const queue: Queue = {
     name,
     teams,
@@ -121,6 +123,7 @@ function parseQueue(
     ),
     webhook: read('webhook', WEBHOOK_URL, undefined),
     maxDurationMs: readMs('max_minutes', number(0.01, MAX_MATCH_MINUTES), 120, 60_000),
+    awayMs: awaySeconds === undefined ? undefined : Math.round(awaySeconds * 1000),
   }
   if (rulesPath !== undefined && queue.allocator !== undefined)
     report('rules and allocator cannot both be set')

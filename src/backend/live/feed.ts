@@ -21,6 +21,8 @@ const MAX_MESSAGES_PER_SECOND = 20
 /** Pings detect connections that have dropped without being closed. Only a silent client needs them. */
 const PING_INTERVAL_MS = 20_000
 const PONG_TIMEOUT_MS = 10_000
+/** A connection that was used this recently counts as alive without a ping. */
+const RECENT_MS = 2_000
 
 /**
  * One client's WebSocket connection. Incoming messages are rate limited, and outgoing messages have a bounded backlog.
@@ -76,6 +78,18 @@ export class Feed {
     if (nowMs - this.#windowStartMs >= 1_000) [this.#windowStartMs, this.#messageCount] = [nowMs, 0]
     this.#messageCount += 1
     return this.#messageCount <= MAX_MESSAGES_PER_SECOND
+  }
+
+  /** Returns false if the connection may have dropped. In that case, pings the client, so that a later call can succeed. */
+  confirmAlive(nowMs: number): boolean {
+    if (!this.isOpen) return false
+    if (nowMs - this.lastReceivedAtMs < RECENT_MS) return true
+
+    if (this.#pingedAtMs <= this.lastReceivedAtMs) {
+      this.#pingedAtMs = nowMs
+      this.socket.ping()
+    }
+    return false
   }
 
   handlePing(nearest: readonly string[] | undefined): void {

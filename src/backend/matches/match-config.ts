@@ -30,6 +30,8 @@ export interface MatchConfig {
   /** The URL that receives the `match.ended` webhook. */
   readonly webhook: string | undefined
   readonly maxDurationMs: number
+  /** How long a member can be disconnected before being away. The rules get `away` and `back` only if this is set. */
+  readonly awayMs: number | undefined
 }
 
 /** The keys are the names of the queues. */

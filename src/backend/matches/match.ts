@@ -84,6 +84,8 @@ export interface RulesMatch extends RunningFields {
   readonly hosting: undefined
   /** The key for the rules' random numbers. It is never exposed. */
   readonly rulesSecret: string
+  /** How many of the state's versions come from `away` and `back` events. */
+  readonly presenceEventCount?: number
   /** How many groups from the queue the rules have rejected since they last accepted one. */
   readonly rejectedJoinCount?: number | undefined
   /** Hashes of the user IDs that the rules failed to seat. The matcher does not propose these players again. */
@@ -102,6 +104,8 @@ export interface ClockState {
   readonly settledAtMs: number
   /** The part of `pausedMs` during which other servers kept working. */
   readonly localPausedMs: number
+  /** The parts of `pausedMs` that the failures of members' servers caused, by run ID. */
+  readonly failoverPausedMs?: Readonly<Record<string, number>>
 }
 
 /** A game server writes the state. */
@@ -149,6 +153,13 @@ export interface Member {
   readonly previousMatchId?: string | undefined
   /** The run ID of the server that has the member's WebSocket. Absent if the member has never had one. */
   readonly server?: string | undefined
+  /** When `server` recorded the WebSocket. Absent if `server` comes from the ticket. */
+  readonly connectedAtMs?: number
+  /** The connection that `server` replaced. A member can switch servers before anyone knows that the old one has failed. */
+  readonly previousConnection?: { readonly server: string; readonly connectedAtMs: number } | undefined
+  /** True if `server` no longer has the WebSocket. A server that has another tab then takes over, before the member is away. */
+  readonly isDisconnected?: true | undefined
+  readonly away?: true | undefined
   readonly departure?: Departure
   /** Set once the member has started a lobby. It replaces `refilledAtMs` in the player's history. */
   readonly refilledAtMs?: number

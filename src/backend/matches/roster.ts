@@ -32,9 +32,10 @@ export function currentMembers({ members }: Match): Member[] {
   return members.filter(({ departure }) => !departure)
 }
 
-/** The host of a private match is its longest-standing member. */
+/** The host of a private match is its longest-standing member who is not away, unless all of them are. */
 export function findHost(match: Match): Member | undefined {
-  return match.lobby && currentMembers(match)[0]
+  const members = currentMembers(match)
+  return match.lobby && (members.find(({ away }) => !away) ?? members[0])
 }
 
 /** Lists each player once, and omits those who only visited the lobby. */

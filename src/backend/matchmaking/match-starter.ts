@@ -15,6 +15,7 @@ import {
 import type { MatchRows } from '../matches/match-rows.ts'
 import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
 import { voidPendingClaims } from '../matches/roster.ts'
+import { awayUserIds } from '../matches/presence.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
 import { systemTicketLock } from '../matches/writes/row-locks.ts'
@@ -30,7 +31,7 @@ export interface MatchStarterDeps {
   readonly rows: MatchRows
   readonly ticketRows: Pick<TicketRows, 'claimOffer' | 'readRow' | 'write'>
   readonly gameServers: Pick<GameServers, 'allocate'>
-  readonly rules: Pick<RulesEngine, 'apply' | 'join'>
+  readonly rules: Pick<RulesEngine, 'apply' | 'join' | 'notifyPresence'>
   readonly failedStarts: FailedStarts
   readonly tasks: BackgroundTasks
   readonly metrics?: MatchmakingMetrics | undefined
@@ -118,7 +119,10 @@ export class MatchStarter {
     if (!queue.rules) return startWithSharedState(match, queue, nowMs)
 
     const started = startWithRules(match, queue, createSecret(), nowMs)
-    return rules.apply(started, { type: 'start' }, nowMs)
+    let next = rules.apply(started, { type: 'start' }, nowMs)
+    // A lobby can start while members are away.
+    for (const userId of awayUserIds(next)) next = rules.notifyPresence(next, userId, nowMs)
+    return next
   }
 
   #tryActivate(draft: MatchDraft, queue: Queue): Match {

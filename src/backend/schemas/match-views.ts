@@ -10,6 +10,7 @@ import {
   startTimeMs,
   type Wait,
 } from '../matches/match.ts'
+import { awayUserIds } from '../matches/presence.ts'
 import {
   currentMembers,
   departedUserIds,
@@ -121,6 +122,7 @@ export function matchSummary(match: Match) {
     region: currentRegion(match),
     teams: groupByTeam(match, participants(match)).map((team) => team.map(({ userId }) => userId)),
     left: departedUserIds(match),
+    away: awayUserIds(match),
     private: lobby !== undefined,
     ...(lobby && { code: lobby.code, host: findHost(match)?.userId, start_error: lobby.startError }),
     backfill: match.backfill,

@@ -34,13 +34,19 @@ export const matchResponse = z
     region: z.string().meta({ example: 'eu' }),
     teams: z.array(z.array(userId)).meta({ description: 'Includes the members who left after the start.' }),
     left: z.array(userId).meta({ description: 'The members who left after the start.' }),
+    away: z.array(userId).meta({
+      description:
+        'The members who have had no WebSocket for the queue’s `away_seconds`. Empty once the match has ended or has started on a game server.',
+    }),
     removed: z.literal(true).optional().meta({
       description:
         'Present if the host, the rules or the game server removed the player who receives this match.',
     }),
     private: z.boolean().meta({ description: 'True if the match began as a lobby.' }),
     code: z.string().optional().meta({ description: 'The code of a private match.', example: 'K7Q2-9XMA' }),
-    host: userId.optional().meta({ description: 'The longest-standing member of a private match.' }),
+    host: userId
+      .optional()
+      .meta({ description: 'The longest-standing member of a private match who is not away.' }),
     start_error: z.enum(['no_capacity', 'rejected', 'allocation_failed', 'member_left']).optional().meta({
       description: 'Why the match became a lobby again after its last start.',
     }),
@@ -62,7 +68,7 @@ export const matchResponse = z
     now_ms: z.int().optional().meta({
       format: 'int64',
       description:
-        'The match time, which the rules receive as `nowMs`. It stands still during an outage. Present while a match with rules is `running`.',
+        'The match time, which the rules receive as `nowMs`. It stands still during an outage or a member’s failover. Present while a match with rules is `running`.',
     }),
     resumes_in_ms: z.int().min(0).optional().meta({
       description: 'How much longer `now_ms` stands still. It is usually 0.',

@@ -8,6 +8,7 @@ import { FollowedTickets } from '../live/tickets/followed-tickets.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { MatchClock } from '../matches/rules/match-clock.ts'
 import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
+import { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { FailedStarts } from '../matches/failed-starts.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
@@ -115,7 +116,8 @@ export function composeMatchmaking(
     runtime,
     log,
   })
-  const clock = new MatchClock(outageMonitor, runtime)
+  const peers = new PeerMonitor({ discovery, runtime })
+  const clock = new MatchClock(outageMonitor, peers, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
@@ -156,6 +158,18 @@ export function composeMatchmaking(
     findServer,
   })
   const followedTickets = new FollowedTickets({
+    presence: {
+      runId: discovery.runId,
+      queues,
+      rows,
+      tickets,
+      rules,
+      clock,
+      peers,
+      outageMonitor,
+      tasks,
+      runtime,
+    },
     tickets,
     router,
     publisher,
@@ -187,6 +201,7 @@ export function composeMatchmaking(
     followedTickets: isEnabled ? followedTickets : undefined,
     descriptor: isEnabled ? { queuesDigest: digest } : {},
     outageMonitor,
+    peerMonitor: isEnabled ? peers : undefined,
     writeArbiter,
     receiveOffers,
     receiveMatches(json: string): void {

@@ -16,6 +16,8 @@ export function meshParticipant(
     matches: matchmaking.receiveMatches,
     offers: matchmaking.receiveOffers,
     scores: (json) => cluster.scoreRouter.receive(json),
+    // The acknowledgment is the response.
+    ping: () => {},
   }
   return {
     openMesh: role.openMesh,
@@ -28,6 +30,7 @@ export function meshParticipant(
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
     outageMonitor: matchmaking.outageMonitor,
+    peerMonitor: matchmaking.peerMonitor,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
       onMessage: (topic, json, from) => receivers[topic](json, from),

@@ -60,6 +60,7 @@ describe('the MATCH_QUEUES file', () => {
       allocator: 'https://{region}.alloc.example/',
       allocator_timeout_seconds: 0.5,
       max_minutes: 1440,
+      away_seconds: 2.5,
     }
     const { queues } = loadConfig(environmentWith(`\uFEFF${JSON.stringify({ royale })}`)).getSecrets()
     expect(queues?.get('royale')).toMatchObject({
@@ -73,6 +74,7 @@ describe('the MATCH_QUEUES file', () => {
       allocator: royale.allocator,
       allocatorTimeoutMs: 500,
       maxDurationMs: 86_400_000,
+      awayMs: 2_500,
     })
   })
 
@@ -109,6 +111,7 @@ describe('the MATCH_QUEUES file', () => {
     ['allocator', 'https://alloc.example/{regoin}'],
     ['allocator_timeout_seconds', 11],
     ['max_minutes', 1441],
+    ['away_seconds', 0],
     ['lobbies', 'no'],
     ['backfill', 1],
     ['backfill_private', 1],

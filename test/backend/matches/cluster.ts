@@ -118,6 +118,7 @@ export function createCluster(
           isPartitioned: async () => false,
           canPeerUseStore: async () => faults.canPeerUseStore,
           async send(name, topic, json) {
+            if (topic === 'ping') return !faults.dropsEvents || runtime.sleep(1_000).then(() => false)
             if (topic === 'matches') return sendMatches(name, json)
             if (!faults.dropsOffers) main.receiveOffers(json)
             return !faults.dropsOffers
@@ -194,12 +195,17 @@ export function createCluster(
   })
   const connect = ({ followedTickets }: typeof main, userId: string) => {
     const client = new Client()
-    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
+    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, runtime.monotonicNowMs())
+    client.ping = () => {
+      if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
+    }
     followedTickets?.add(feed, userId)
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,
       closed: () => client.closed,
+      /** Drops the connection without closing it. */
+      drop: () => void (client.respondsToPings = false),
       close: () => followedTickets?.remove(feed),
     }
   }

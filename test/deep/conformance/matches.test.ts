@@ -276,6 +276,16 @@ scenario('[LOBBY-10, RULES-10] Lobby: two friends restart, and then play with ru
 })
 
 scenario(
+  '[LOBBY-421] Lobby: play rejects while the player is in a lobby that has not started',
+  async ({ join, unique: pool }) => {
+    const host = await join(cluster.url)
+    const { match_id: id } = await host.call('create_lobby', { queue: 'party', pool })
+    await expectFailure(host.call('play', { queue: 'party', pool }), 'ticket_open')
+    expect(await host.call('create_lobby', { queue: 'party', pool })).toMatchObject({ match_id: id })
+  },
+)
+
+scenario(
   '[LOBBY-10] Lobby: a player rejoins, another is removed, and backfill replaces them',
   async (context) => {
     const { cleanup, join, unique: pool } = context

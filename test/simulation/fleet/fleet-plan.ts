@@ -39,6 +39,9 @@ export type WorldFault = (typeof WORLD_FAULTS)[number]
 export const TOTAL_OUTAGES = ['store stall', 'store outage', 'cluster freeze', 'cluster restart'] as const
 export type TotalOutage = (typeof TOTAL_OUTAGES)[number]
 
+export const SERVER_FAILURES = ['server crash', 'server freeze', 'server shutdown'] as const
+export type ServerFailure = (typeof SERVER_FAILURES)[number]
+
 /**
  * A crash point that is enabled at `atMs`. Servers pass the point safely `passes` times. The next server that reaches
  * the point crashes.
@@ -81,6 +84,8 @@ export interface FleetPlan {
   readonly matches?: MatchPlan
   /** Set if this run tests the match clock. These outages are then its only faults. */
   readonly totalOutages?: readonly TotalOutage[]
+  /** Set if this run tests presence. Its servers then fail one at a time, in this way. */
+  readonly serverFailure?: ServerFailure
 }
 
 export interface MatchPlan {

@@ -11,6 +11,7 @@ import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
+import { PresenceFleet } from './turns/presence-fleet.ts'
 import { TurnFleet } from './turns/turn-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
 import type { FleetRule } from './rules.ts'
@@ -87,7 +88,8 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 }
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
-  const { totalOutages, matches } = world.plan
+  const { serverFailure, totalOutages, matches } = world.plan
+  if (serverFailure) return new PresenceFleet(world, serverFailure, sabotage)
   if (totalOutages) return new TurnFleet(world, totalOutages, sabotage)
   return matches ? new MatchFleet(world, matches, sabotage) : new SessionFleet(world, sabotage)
 }

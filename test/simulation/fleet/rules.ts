@@ -107,6 +107,10 @@ type ClockRule =
   | 'match time decreased'
   | 'match time drifted without a fault'
   | 'an outage cost a turn'
+  | 'a failover cost a turn'
+  | 'a failover made a member away'
+  | 'away and back do not alternate'
+  | 'away does not match the sockets'
   | 'a timer did not fire after the faults ended'
 
 type MatchRule =

@@ -14,6 +14,7 @@ import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
 import { CLOCK_BUGS } from './clock-bugs.ts'
+import { PRESENCE_BUGS } from './presence-bugs.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
@@ -465,6 +466,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SITE_BUGS,
   ...DELETION_BUGS,
   ...CLOCK_BUGS,
+  ...PRESENCE_BUGS,
   ...MATCH_BUGS,
   ...LOBBY_BUGS,
 ]

@@ -56,7 +56,8 @@ namespace Gamemesh.Internal
 
             if (Lobby == null)
             {
-                return true;
+                // The caller of PlayAsync expects a match that has started.
+                return ticket.Match == null || ticket.Match.HasStarted;
             }
 
             if (ticket.Match == null)

@@ -40,7 +40,9 @@ export class MatchRouter {
   /** Returns true if the row names this server, and the other servers that it names can send their writes here. */
   isRoutedHere({ members, hosting }: Match): boolean {
     const { runId } = this.#discovery
-    const connected = members.filter(({ server, departure }) => server !== undefined && !departure)
+    const connected = members.filter(
+      ({ server, departure, away }) => server !== undefined && !departure && !away,
+    )
     return (
       !hosting &&
       connected.some(({ server }) => server === runId) &&
@@ -52,7 +54,7 @@ export class MatchRouter {
   #recipients(match: Match, previous: Match | undefined): Member[] {
     return match.members.flatMap((member, index) => {
       const before = previous?.members[index]
-      if (before?.departure) return []
+      if (before?.departure || (before?.away && member.away && !match.hosting)) return []
       const hasSwitched =
         before && before.server !== member.server && this.#peerName(before.server) !== undefined
       return hasSwitched ? [member, before] : [member]

@@ -20,6 +20,10 @@ const member = z.object({
   joinedAtMs: time,
   previousMatchId: z.string().optional(),
   server: z.string().optional(),
+  connectedAtMs: time.optional(),
+  previousConnection: z.object({ server: z.string(), connectedAtMs: time }).optional(),
+  isDisconnected: z.literal(true).optional(),
+  away: z.literal(true).optional(),
   departure: z.object({ order: z.int(), atMs: time }).optional(),
   refilledAtMs: z.number().optional(),
   moveTimesMs: z.array(time).optional(),
@@ -31,6 +35,7 @@ const clock = z.object({
   pausedMs: z.number(),
   settledAtMs: time,
   localPausedMs: z.number(),
+  failoverPausedMs: z.record(z.string(), z.number()).optional(),
 } satisfies Shape<ClockState>)
 
 const lobby = z.object({ code: z.string(), expiresAtMs: time, admitsStrangers: z.boolean() })
@@ -66,6 +71,7 @@ const match = z.discriminatedUnion('status', [
     running.extend({
       mode: z.literal('rules'),
       rulesSecret: z.string(),
+      presenceEventCount: z.int().optional(),
       excludedUserHashes: z.array(z.int()).optional(),
       clock,
       timerAtMs: z.number().optional(),

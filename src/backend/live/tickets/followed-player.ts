@@ -30,6 +30,8 @@ export class FollowedPlayer {
   notified: TicketPosition | undefined
   /** The position of an open ticket that this server wrote without a broadcast. */
   unannounced: TicketPosition | undefined
+  /** The ID of the match whose row has named this server since the player's newest feed opened. */
+  recordedIn: string | undefined
   readonly #runtime: Runtime
   #state: TicketState | undefined
 

@@ -9,6 +9,7 @@ import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
 import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
 import { OutageNotifier, type OutageNotifierDeps } from './outage-notifier.ts'
+import { PresenceTracker, type PresenceTrackerDeps } from './presence/presence-tracker.ts'
 import { TicketPoller, type TicketPollerDeps } from './ticket-poller.ts'
 import { isBefore, memberChange, positionOf, type TicketPosition } from './ticket-position.ts'
 
@@ -21,6 +22,7 @@ const REQUEST_LEASE_MS = 10_000
 const MAX_WITHOUT_FEED = 20_000
 
 export interface FollowedTicketsDeps extends FollowedPlayerDeps, TicketPollerDeps, OutageNotifierDeps {
+  readonly presence: PresenceTrackerDeps
   readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
 }
 
@@ -32,11 +34,13 @@ export class FollowedTickets implements TicketLeases {
   readonly #stop = new AbortController()
   readonly #poller: TicketPoller
   readonly #outageNotifier: OutageNotifier
+  readonly #presence: PresenceTracker
 
   constructor(deps: FollowedTicketsDeps) {
     this.#deps = deps
     this.#poller = new TicketPoller(deps, this.#byUser, this.#stop.signal)
     this.#outageNotifier = new OutageNotifier(deps, this.#byUser)
+    this.#presence = new PresenceTracker(deps.presence, this.#byUser)
   }
 
   get size(): number {
@@ -63,6 +67,7 @@ export class FollowedTickets implements TicketLeases {
     const player = this.#follow(userId)
     this.#byFeed.set(feed, player)
     player.feeds.add(feed)
+    player.recordedIn = undefined
 
     if (player.state) player.feeds.push(player.state)
     else this.#poller.request(userId)
@@ -74,6 +79,7 @@ export class FollowedTickets implements TicketLeases {
 
     this.#byFeed.delete(feed)
     player.feeds.remove(feed)
+    this.#presence.socketClosed(player)
     if (player.feeds.size > 0) return
 
     // The player may have switched to another server while the ticket was being created.
@@ -119,6 +125,7 @@ export class FollowedTickets implements TicketLeases {
 
   /** Handles a row that any server has written. */
   matchChanged(match: Match): void {
+    this.#presence.matchChanged(match)
     for (const member of match.members) {
       const player = this.#byUser.get(member.userId)
       // A player who is known to have left must not cause a read on every move.
@@ -150,13 +157,15 @@ export class FollowedTickets implements TicketLeases {
     return player
   }
 
-  #unfollow({ userId, offer }: FollowedPlayer): void {
-    this.#byUser.delete(userId)
-    offer.withdrawTicket()
+  #unfollow(player: FollowedPlayer): void {
+    this.#byUser.delete(player.userId)
+    player.offer.withdrawTicket()
+    this.#presence.unfollowed(player)
   }
 
   #tick(): void {
     this.#outageNotifier.tick()
+    this.#presence.tick(TICK_MS)
 
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const player of this.#byUser.values()) {

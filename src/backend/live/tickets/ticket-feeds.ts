@@ -36,6 +36,11 @@ export class TicketFeeds {
     this.#sent.delete(feed)
   }
 
+  confirmAlive(): boolean {
+    const nowMs = this.#runtime.monotonicNowMs()
+    return this.#sent.keys().some((feed) => feed.confirmAlive(nowMs))
+  }
+
   /** Builds a message only if something has changed, because building it runs the rules' `view`. */
   push(state: TicketState): void {
     const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`

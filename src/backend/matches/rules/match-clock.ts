@@ -1,6 +1,8 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { type ClockState, isRunningWithRules, type Match, type RulesMatch } from '../match.ts'
 import { GRACE_MS, type Outage } from '../../regions/outages/outages.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
+import { failoverPauses, MAX_FAILOVER_PAUSE_MS, type ServerInterval } from './failover-pauses.ts'
 
 /** The most that a match is paused for local outages. A player could otherwise gain time through a failing server. */
 const MAX_LOCAL_PAUSE_MS = 60_000
@@ -23,23 +25,34 @@ export function matchTimeMs({ clock }: RulesMatch): number {
   return clock.settledAtMs - clock.pausedMs
 }
 
-/** Converts wall time to match time, which stands still during this server's outages. */
+/** Converts wall time to match time, which stands still during this server's outages and the members' failovers. */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
+  readonly #peers: Pick<PeerMonitor, 'failure'>
   readonly #runtime: Pick<Runtime, 'wallNowMs'>
 
-  constructor(monitor: { readonly outages: readonly Outage[] }, runtime: Pick<Runtime, 'wallNowMs'>) {
+  constructor(
+    monitor: { readonly outages: readonly Outage[] },
+    peers: Pick<PeerMonitor, 'failure'>,
+    runtime: Pick<Runtime, 'wallNowMs'>,
+  ) {
     this.#monitor = monitor
+    this.#peers = peers
     this.#runtime = runtime
   }
 
-  /** Advances the match's clock to the wall time `atMs`, and credits the outages that began before then. */
+  /** Advances the match's clock to the wall time `atMs`, and credits the pauses that began before then. */
   settle(match: RulesMatch, atMs: number): RulesMatch {
     const before = this.#rebaseIfAhead(match)
     // A match that started after a recovery needs no grace period.
-    const after = this.#monitor.outages
-      .filter(({ startMs, endMs }) => startMs < atMs && endMs > match.startedAtMs)
-      .reduce(credit, before)
+    const outages = this.#monitor.outages.filter(({ endMs }) => endMs > match.startedAtMs)
+    const after = [...outages, ...failoverPauses(match, this.#peers)]
+      .filter(({ startMs }) => startMs < atMs)
+      .sort((a, b) => a.startMs - b.startMs)
+      .reduce(
+        (clock, pause) => ('server' in pause ? creditFailover(clock, pause, atMs) : credit(clock, pause)),
+        before,
+      )
 
     return {
       ...match,
@@ -51,7 +64,19 @@ export class MatchClock {
   read(match: RulesMatch): ClockReading {
     const wallNowMs = this.#runtime.wallNowMs()
     const settled = this.settle(match, wallNowMs)
-    return { nowMs: matchTimeMs(settled), resumesInMs: settled.clock.settledAtMs - wallNowMs }
+    // Until a member is back, assume that the pause lasts as long as it can.
+    const { settledAtMs: resumesAtMs } = failoverPauses(match, this.#peers)
+      .filter(({ startMs }) => startMs <= wallNowMs)
+      .reduce((clock, pause) => creditFailover(clock, pause, Infinity), settled.clock)
+    return { nowMs: matchTimeMs(settled), resumesInMs: resumesAtMs - wallNowMs }
+  }
+
+  /** Settling a match for no reason would keep a failure that is detected later from being credited. */
+  settleIfPaused(match: Match, atMs: number): Match {
+    if (!isRunningWithRules(match)) return match
+
+    const settled = this.settle(match, atMs)
+    return settled.clock.pausedMs > match.clock.pausedMs ? settled : match
   }
 
   /** Returns the wall time that remains until the match's timer is due. It is negative if the timer is overdue. */
@@ -93,9 +118,29 @@ function credit(clock: ClockState, { startMs, endMs, isLocal }: Outage): ClockSt
   if (pauseMs <= 0) return clock
 
   return {
+    ...clock,
     settledAtMs: fromMs + pauseMs,
     pausedMs: clock.pausedMs + pauseMs,
     localPausedMs: clock.localPausedMs + (isLocal ? pauseMs : 0),
+  }
+}
+
+/** Credits nothing after `atMs`, because the member can be back at any moment. */
+function creditFailover(
+  clock: ClockState,
+  { server, startMs, endMs }: ServerInterval,
+  atMs: number,
+): ClockState {
+  const fromMs = Math.max(startMs, clock.settledAtMs)
+  const usedMs = clock.failoverPausedMs?.[server] ?? 0
+  const pauseMs = Math.min(Math.min(endMs, atMs) - fromMs, MAX_FAILOVER_PAUSE_MS - usedMs)
+  if (pauseMs <= 0) return clock
+
+  return {
+    ...clock,
+    settledAtMs: fromMs + pauseMs,
+    pausedMs: clock.pausedMs + pauseMs,
+    failoverPausedMs: { ...clock.failoverPausedMs, [server]: usedMs + pauseMs },
   }
 }
 

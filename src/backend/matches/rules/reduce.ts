@@ -26,6 +26,9 @@ const outcome = z.strictObject({
 
 /** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
 export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, nowMs: number): Match {
+  // With the numbers of the next move, a player could preview that move's draw by reconnecting.
+  const presenceStream =
+    event.type === 'away' || event.type === 'back' ? ` ${event.type} ${event.userId}` : ''
   let drawCount = 0
   const json = rules.call(match.matchId, {
     caller: callerOf(match, event),
@@ -33,7 +36,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, 
     eventJson: JSON.stringify(event),
     playersJson: playersJson(match),
     nowMs: matchTimeMs(match),
-    random: () => drawRandom(match, drawCount++),
+    random: () => drawRandom(match, drawCount++, presenceStream),
   })
   const returned: unknown = JSON.parse(json)
 
@@ -49,6 +52,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, 
   const { state, timerAtMs, result, remove = [], backfill = match.backfill } = parsed.data
   let next: Match = {
     ...withState(match, state, ''),
+    ...(presenceStream && { presenceEventCount: (match.presenceEventCount ?? 0) + 1 }),
     backfill,
     failedTimers: event.type === 'timer' || timerAtMs !== undefined ? undefined : match.failedTimers,
     timerAtMs:
@@ -65,7 +69,9 @@ export function callerOf(match: Match, event: MatchEvent): string {
     case 'join':
       return `${event.type} ${event.userId}`
     case 'leave':
-      return `leave ${match.matchId} ${event.userId}`
+    case 'away':
+    case 'back':
+      return `${event.type} ${match.matchId} ${event.userId}`
     default:
       return `${event.type} ${match.matchId}`
   }
@@ -87,8 +93,14 @@ function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: n
   return event.type === 'timer' ? Math.max(requestedAtMs, nowMs + MIN_TIMER_DELAY_MS) : requestedAtMs
 }
 
-/** The numbers depend only on the match's secret and its state version, so every attempt at an event draws the same ones. */
-export function drawRandom({ rulesSecret, stateVersion }: RulesMatch, index: number): number {
-  const hash = createHmac('sha256', rulesSecret).update(`${stateVersion} ${index}`).digest()
+/**
+ * The numbers depend only on the match's secret and its number of events, so every attempt at an event draws the same ones.
+ * `away` and `back` do not count, or a reconnect would reroll a draw.
+ */
+export function drawRandom(match: RulesMatch, index: number, stream = ''): number {
+  const { rulesSecret, stateVersion, presenceEventCount = 0 } = match
+  const hash = createHmac('sha256', rulesSecret)
+    .update(`${stateVersion - presenceEventCount} ${index}${stream}`)
+    .digest()
   return hash.readUIntBE(0, RANDOM_BYTES) / 256 ** RANDOM_BYTES
 }

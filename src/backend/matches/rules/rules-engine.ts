@@ -5,7 +5,7 @@ import { closeMatch } from '../life-cycle.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
-import { addMember, closeIfEmpty, isCurrentMember, leaveMatch } from '../roster.ts'
+import { addMember, closeIfEmpty, findMember, isCurrentMember, leaveMatch } from '../roster.ts'
 import { FailureLog } from './failure-log.ts'
 import { type MatchClock, matchTimeMs } from './match-clock.ts'
 import { PlayerViews } from './player-views.ts'
@@ -31,16 +31,18 @@ export type ViewState = (match: Match, userId: string | undefined) => string | u
 
 /**
  * Sends a match's events to its queue's rules, and decides what happens if the rules fail. `join`, `leave` and `view`
- * also handle matches without rules. Every method takes wall time. `apply`, `join` and `leave` throw `RulesThrottledError`
- * if the event has to wait.
+ * also handle matches without rules. Every method takes wall time. `apply`, `join`, `leave` and `notifyPresence` throw
+ * `RulesThrottledError` if the event has to wait.
  */
 export class RulesEngine {
   readonly #rulesByQueue = new Map<string, QueueRules>()
+  readonly #queues: MatchConfigs
   readonly #clock: MatchClock
   readonly #failures: FailureLog
   readonly #views: PlayerViews
 
   constructor({ queues, clock, metrics, runtime, log }: RulesEngineDeps) {
+    this.#queues = queues
     this.#clock = clock
     this.#failures = new FailureLog(log, metrics)
     this.#views = new PlayerViews(this.#failures)
@@ -81,6 +83,15 @@ export class RulesEngine {
     if (left === match) return match
     if (!isRunningWithRules(left) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
     return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
+  }
+
+  /** Sends `away` or `back` for a member whose presence has changed. The change stands even if the rules fail. */
+  notifyPresence(match: Match, userId: string, nowMs: number): Match {
+    const wantsEvents = this.#queues.get(match.queue)?.awayMs !== undefined
+    if (!wantsEvents || !isRunningWithRules(match) || !isCurrentMember(match, userId)) return match
+
+    const type = findMember(match, userId)?.away ? 'away' : 'back'
+    return this.#tryApply(match, { type, userId }, nowMs) ?? match
   }
 
   isTimerDue(match: Match, nowMs: number): boolean {

@@ -9,12 +9,14 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
   view(state: State, userId: string): View
 }
 
-/** A player can send any JSON value as a `move`, so validate it. */
+/** A player can send any JSON value as a `move`, so validate it. `away` and `back` occur only if the queue sets `away_seconds`. */
 export type MatchEvent<Move = unknown> =
   | { readonly type: 'start' }
   | { readonly type: 'timer' }
   | { readonly type: 'join'; readonly userId: string }
   | { readonly type: 'leave'; readonly userId: string }
+  | { readonly type: 'away'; readonly userId: string }
+  | { readonly type: 'back'; readonly userId: string }
   | { readonly type: 'move'; readonly userId: string; readonly move: Move }
 
 export interface RulesContext {
@@ -22,7 +24,7 @@ export interface RulesContext {
   readonly players: readonly RulesPlayer[]
   /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
-  /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move. */
+  /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting. */
   readonly random: () => number
 }
 

@@ -63,6 +63,7 @@ export interface MeshParticipant {
   readonly describe: (origin: string) => ServerDescriptor
   /** Exchanges outages with the other servers through their leases. */
   readonly outageMonitor?: Pick<OutageMonitor, 'published' | 'recordPeers'>
+  readonly peerMonitor?: { recordRenewals(renewals: ReadonlyMap<string, number>): void } | undefined
 }
 
 /**
@@ -244,6 +245,7 @@ export class ServerDiscovery {
       this.#mesh ??= await this.#openMesh(participant)
       await this.#renewLease(this.#mesh)
       await this.readRegistry()
+      participant.peerMonitor?.recordRenewals(this.#renewalsByRun())
       this.#hasFailed = false
     } catch (error) {
       if (this.#stop.signal.aborted) return
@@ -258,6 +260,13 @@ export class ServerDiscovery {
         })
       this.#hasFailed = true
     }
+  }
+
+  #renewalsByRun(): Map<string, number> {
+    const renewals = new Map<string, number>()
+    for (const { descriptor, renewedAt } of this.#leases ?? [])
+      if (descriptor.runId !== undefined) renewals.set(descriptor.runId, renewedAt)
+    return renewals
   }
 
   async #renewLease(mesh: Mesh): Promise<void> {

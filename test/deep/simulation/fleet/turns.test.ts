@@ -1,9 +1,13 @@
 import { expect, it } from '@jest/globals'
 import { TOTAL_OUTAGES } from '../../../simulation/fleet/fleet-plan.ts'
-import { checkTurnSeeds } from '../../../simulation/fleet/turns/turn-seeds.ts'
+import { checkPresenceSeeds, checkTurnSeeds } from '../../../simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn to any kind of total outage', async () => {
   const { failed, faults } = await checkTurnSeeds(6)
   expect(failed).toEqual([])
   expect(TOTAL_OUTAGES.filter((outage) => !faults[outage])).toEqual([])
+})
+
+it('[MATCH-426] a failover costs no turn, and presence converges after the faults', async () => {
+  expect((await checkPresenceSeeds(2)).failed).toEqual([])
 })

@@ -73,6 +73,7 @@ export class SimStudio implements Studio {
       allocationWaitMs: ALLOCATION_WAIT_MS,
       serverTimeoutMs: SERVER_TIMEOUT_MS,
       webhook: hasWebhook ? 'http://receiver' : undefined,
+      awayMs: undefined,
       maxDurationMs: plan.maxDurationMs,
     }
     const arena = { ...duel, name: 'arena', allocator: 'http://allocator/{region}' }

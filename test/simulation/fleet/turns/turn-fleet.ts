@@ -25,6 +25,20 @@ export function turnsPlan(...totalOutages: TotalOutage[]): Partial<FleetPlan> {
   return { totalOutages, links: GOOD_LINKS, sessionSettings: { policy: 'resume', ttlMs: 0 }, retentionMs: 0 }
 }
 
+export function turnsResult(states: readonly TurnState[], violations: Violation[]): FleetResult {
+  const turns = states.reduce((sum, { turn }) => sum + turn, 0)
+  return {
+    operations: turns,
+    responded: turns,
+    responses: {},
+    sessions: 0,
+    deleted: 0,
+    moves: 0,
+    matchmaking: {},
+    violations,
+  }
+}
+
 /** Checks that an outage of the whole store or cluster costs no turn, and that the match clock runs at all other times. */
 export class TurnFleet {
   readonly #world: FleetWorld
@@ -43,7 +57,8 @@ export class TurnFleet {
     this.#random = world.random('total outages')
     world.matches.onCommit = (table, key, row) => {
       const state = table === 'matches' && row && JSON.parse(JSON.parse(row.data).stateJson)
-      if (state) this.#checkEvent(key, state)
+      // A write that only records a connection has no new event.
+      if (state && state.turn !== this.#states.get(key)?.turn) this.#checkEvent(key, state)
     }
   }
 
@@ -114,17 +129,7 @@ export class TurnFleet {
     const timedOut = states.filter(({ event }) => event === 'timer').length
     if (timedOut < MATCHES) this.#fail('a timer did not fire after the faults ended', JSON.stringify(states))
 
-    const turns = states.reduce((sum, { turn }) => sum + turn, 0)
-    return {
-      operations: turns,
-      responded: turns,
-      responses: {},
-      sessions: 0,
-      deleted: 0,
-      moves: 0,
-      matchmaking: {},
-      violations: this.#violations,
-    }
+    return turnsResult(states, this.#violations)
   }
 
   #runFor(durationMs: number): Promise<void> {

@@ -27,6 +27,8 @@ export class TurnPlayer {
   readonly #runtime: Runtime
   readonly #random: RandomStream
   #turn = 0
+  #connection: { readonly origin: string; close(): void } | undefined
+  #offlineUntilMs = 0
 
   constructor(world: FleetWorld, userId: string, origins: readonly string[]) {
     const { scheduler, seed } = world
@@ -38,14 +40,30 @@ export class TurnPlayer {
     this.#random = this.#runtime.random('behavior')
   }
 
+  get userId(): string {
+    return this.#simProcess.name
+  }
+
+  /** The server of the player's socket. */
+  get origin(): string | undefined {
+    return this.#connection?.origin
+  }
+
+  disconnectFor(durationMs: number): void {
+    this.#offlineUntilMs = this.#runtime.monotonicNowMs() + durationMs
+    this.#connection?.close()
+  }
+
   async play(queue: string): Promise<void> {
-    const userId = this.#simProcess.name
+    const { userId } = this
     const session = JSON.parse(await this.#send('POST', '/game/start', { user_id: userId }))
     await this.#send('PUT', `/game/players/${userId}/ticket`, { queue, number: 1 })
 
     for (;;) {
       this.closeCodes.push(await this.#listen(session.session_id))
+      this.#connection = undefined
       await this.#backOff()
+      while (this.#runtime.monotonicNowMs() < this.#offlineUntilMs) await this.#backOff()
     }
   }
 
@@ -53,16 +71,21 @@ export class TurnPlayer {
   #listen(sessionId: string): Promise<number | undefined> {
     const url = new URL(`/game/sessions/${sessionId}/live`, pick(this.#random, this.#origins))
     return new Promise((resolve) => {
-      void new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
+      const socket = new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
         opened: () => {},
         message: (text) => void this.#takeTurn(JSON.parse(text).match),
         closed: resolve,
       })
+      const close = () => {
+        socket.close()
+        resolve(undefined)
+      }
+      this.#connection = { origin: url.origin, close }
     })
   }
 
   async #takeTurn(match: TurnMatch | undefined): Promise<void> {
-    const userId = this.#simProcess.name
+    const { userId } = this
     if (this.hasStopped || match?.state?.mover !== userId || match.state.turn <= this.#turn) return
     const { turn } = match.state
     this.#turn = turn

@@ -1,6 +1,7 @@
 import { seededStream } from '../../../../src/base/rng.ts'
-import { pick, TOTAL_OUTAGES } from '../fleet-plan.ts'
+import { pick, SERVER_FAILURES, TOTAL_OUTAGES } from '../fleet-plan.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from '../fleet-seeds.ts'
+import { presencePlan } from './presence-fleet.ts'
 import { turnsPlan } from './turn-fleet.ts'
 
 const OUTAGES_PER_SEED = 4
@@ -13,5 +14,14 @@ export async function checkTurnSeeds(seeds: number): Promise<FleetSummary> {
     const plan = turnsPlan(...Array.from({ length: OUTAGES_PER_SEED }, () => pick(random, TOTAL_OUTAGES)))
     checked.push(await checkFleetSeed(seed, { seconds: 0, twice: false, plan }))
   }
+  return summarizeFleet(checked)
+}
+
+/** Runs the same seeds with each kind of server failure. */
+export async function checkPresenceSeeds(seeds: number): Promise<FleetSummary> {
+  const checked = []
+  for (const plan of SERVER_FAILURES.map(presencePlan))
+    for (let seed = 1; seed <= seeds; seed++)
+      checked.push(await checkFleetSeed(seed, { seconds: 0, twice: false, plan }))
   return summarizeFleet(checked)
 }
