@@ -245,6 +245,8 @@ export class Connection {
   }
 
   #returnToRegion(): void {
+    // A match should not trade a working socket for one on a server that may fail again.
+    if (this.#hooks.awaitsMatchUpdates()) return
     const server = this.#regionServer()
     if (server && !hasFailedRecently(server)) this.moveToRegion()
   }

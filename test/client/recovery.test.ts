@@ -178,6 +178,7 @@ describe('a server that has lost the store and closes the socket', () => {
 
   it('[MATCH-284] gets no socket for 15 s', async () => {
     await start()
+    game.feed({ version: 2, status: 'ended' })
     const hosts = () => FakeSocket.all.map(({ url }) => new URL(url).host)
     // The client now considers a return to its region on every tick.
     jest.spyOn(Math, 'random').mockReturnValue(0)
@@ -206,4 +207,17 @@ describe('a running match', () => {
     await game.pass(8_500)
     expect(game.sent('ticket')).toHaveLength(1)
   })
+})
+
+it("[DRAIN-484] a socket returns to the session's region only after the match", async () => {
+  await start()
+  game.socket.closeWith(1012)
+  await game.pass(1_000)
+  jest.spyOn(Math, 'random').mockReturnValue(0)
+  await game.pass(20_000)
+  expect(game.socket.url).toMatch('ws://us')
+
+  game.feed({ version: 2, status: 'ended' })
+  await game.pass(1_000)
+  expect(game.socket.url).toMatch('ws://eu')
 })

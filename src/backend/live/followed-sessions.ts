@@ -69,6 +69,20 @@ export class FollowedSessions {
     return session?.status === 'active' ? session : undefined
   }
 
+  /** Returns the active sessions that are outside their home region, grouped by that region. */
+  displacedByHome(): Map<string, Session[]> {
+    const displaced = new Map<string, Session[]>()
+    for (const { session } of this.#sessionsById.values()) {
+      const { status, region, homeRegion = region } = session
+      if (status !== 'active' || homeRegion === region) continue
+
+      const group = displaced.get(homeRegion)
+      if (group) group.push(session)
+      else displaced.set(homeRegion, [session])
+    }
+    return displaced
+  }
+
   add(feed: Feed, session: Session): void {
     const { sessionId, version } = session
     // If the client's version is newer than the stored version, ignore the client's version and send the current state.

@@ -8,6 +8,7 @@ import { parsingCost, RATE_LIMIT_EXCEEDED, readingCost } from '../auth/player-ra
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../schemas/player.ts'
+import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
@@ -22,10 +23,12 @@ const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
 
 export interface LiveFeedsDeps
-  extends FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
+  extends FailbackDeps, FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
-  readonly tickets?: Pick<FollowedTickets, 'add' | 'remove'> | undefined
+  readonly tickets?:
+    | Pick<FollowedTickets, 'add' | 'remove' | 'hasOpenTicket' | 'readHasOpenTicket'>
+    | undefined
   readonly maxFeeds: number
 }
 
@@ -70,6 +73,7 @@ export class LiveFeeds {
         () => TICK_MS,
       ),
     ]
+    new Failback(this.#deps, this.#sessions).start(this.#stop.signal)
   }
 
   /** Disconnects clients in small batches, so that their reconnects do not overload the other servers. */

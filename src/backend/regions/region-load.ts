@@ -1,4 +1,4 @@
-import type { RegionInstance } from './region.ts'
+import type { RegionInstance, RegionRegistration } from './region.ts'
 
 /**
  * Computes the load of regions. A session belongs to a region, and any server in that region can serve it. A
@@ -43,7 +43,7 @@ export function serverWithNewestCount(servers: readonly RegionInstance[]): Regio
 }
 
 /** Returns the servers' combined capacity, or undefined if any of them is unlimited. */
-export function totalCapacity(servers: readonly RegionInstance[]): number | undefined {
+export function totalCapacity(servers: readonly RegionRegistration[]): number | undefined {
   let sum = 0
   for (const { capacity } of servers) {
     if (capacity === undefined) return undefined

@@ -162,7 +162,10 @@ export function decideKeepAlive(
 export interface MoveCommand {
   /** The destination region. */
   readonly to: string
-  /** If set, the session moves only if it is currently in this region. */
+  /**
+   * Set for an automatic move, which applies only if the session is currently in this region. Any other move makes `to`
+   * the session's home region.
+   */
   readonly from?: string
   readonly nowMs: number
 }
@@ -184,7 +187,7 @@ export function decideMove(
   const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session } = tracked
-  const { region, epoch, version, startedAtMs, lastMove } = session
+  const { region, epoch, version, startedAtMs, lastMove, homeRegion = region } = session
   if (region === to || (from !== undefined && region !== from)) return { kind: 'stay', session }
   const atMs = Math.max(nowMs, lastMove?.atMs ?? startedAtMs)
   const movedFields = {
@@ -192,6 +195,7 @@ export function decideMove(
     epoch: epoch + 1,
     version: version + 1,
     lastMove: { from: region, to, atMs },
+    homeRegion: from === undefined ? to : homeRegion,
   }
   return { kind: 'move', session: { ...session, ...movedFields } }
 }

@@ -23,6 +23,8 @@ interface SessionBase {
   readonly version: number
   /** Omitted if the session has never moved. */
   readonly lastMove?: Move
+  /** The region to return to after a failover or drain. Omitted if the session has never moved. */
+  readonly homeRegion?: string
 }
 
 export interface ActiveSession extends SessionBase {

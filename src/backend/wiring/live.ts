@@ -22,6 +22,7 @@ export function composeLiveFeeds(
     rateLimiter: auth.rateLimiter,
     identify: auth.identify,
     regions: cluster.regionHealth,
+    availableServers: () => cluster.regionHealth.availableServers().map(({ descriptor }) => descriptor),
     chooseRegion: role.chooseRegion,
     isSilent: (region) => probe.isSilent(region),
     regionUrl: (region) =>

@@ -2,6 +2,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { LiveFeeds, type LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
 import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
+import type { ServerDescriptor } from '../../../src/backend/regions/discovery/server-registry.ts'
 import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
@@ -83,6 +84,10 @@ export async function createFeeds(
     leaseRenewedAtMs: () => -Infinity,
     rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isUnavailable: (region) => unavailable.has(region) },
+    availableServers: () =>
+      ['eu', 'us', 'asia']
+        .filter((region) => !unavailable.has(region))
+        .map((region) => ({ region }) as ServerDescriptor),
     chooseRegion: () => 'us',
     isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,

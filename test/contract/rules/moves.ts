@@ -55,7 +55,14 @@ function singleMoves(servers: () => Servers): void {
     const { sessionId, userId, region: from } = session
     const to = newRegion()
     const atMs = session.startedAtMs + 5
-    const expected = { ...session, region: to, epoch: 1, version: 2, lastMove: { from, to, atMs } }
+    const expected = {
+      ...session,
+      region: to,
+      homeRegion: to,
+      epoch: 1,
+      version: 2,
+      lastMove: { from, to, atMs },
+    }
     expect(await second.move(sessionId, to, { nowMs: atMs })).toEqual({ hasMoved: true, session: expected })
     for (const server of [first, second]) {
       expect(await server.find(sessionId)).toEqual(expected)
@@ -75,6 +82,15 @@ function singleMoves(servers: () => Servers): void {
     expect(await second.move(sessionId, newRegion(), { from: newRegion() })).toEqual(unchanged)
     expect(await first.move(sessionId, newRegion(), { from: region })).toMatchObject({ hasMoved: true })
     expect(await first.move(command().sessionId, region)).toBeUndefined()
+  })
+
+  it('[DRAIN-483] automatic moves keep the home region', async () => {
+    const { first, second, command, newRegion } = servers()
+    const { sessionId, region: homeRegion } = (await first.start(command())).session
+    const fallback = newRegion()
+    await first.move(sessionId, fallback, { from: homeRegion })
+    await second.move(sessionId, newRegion(), { from: fallback })
+    expect(await first.find(sessionId)).toMatchObject({ epoch: 2, homeRegion })
   })
 
   it('[SES-32] an ended session cannot be moved', async () => {

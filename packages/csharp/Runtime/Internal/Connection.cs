@@ -342,7 +342,10 @@ namespace Gamemesh.Internal
                 }
             }
 
-            if (Time.Random() < ReturnProbability && RegionServer?.HasFailedRecently == false)
+            // A match should not trade a working socket for one on a server that may fail again.
+            if (Time.Random() < ReturnProbability
+                && !_session.AwaitsMatchUpdates
+                && RegionServer?.HasFailedRecently == false)
             {
                 MoveToRegion();
             }

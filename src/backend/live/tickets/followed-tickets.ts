@@ -1,9 +1,9 @@
 import { OverloadedError } from '../../../base/errors.ts'
-import { every } from '../../../base/runtime-port.ts'
+import { type Deadline, every } from '../../../base/runtime-port.ts'
 import { isReadOnly } from '../../../platform/http/callers.ts'
 import type { Match } from '../../matches/match.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
-import type { Ticket, TicketState } from '../../matchmaking/ticket.ts'
+import { isOpen, type Ticket, type TicketState } from '../../matchmaking/ticket.ts'
 import type { ChangePublisher } from '../change-events.ts'
 import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
@@ -89,6 +89,17 @@ export class FollowedTickets implements TicketLeases {
 
   hasFeed(userId: string): boolean {
     return (this.#byUser.get(userId)?.feeds.size ?? 0) > 0
+  }
+
+  /** Returns true if the player is known to be in a queue, lobby or match. */
+  hasOpenTicket(userId: string): boolean {
+    return this.#byUser.get(userId)?.hasOpenTicket ?? false
+  }
+
+  /** Also finds a ticket that this server has not been notified of, such as one from the player's other device. */
+  async readHasOpenTicket(userId: string, deadline: Deadline): Promise<boolean> {
+    const state = await this.#deps.tickets.read(userId, 'local', deadline)
+    return (state !== undefined && isOpen(state)) || this.hasOpenTicket(userId)
   }
 
   checkCapacity(userId: string): void {

@@ -18,12 +18,14 @@ const DRAIN_CACHE_MS = 15_000
  * - An operator requested the move or drained the region.
  * - The region's lease expired.
  * - The region appeared unavailable while the user had a start request in flight or a feed open.
+ * - The session had a feed open, and returned to a region that a failover or drain may have taken it from.
  */
 function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
   const { tolerance, operations } = history
   const userId = history.final.get(sessionId)?.userId ?? ''
   const clockMs = tolerance.skewMs + tolerance.jumpMs
-  for (const move of history.moves.get(sessionId) ?? []) {
+  const homes = new Set<string>()
+  for (const move of history.moves.get(sessionId)?.toReversed() ?? []) {
     const isRequested = operations.some(
       ({ input, startedMs }) =>
         input.kind === 'move' &&
@@ -37,7 +39,9 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
         history.findStarts(userId).some((start) => mayBeInFlight(start, move.atMs, tolerance)))
     const isEvacuated =
       tolerance.lapsedRegions.has(move.from) || wasDrained(history, move.from, move.atMs, clockMs)
-    if (!isRequested && !isRescued && !isEvacuated)
+    const isReturn = homes.has(move.to) && history.mayHaveFeed(sessionId, move.atMs, clockMs)
+    if (isRescued || isEvacuated) homes.add(move.from)
+    else if (!isRequested && !isReturn)
       yield ['a session moved without a reason', `${sessionId}: ${JSON.stringify(move)}`]
   }
 }

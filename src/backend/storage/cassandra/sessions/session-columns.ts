@@ -31,6 +31,7 @@ const COLUMNS: Readonly<Record<keyof FlatSession, Column>> = {
   version: { name: 'version', type: 'bigint' },
   movedFrom: { name: 'moved_from', type: 'text', isOptional: true },
   movedAtMs: { name: 'moved_at', type: 'timestamp', isOptional: true },
+  homeRegion: { name: 'home_region', type: 'text', isOptional: true },
 }
 
 type Field = keyof FlatSession
