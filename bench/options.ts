@@ -41,6 +41,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['gossip', './gossip/main.ts'],
   ['epidemic', './epidemic.ts'],
   ['cluster', './cluster.ts'],
+  ['cluster-size', './cluster-size/main.ts'],
   ['contention', './contention/main.ts'],
   ['active-list', './active-list.ts'],
 ])
