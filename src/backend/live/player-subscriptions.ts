@@ -108,6 +108,7 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
   }
 
   tick(nowMs: number): void {
+    this.#watchedPlayers.forgetUnwatched((id) => this.isWatched(id))
     this.#top.tick(nowMs)
     // The floor alone would hide a candidate's fall.
     this.#deps.scoreRouter.watch(this.#top.candidates.keys())

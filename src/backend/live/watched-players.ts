@@ -12,6 +12,8 @@ const BATCH_INTERVAL_MS = 50
 const MAX_TRACKED_PLAYERS = 50_000
 /** The oldest entries are evicted in bulk, because finding a map's first entry gets slower with each deletion. */
 const EVICTED_PLAYERS = 5_000
+/** An update is remembered for longer than an older one can be in flight. */
+const REMEMBER_MS = 60_000
 
 /** The last update that was sent for a player: either a state or a removal. */
 interface NewestState {
@@ -29,11 +31,13 @@ export class WatchedPlayers implements PlayerListener {
   readonly #watchingAll = new Set<Feed>()
   readonly #idsByFeed = new Map<Feed, readonly string[]>()
   /** Ordered from least to most recently updated. */
-  readonly #newestByPlayer = new Map<string, NewestState>()
+  readonly #newestByPlayer = new Map<string, NewestState & { readonly recordedAtMs: number }>()
   readonly #pendingUpdates = new Map<string, string | undefined>()
+  readonly #runtime: Runtime
   readonly #throttle: Throttle
 
   constructor(runtime: Runtime) {
+    this.#runtime = runtime
     this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
@@ -132,6 +136,17 @@ export class WatchedPlayers implements PlayerListener {
     }
   }
 
+  /** Forgets the old updates of players that are not watched, so that departed players use no memory. */
+  forgetUnwatched(isWatched: (id: string) => boolean): void {
+    if (this.isAllWatched) return
+
+    const nowMs = this.#runtime.monotonicNowMs()
+    for (const [id, { recordedAtMs }] of this.#newestByPlayer) {
+      if (nowMs - recordedAtMs < REMEMBER_MS) return
+      if (!isWatched(id)) this.#newestByPlayer.delete(id)
+    }
+  }
+
   #isOutdated(id: string, { timestamp }: PlayerState): boolean {
     const newest = this.#newestByPlayer.get(id)
     return (
@@ -148,7 +163,7 @@ export class WatchedPlayers implements PlayerListener {
 
   #record(id: string, newest: NewestState): void {
     this.#newestByPlayer.delete(id)
-    this.#newestByPlayer.set(id, newest)
+    this.#newestByPlayer.set(id, { ...newest, recordedAtMs: this.#runtime.monotonicNowMs() })
     if (this.#newestByPlayer.size <= MAX_TRACKED_PLAYERS) return
     for (const oldest of this.#newestByPlayer.keys().take(EVICTED_PLAYERS))
       this.#newestByPlayer.delete(oldest)

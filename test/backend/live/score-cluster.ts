@@ -17,7 +17,7 @@ const TIMEOUT_MS = 1_000
 export function scoreCluster() {
   const { runtime, advance } = manualRuntime()
   const store = memoryPlayers()
-  const network = { isDown: false }
+  const network = { isDown: false, suspect: '' }
   const running = new Map<string, (json: string) => void>()
   const context = () => ({ requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger })
 
@@ -38,7 +38,7 @@ export function scoreCluster() {
       discovery: {
         runId,
         get peerRunIds() {
-          return [...running.keys()].filter((other) => other !== runId)
+          return [...running.keys()].filter((other) => other !== runId && other !== network.suspect)
         },
         peerName: (other) => (running.has(other) ? other : undefined),
         send,

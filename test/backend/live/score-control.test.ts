@@ -103,6 +103,16 @@ describe.each([['top'], ['all'], [['bob']]])('a client that watches %j', (player
     expect(client.take('players')).toEqual(REMOVED)
   })
 
+  it('[LIVE-2] does not get an older score, however late it arrives', async () => {
+    const { client, state, feeds, advance } = await watching()
+    await advance(65_000)
+    client.take('players')
+
+    feeds.players.playerChanged('bob', { score: 1n, timestamp: state.timestamp - 1n })
+    await advance(UPDATE_MS)
+    expect(client.take('players')).toEqual([])
+  })
+
   it('[PLAYER-16] never receives protected metadata, or a player who has only protected metadata', async () => {
     const { client, mesh, put, putProtectedMetadata, advance } = await watching()
     await putProtectedMetadata('bob')

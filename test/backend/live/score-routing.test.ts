@@ -84,6 +84,20 @@ describe.each([
     expect(client.scores()).toEqual(allWith(1))
   })
 
+  it('[LIVE-441] gets the scores that were written while its peers suspected it', async () => {
+    const { network, watcher, putAll, advance } = await threeServers()
+    const client = await watcher.watch(watched)
+    await putAll(1)
+    await advance(2_000)
+
+    network.suspect = 'b'
+    await advance(1_000)
+    await putAll(2)
+    network.suspect = ''
+    await advance(2_000)
+    expect(client.scores()).toEqual(allWith(2))
+  })
+
   it.each([
     [500, 3_000],
     [8_000, 70_000],

@@ -13,7 +13,7 @@ const TICK_MS = 250
 /** A watch ends only at a review, so a client that turns a watch on and off causes almost no messages. */
 const REVIEW_INTERVAL_MS = 10_000
 /** A server stays registered as a player's writer for this long after the last write. */
-const WRITER_IDLE_MS = 120_000
+const WRITER_IDLE_MS = 60_000
 /** A home does little work, so the ring need not be well balanced. */
 const POINTS_PER_SERVER = 32
 
