@@ -162,7 +162,9 @@ export class GameSession {
     if (ticket) this.#tickets.apply(ticket)
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
-      path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
+      path: () =>
+        `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}` +
+        (this.#tickets.isInRunningMatch ? '&playing=true' : ''),
       isInRunningMatch: () => this.#tickets.isInRunningMatch,
       awaitsMatchUpdates: () => this.#tickets.awaitsMatchUpdates,
       isScoreInFlight: () => this.#scores.isInFlight,

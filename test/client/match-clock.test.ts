@@ -79,3 +79,9 @@ describe('match.nowMs()', () => {
     expect(playedMs()).toBe(1_000)
   })
 })
+
+it('[MATCH-428] a client that reconnects during a match reports that it is playing', async () => {
+  start().socket.closeWith(1006)
+  await game.pass(2_000)
+  expect(game.socket.url).toContain('&playing=true')
+})

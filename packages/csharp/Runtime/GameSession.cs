@@ -146,7 +146,9 @@ namespace Gamemesh
         /// </summary>
         public GameMatch? Match => _tickets.Joined.Value;
 
-        internal string FeedPath => $"/game/sessions/{Id}/live?after={_version}";
+        internal string FeedPath =>
+            $"/game/sessions/{Id}/live?after={_version}"
+            + (IsInRunningMatch ? "&playing=true" : "");
         internal bool IsInRunningMatch => _tickets.IsInRunningMatch;
         internal bool AwaitsMatchUpdates => _tickets.AwaitsMatchUpdates;
         private bool IsStopped => _stop.IsCancellationRequested;

@@ -53,9 +53,11 @@ export class Failover {
     if (to === undefined || to === from) return
     this.#movingSessionIds.add(sessionId)
     try {
-      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, (deadline) =>
-        store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session),
-      )
+      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, (deadline) => {
+        // A match continues in any region, so its moves must not wait for this one.
+        if ([...feeds].some(({ resumesMatch }) => resumesMatch)) deadline.priority = 'low'
+        return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
+      })
       if (result?.hasMoved) events.sessionMoved(result.session)
       if (result) this.#onUpdate(result.session)
     } finally {

@@ -46,8 +46,11 @@ export class FeedAccess {
   /** Closes the feed unless its client authenticates in time. */
   async waitForToken(feed: Feed, stopped: AbortSignal): Promise<void> {
     await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, stopped)
-    if (this.needsToken(feed.caller) && !stopped.aborted)
-      feed.close(CLOSE.unauthorized, 'the first message must be a token')
+    if (!this.needsToken(feed.caller) || stopped.aborted) return
+
+    // A client gives up after `unauthorized`, which a slow store must not cause.
+    if (feed.authentication) feed.close(CLOSE.restart, 'the token could not be verified; try again')
+    else feed.close(CLOSE.unauthorized, 'the first message must be a token')
   }
 
   /** Accepts a feed's first token or a replacement for it. If the token is rejected, closes the feed. */

@@ -44,6 +44,8 @@ export class Feed {
   nearest: readonly string[]
   /** The region that the client failed to reach before it connected to this server. Cleared once it is handled. */
   unreachable: string | undefined
+  /** True if the client reported a running match when it connected. It affects only the priority of the player's store calls. */
+  readonly resumesMatch: boolean
   isOpen = true
   lastReceivedAtMs: number
   /**
@@ -69,6 +71,7 @@ export class Feed {
     this.sentVersion = query.after
     this.nearest = query.nearest ?? []
     this.unreachable = query.unreachable
+    this.resumesMatch = query.playing !== undefined
     this.lastReceivedAtMs = this.#pingedAtMs = nowMs
   }
 

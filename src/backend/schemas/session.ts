@@ -163,6 +163,10 @@ export const liveQuery = z.strictObject({
     description:
       'The session’s region, if the client cannot reach it. If this server cannot reach it either, the session moves at once.',
   }),
+  playing: z.literal('true', 'must be true').optional().meta({
+    description:
+      'Send it while the player is in a running match. An overloaded server then resumes the match before it moves the session.',
+  }),
 })
 
 /** Describes the WebSocket handshake for the OpenAPI document only. The `ws` package validates the handshake. */

@@ -22,7 +22,15 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
   // Lease renewals bypass the store limit, so they succeed even while keep-alives are shed.
   const onRenewal = (hasSucceeded: boolean) =>
     expiryPause.recordRenewal(hasSucceeded && !storeLimit.isSheddingHighPriority)
-  const discovery = new ServerDiscovery({ registry, servers, regionHealth, onRenewal, runtime, log })
+  const discovery = new ServerDiscovery({
+    isShedding: () => storeLimit.isSheddingHighPriority,
+    registry,
+    servers,
+    regionHealth,
+    onRenewal,
+    runtime,
+    log,
+  })
   const publisher = new ChangePublisher(runtime, (json, toAll) => discovery.broadcast(json, toAll), metrics)
   events.on('localSessionChange', (type, session) => {
     // A new session has no subscribers yet, so no change event is needed.

@@ -91,7 +91,8 @@ export function composeMatchmaking(
   const digest = queuesDigest(queues)
 
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
-  const router = new MatchRouter({ discovery, publisher, runtime })
+  const peers = new PeerMonitor({ discovery, runtime })
+  const router = new MatchRouter({ discovery, peers, publisher, runtime })
   const announce = (match: Match, previous: Match | undefined) => {
     router.publish(match, previous)
     followedTickets.matchChanged(match)
@@ -116,7 +117,6 @@ export function composeMatchmaking(
     runtime,
     log,
   })
-  const peers = new PeerMonitor({ discovery, runtime })
   const clock = new MatchClock(outageMonitor, peers, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }

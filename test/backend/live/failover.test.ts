@@ -35,6 +35,13 @@ describe('a report that a region is unreachable', () => {
   })
 })
 
+it('[MATCH-428] the session of a player who resumes a match moves with low priority', async () => {
+  const { connect, store, find } = await createFeeds({ isSilent: async () => true })
+  const move = jest.spyOn(store, 'move')
+  await connect({ unreachable: 'eu', playing: 'true' })
+  expect([(await find())?.region, move.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
+})
+
 it('[SITE-34] a failover uses the latest region ranking that the player has sent', async () => {
   const { connect, find, advance, unavailable } = await createFeeds({ chooseRegion: toNearest })
   const client = await connect({ nearest: ['eu', 'us'] })

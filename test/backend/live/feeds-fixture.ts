@@ -116,10 +116,10 @@ export async function createFeeds(
   )
   const { sessionId } = session
   const connect = async (args: Partial<FeedQuery> & { caller?: Caller; sessionId?: string } = {}) => {
-    const { after = 0, nearest, unreachable, caller = ANONYMOUS } = args
+    const { after = 0, nearest, unreachable, playing, caller = ANONYMOUS } = args
     const client = new Client()
     const accept = await withTimeout((deadline) =>
-      feeds.admit(args.sessionId ?? sessionId, { after, nearest, unreachable }, caller, {
+      feeds.admit(args.sessionId ?? sessionId, { after, nearest, unreachable, playing }, caller, {
         requestId: 'test',
         deadline,
         log: silentLogger,

@@ -353,6 +353,14 @@ describe('the token of a live feed', () => {
     expect(late.messages.map(({ type }) => type)).toEqual(['session', 'pong'])
   })
 
+  it('[LIVE-5] is not rejected if it arrived in time, but takes too long to verify', async () => {
+    const { connect, advance } = await createFeeds({ identify: () => new Promise(() => {}) })
+    const client = await connect()
+    client.say({ type: 'token', token: USER })
+    await advance(5_000)
+    expect(client.closed).toMatchObject({ code: 1012 })
+  })
+
   it("[LIVE-5] grants access only to the player's own session", async () => {
     const { connect, advance } = await createFeeds({ identify })
     const [bad, other] = [await connect(), await connect()]

@@ -1,4 +1,5 @@
 import { Feed } from '../../../src/backend/live/feed.ts'
+import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
 import type { Actor } from '../../../src/backend/matches/match-access.ts'
 import type { StateUpdate } from '../../../src/backend/matches/match-state.ts'
 import type {
@@ -193,9 +194,9 @@ export function createCluster(
         context(),
       ),
   })
-  const connect = ({ followedTickets }: typeof main, userId: string) => {
+  const connect = ({ followedTickets }: typeof main, userId: string, query: Partial<FeedQuery> = {}) => {
     const client = new Client()
-    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, runtime.monotonicNowMs())
+    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0, ...query }, runtime.monotonicNowMs())
     client.ping = () => {
       if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
     }
@@ -242,6 +243,7 @@ export function createCluster(
     },
     /** Opens a live feed on the regional server. */
     connect: (userId: string) => connect(regional, userId),
+    resumeMatch: (userId: string) => connect(regional, userId, { playing: 'true' }),
     connectToMain: (userId: string) => connect(main, userId),
     /** Queues the players, waits for their match, and returns the operations on that match. */
     play: async (...userIds: string[]) => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { connectedMatch, TURN_MS } from './presence-fixture.ts'
 
 describe("the match clock when a member's server fails", () => {
@@ -80,6 +80,33 @@ describe("the match clock when a member's server fails", () => {
       expect(await elapsedMs()).toBe(earlierMs + 11_000)
     },
   )
+
+  it('[MATCH-427] stands still in other matches while moves are shed, but only for a minute after the failure', async () => {
+    const { ann, bob, connect, load, killMain, advance, elapsedMs } = await connectedMatch()
+    ann.close()
+    connect('ann')
+    load.isShedding = true
+    await advance(11_500)
+    expect(await elapsedMs()).toBe(11_500)
+
+    await killMain()
+    await advance(30_000)
+    expect(bob.latest()).toMatchObject({ type: 'clock', outage: true })
+    expect(await elapsedMs()).toBe(11_500)
+    await advance(45_000)
+    expect(bob.latest()).toMatchObject({ type: 'clock', outage: false })
+    expect(await elapsedMs()).toBe(11_500 + 10_000)
+  })
+
+  it('[MATCH-425] is not polled more often once the failure is known', async () => {
+    const { killMain, faults, advance } = await connectedMatch()
+    await killMain()
+    faults.isMainAlive = false
+    await advance(6_000)
+    const read = jest.spyOn(faults.store, 'read')
+    await advance(10_000)
+    expect(read).toHaveBeenCalledTimes(1)
+  })
 
   it('[MATCH-424] gives nothing to a player who connects to a server that failed earlier', async () => {
     const { connect, connectToMain, lease, advance, elapsedMs } = await connectedMatch()

@@ -25,9 +25,13 @@ export async function presenceCluster(queue: Partial<Queue> = {}) {
   const cluster = createCluster({ rules: directRules(RULES), awayMs: 10_000, ...queue })
   const { main, regional, faults, runtime, advance } = cluster
   const lease = { isRenewed: true, renewedAt: 0 }
+  const load = { isShedding: false }
   const syncRegistry = async () => {
     if (lease.isRenewed) lease.renewedAt = runtime.wallNowMs()
-    regional.peerMonitor?.recordRenewals(new Map([['main', lease.renewedAt]]))
+    regional.peerMonitor?.recordRenewals([
+      { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },
+      { runId: 'regional', renewedAt: runtime.wallNowMs(), ...load },
+    ])
   }
   void every(runtime, new AbortController().signal, syncRegistry, () => 2_000)
   await advance(5_000)
@@ -37,7 +41,7 @@ export async function presenceCluster(queue: Partial<Queue> = {}) {
     faults.dropsEvents = true
     return main.stop()
   }
-  return { ...cluster, lease, killMain }
+  return { ...cluster, lease, load, killMain }
 }
 
 /** Ann is connected to the main server. Bob is connected to the regional server, and has just moved. */

@@ -196,6 +196,19 @@ describe('reconnects and tabs', () => {
     expect(write).toHaveBeenCalledTimes(50)
   })
 
+  it('[MATCH-428] a player who reconnects during a match gets it ahead of other polls, and without backoff', async () => {
+    const { resumeMatch, faults, advance } = await connectedMatch()
+    await advance(10_000)
+    const read = jest.spyOn(faults.store, 'read').mockImplementation(unavailable)
+    const ann = resumeMatch('ann')
+    expect(read.mock.lastCall?.[3].priority).toBe('high')
+
+    await advance(30_000)
+    read.mockRestore()
+    await advance(2_500)
+    expect(ann.latest()).toMatchObject({ status: 'matched' })
+  })
+
   it('[MATCH-425] a failed write is retried with backoff', async () => {
     const { ann, faults, advance, away } = await connectedMatch()
     const write = jest.spyOn(faults.store, 'compareAndSet').mockImplementation(unavailable)

@@ -1,20 +1,24 @@
 import { hasStarted, type Match, type Member } from '../../matches/match.ts'
 import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import { memberChange } from '../tickets/ticket-position.ts'
 import { MatchSender, type MatchSenderDeps } from './match-sender.ts'
 import { isSendable } from './row-schema.ts'
 
 export interface MatchRouterDeps extends MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerName' | 'send'>
+  readonly peers: Pick<PeerMonitor, 'hasStoppedRenewing'>
 }
 
 /** Decides which servers learn of a write to a match: those that the row names for its members. */
 export class MatchRouter {
   readonly #discovery: MatchRouterDeps['discovery']
+  readonly #peers: MatchRouterDeps['peers']
   readonly #sender: MatchSender
 
   constructor(deps: MatchRouterDeps) {
     this.#discovery = deps.discovery
+    this.#peers = deps.peers
     this.#sender = new MatchSender(deps)
   }
 
@@ -40,8 +44,10 @@ export class MatchRouter {
   /** Returns true if the row names this server, and the other servers that it names can send their writes here. */
   isRoutedHere({ members, hosting }: Match): boolean {
     const { runId } = this.#discovery
+    // A failed server writes nothing, and polling all of its matches would add to the load of the failover.
     const connected = members.filter(
-      ({ server, departure, away }) => server !== undefined && !departure && !away,
+      ({ server, departure, away }) =>
+        server !== undefined && !departure && !away && !this.#peers.hasStoppedRenewing(server),
     )
     return (
       !hosting &&

@@ -32,6 +32,8 @@ export class FollowedPlayer {
   unannounced: TicketPosition | undefined
   /** The ID of the match whose row has named this server since the player's newest feed opened. */
   recordedIn: string | undefined
+  /** True until the first read for a client that has reconnected during a match. */
+  isResuming = false
   readonly #runtime: Runtime
   #state: TicketState | undefined
 
@@ -66,6 +68,7 @@ export class FollowedPlayer {
   update(state: TicketState | undefined): void {
     const nowMs = this.#runtime.monotonicNowMs()
     this.#state = state
+    this.isResuming = false
     if (this.notified && !isBefore(this.position, this.notified)) this.notified = undefined
 
     this.progress.update(state, nowMs)

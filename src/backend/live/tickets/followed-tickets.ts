@@ -68,6 +68,7 @@ export class FollowedTickets implements TicketLeases {
     this.#byFeed.set(feed, player)
     player.feeds.add(feed)
     player.recordedIn = undefined
+    player.isResuming ||= feed.resumesMatch && !player.state
 
     if (player.state) player.feeds.push(player.state)
     else this.#poller.request(userId)

@@ -65,7 +65,7 @@ export class TicketPoller {
         if (state) await this.#recover(player, state, deadline)
       })
     } catch (error) {
-      const delayMs = player.schedule.backOff(player.hasOpenTicket)
+      const delayMs = player.schedule.backOff(player.hasOpenTicket || player.isResuming)
       for (const { schedule } of polled) schedule.pollIn(delayMs)
       if (!(error instanceof OperatingError)) throw error
       log.debug('failed to poll a ticket', { error: errorMessage(error) })
@@ -162,6 +162,7 @@ export class TicketPoller {
 
 /** A poll after a change event to a match delivers a move, and a poll of a waiting ticket keeps it in the queue. */
 function pollPriority(player: FollowedPlayer): Priority {
+  if (player.isResuming) return 'high'
   if (player.notified) return player.playing ? 'high' : 'normal'
   return player.hasOpenTicket ? 'normal' : 'low'
 }

@@ -28,12 +28,12 @@ export function matchTimeMs({ clock }: RulesMatch): number {
 /** Converts wall time to match time, which stands still during this server's outages and the members' failovers. */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
-  readonly #peers: Pick<PeerMonitor, 'failure'>
+  readonly #peers: Pick<PeerMonitor, 'failure' | 'surges'>
   readonly #runtime: Pick<Runtime, 'wallNowMs'>
 
   constructor(
     monitor: { readonly outages: readonly Outage[] },
-    peers: Pick<PeerMonitor, 'failure'>,
+    peers: Pick<PeerMonitor, 'failure' | 'surges'>,
     runtime: Pick<Runtime, 'wallNowMs'>,
   ) {
     this.#monitor = monitor
@@ -45,7 +45,9 @@ export class MatchClock {
   settle(match: RulesMatch, atMs: number): RulesMatch {
     const before = this.#rebaseIfAhead(match)
     // A match that started after a recovery needs no grace period.
-    const outages = this.#monitor.outages.filter(({ endMs }) => endMs > match.startedAtMs)
+    const outages = [...this.#monitor.outages, ...this.#peers.surges].filter(
+      ({ endMs }) => endMs > match.startedAtMs,
+    )
     const after = [...outages, ...failoverPauses(match, this.#peers)]
       .filter(({ startMs }) => startMs < atMs)
       .sort((a, b) => a.startMs - b.startMs)

@@ -3,6 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import { parseAddress } from '../../../mesh/transport/addresses.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
+import type { PeerMonitor, Renewal } from '../outages/peer-monitor.ts'
 import type { RegionHealth } from '../failover/region-health.ts'
 import type { KnownServers } from './known-servers.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView, MessageTopic, OpenMesh } from './mesh-port.ts'
@@ -48,6 +49,7 @@ export interface ServerDiscoveryDeps {
   readonly regionHealth: RegionHealth
   /** Called after each attempt to renew this server's lease. */
   readonly onRenewal?: (hasSucceeded: boolean) => void
+  readonly isShedding?: () => boolean
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -63,7 +65,7 @@ export interface MeshParticipant {
   readonly describe: (origin: string) => ServerDescriptor
   /** Exchanges outages with the other servers through their leases. */
   readonly outageMonitor?: Pick<OutageMonitor, 'published' | 'recordPeers'>
-  readonly peerMonitor?: { recordRenewals(renewals: ReadonlyMap<string, number>): void } | undefined
+  readonly peerMonitor?: Pick<PeerMonitor, 'recordRenewals'> | undefined
 }
 
 /**
@@ -245,7 +247,7 @@ export class ServerDiscovery {
       this.#mesh ??= await this.#openMesh(participant)
       await this.#renewLease(this.#mesh)
       await this.readRegistry()
-      participant.peerMonitor?.recordRenewals(this.#renewalsByRun())
+      participant.peerMonitor?.recordRenewals(this.#renewals())
       this.#hasFailed = false
     } catch (error) {
       if (this.#stop.signal.aborted) return
@@ -262,11 +264,10 @@ export class ServerDiscovery {
     }
   }
 
-  #renewalsByRun(): Map<string, number> {
-    const renewals = new Map<string, number>()
-    for (const { descriptor, renewedAt } of this.#leases ?? [])
-      if (descriptor.runId !== undefined) renewals.set(descriptor.runId, renewedAt)
-    return renewals
+  #renewals(): Renewal[] {
+    return (this.#leases ?? []).flatMap(({ descriptor: { runId }, renewedAt, isShedding = false }) =>
+      runId === undefined ? [] : { runId, renewedAt, isShedding },
+    )
   }
 
   async #renewLease(mesh: Mesh): Promise<void> {
@@ -359,6 +360,7 @@ export class ServerDiscovery {
       meshAddress,
       renewedAt: this.#deps.runtime.wallNowMs(),
       ...(outages && { outages }),
+      ...(this.#deps.isShedding?.() && { isShedding: true }),
     }
   }
 

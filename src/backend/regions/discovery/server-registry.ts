@@ -34,6 +34,8 @@ export interface ServerLease {
   readonly renewedAt: number
   /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
   readonly outages?: readonly Outage[]
+  /** Present if the server has recently shed moves or other high-priority calls. */
+  readonly isShedding?: true
 }
 
 export interface RegistryContent {
@@ -179,4 +181,5 @@ const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
   meshAddress: isString,
   renewedAt: Number.isFinite,
   outages: optional((outages) => Array.isArray(outages) && outages.every(isOutage)),
+  isShedding: optional((isShedding) => isShedding === true),
 })

@@ -1,15 +1,29 @@
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
-import type { ServerDiscovery } from '../discovery/server-discovery.ts'
-import type { Outage } from './outages.ts'
+import type { Mesh } from '../discovery/mesh-port.ts'
+import { addOutage, type Outage } from './outages.ts'
 
 /** One missed renewal is normal, because the servers' timers drift. */
 const GONE_AFTER_RENEWALS = 2
 /** About an hour. A match that nobody follows can be read long after its servers have failed. */
 const FORGET_AFTER_RENEWALS = 1_800
 const PING_INTERVAL_MS = 1_000
+/** Overload counts as a surge only this soon after a failure, because players could otherwise stop the clocks with requests. */
+const MAX_SURGE_MS = 60_000
+/** The time from the start of an overload until a call has been shed, and every server has read that in a lease. */
+const SURGE_DETECTION_MS = 7_000
+
+/** The part of a lease that shows how its server is doing. */
+export interface Renewal {
+  readonly runId: string
+  readonly renewedAt: number
+  readonly isShedding: boolean
+}
 
 export interface PeerMonitorDeps {
-  readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerName' | 'send'>
+  readonly discovery: Pick<Mesh, 'send'> & {
+    readonly runId: string
+    peerName(runId: string): string | undefined
+  }
   readonly runtime: Runtime
 }
 
@@ -35,9 +49,15 @@ export class PeerMonitor {
   readonly #deps: PeerMonitorDeps
   readonly #peers = new Map<string, Peer>()
   #readAtMs = -Infinity
+  #surges: readonly Outage[] = []
 
   constructor(deps: PeerMonitorDeps) {
     this.#deps = deps
+  }
+
+  /** The intervals in which the players of a failed server overloaded the store. That delays the moves of every match. */
+  get surges(): readonly Outage[] {
+    return this.#surges
   }
 
   /** Returns the run's latest failure. Its end is Infinity while it lasts. */
@@ -50,11 +70,14 @@ export class PeerMonitor {
     return isFailing ? { startMs: aliveAtMs, endMs: Infinity } : endedFailure
   }
 
+  hasStoppedRenewing(runId: string): boolean {
+    return (this.#peers.get(runId)?.missedRenewals ?? 0) >= GONE_AFTER_RENEWALS
+  }
+
   /** Returns true if the run can no longer record the presence of its players. */
   isGone(runId: string): boolean {
     const { discovery } = this.#deps
-    const peer = this.#peers.get(runId)
-    if (peer) return peer.missedRenewals >= GONE_AFTER_RENEWALS
+    if (this.#peers.has(runId)) return this.hasStoppedRenewing(runId)
     return runId !== discovery.runId && discovery.peerName(runId) === undefined
   }
 
@@ -68,15 +91,18 @@ export class PeerMonitor {
     runGuarded(runtime, () => this.#ping(runId, peer))
   }
 
-  /** Handles the times in all leases, by run ID. Call it once per renewal of this server's lease, so that a slow store fails no peer. */
-  recordRenewals(renewals: ReadonlyMap<string, number>): void {
+  /** Handles the leases of all servers. Call it once per renewal of this server's lease, so that a slow store fails no peer. */
+  recordRenewals(renewals: readonly Renewal[]): void {
     const { discovery, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
 
     for (const peer of this.#peers.values()) peer.missedRenewals += 1
-    for (const [runId, renewedAt] of renewals)
+    for (const { runId, renewedAt } of renewals)
       if (runId !== discovery.runId) this.#recordRenewal(runId, renewedAt, nowMs)
     this.#readAtMs = nowMs
+
+    if (renewals.some(({ runId, isShedding }) => isShedding && !this.isGone(runId)))
+      this.#recordOverload(nowMs)
 
     for (const [runId, { missedRenewals, silentSinceMs }] of this.#peers) {
       if (missedRenewals >= FORGET_AFTER_RENEWALS) this.#peers.delete(runId)
@@ -96,6 +122,15 @@ export class PeerMonitor {
     const renewal = { renewedAt, aliveAtMs, missedRenewals: 0 }
     if (peer) Object.assign(peer, renewal)
     else this.#peers.set(runId, { ...renewal, nextPingAtMs: 0 })
+  }
+
+  #recordOverload(nowMs: number): void {
+    const failed = [...this.#peers].filter(([runId]) => this.isGone(runId))
+    const failedAtMs = Math.max(...failed.map(([, { aliveAtMs }]) => aliveAtMs))
+    if (Math.abs(nowMs - failedAtMs) > MAX_SURGE_MS) return
+
+    const startMs = Math.max(failedAtMs, nowMs - SURGE_DETECTION_MS)
+    this.#surges = addOutage(this.#surges, { startMs, endMs: nowMs })
   }
 
   async #ping(runId: string, peer: Peer): Promise<void> {

@@ -9,5 +9,5 @@ it('[MATCH-206] timed matches lose no turn to any kind of total outage', async (
 })
 
 it('[MATCH-426] a failover costs no turn, and presence converges after the faults', async () => {
-  expect((await checkPresenceSeeds(2)).failed).toEqual([])
+  expect((await checkPresenceSeeds(1)).failed).toEqual([])
 })

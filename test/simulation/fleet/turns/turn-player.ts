@@ -69,7 +69,7 @@ export class TurnPlayer {
 
   /** Resolves with the socket's close code. */
   #listen(sessionId: string): Promise<number | undefined> {
-    const url = new URL(`/game/sessions/${sessionId}/live`, pick(this.#random, this.#origins))
+    const url = new URL(`/game/sessions/${sessionId}/live?playing=true`, pick(this.#random, this.#origins))
     return new Promise((resolve) => {
       const socket = new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
         opened: () => {},

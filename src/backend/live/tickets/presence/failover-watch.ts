@@ -1,23 +1,23 @@
 import { isRunningWithRules, type RulesMatch } from '../../../matches/match.ts'
 import { failoverPauses, memberConnections } from '../../../matches/rules/failover-pauses.ts'
 import type { MatchClock } from '../../../matches/rules/match-clock.ts'
-import type { OutageMonitor } from '../../../regions/outages/outage-monitor.ts'
 import type { MatchPresence, MatchPresenceDeps } from './match-presence.ts'
 
 /** Long enough for a ping to time out before the timer fires. */
 const NEAR_TIMER_MS = 3_000
 /** After this long, the leases show whether a member has switched servers because of a failure. */
 const RECENT_SWITCH_MS = 6_000
+/** A surge that continues is extended more often than this. */
+const SURGE_OVER_MS = 4_000
 
 export interface FailoverWatchDeps extends Pick<MatchPresenceDeps, 'peers' | 'runtime'> {
   readonly clock: MatchClock
-  readonly outageMonitor: Pick<OutageMonitor, 'isInOutage' | 'outages'>
 }
 
 /** Checks a match's other servers when a failure is likely or would cost a turn, and notifies the players of a pause. */
 export class FailoverWatch {
   readonly #deps: FailoverWatchDeps
-  readonly #notifiedPauses = new WeakMap<MatchPresence, string>()
+  readonly #notices = new WeakMap<MatchPresence, string | undefined>()
 
   constructor(deps: FailoverWatchDeps) {
     this.#deps = deps
@@ -42,15 +42,19 @@ export class FailoverWatch {
 
   /** A pause can begin and end without a write. */
   #notifyIfChanged(presence: MatchPresence, match: RulesMatch): void {
-    const { peers, outageMonitor } = this.#deps
-    const pauses = JSON.stringify(failoverPauses(match, peers))
-    if (pauses === (this.#notifiedPauses.get(presence) ?? '[]')) return
+    const { peers, runtime } = this.#deps
+    const surges = peers.surges.filter(({ endMs }) => endMs > match.startedAtMs)
+    // Clients resend their moves when a message reports no outage, which must wait until the surge is over.
+    const isSurging = surges.some(({ endMs }) => runtime.wallNowMs() - endMs < SURGE_OVER_MS)
+    const pauses = [...failoverPauses(match, peers), ...surges]
+    const notice = pauses.length > 0 ? JSON.stringify([pauses, isSurging]) : undefined
+    if (notice === this.#notices.get(presence)) return
 
-    this.#notifiedPauses.set(presence, pauses)
+    this.#notices.set(presence, notice)
     for (const player of presence.followers) {
       // The poll that fires the timer may now be due earlier.
       player.update(player.state)
-      player.feeds.pushClock(match, outageMonitor.isInOutage)
+      player.feeds.pushClock(match, isSurging)
     }
   }
 }

@@ -1,6 +1,7 @@
 import { isRunningWithRules, type Match } from '../../../matches/match.ts'
 import { hasPresence } from '../../../matches/presence.ts'
 import { isPlaying } from '../../../matchmaking/ticket.ts'
+import type { OutageMonitor } from '../../../regions/outages/outage-monitor.ts'
 import { GRACE_MS } from '../../../regions/outages/outages.ts'
 import type { FollowedPlayer } from '../followed-player.ts'
 import { FailoverWatch, type FailoverWatchDeps } from './failover-watch.ts'
@@ -11,10 +12,11 @@ import { UnattendedTickets, type UnattendedTicketsDeps } from './unattended-tick
 /** A match without players on this server is dropped after this many failed writes in a row, which take about 10 minutes. */
 const MAX_FAILURES = 50
 
-export type PresenceTrackerDeps = MatchPresenceDeps &
-  PresenceWriterDeps &
-  FailoverWatchDeps &
-  UnattendedTicketsDeps
+export interface PresenceTrackerDeps
+  extends MatchPresenceDeps, PresenceWriterDeps, FailoverWatchDeps, UnattendedTicketsDeps {
+  readonly tasks: PresenceWriterDeps['tasks']
+  readonly outageMonitor: Pick<OutageMonitor, 'isInOutage' | 'outages'>
+}
 
 /** Keeps presence up to date in the matches of this server's players, including players who have just disconnected. */
 export class PresenceTracker {
@@ -89,11 +91,11 @@ export class PresenceTracker {
   }
 
   #isPaused(match: Match): boolean {
-    const { clock, outageMonitor, runtime } = this.#deps
+    const { clock, outageMonitor, peers, runtime } = this.#deps
     if (isRunningWithRules(match)) return clock.read(match).resumesInMs > 0
 
-    // Other matches have no clock, but their players also need time to reconnect after an outage.
-    const recoveredAtMs = outageMonitor.outages.at(-1)?.endMs ?? -Infinity
+    // Other matches have no clock, but their players also need time to reconnect after an outage or a surge.
+    const recoveredAtMs = Math.max(...[...outageMonitor.outages, ...peers.surges].map(({ endMs }) => endMs))
     const isAffected = match.members.some(({ joinedAtMs }) => joinedAtMs < recoveredAtMs)
     return isAffected && Math.abs(runtime.wallNowMs() - recoveredAtMs) < GRACE_MS
   }
