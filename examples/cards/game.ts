@@ -23,7 +23,11 @@ function show(screen: 'home' | 'searching' | 'lobby' | 'game' | 'result', status
   element('detail').textContent = detail
 }
 
-function create<Tag extends 'li' | 'button' | 'span'>(tag: Tag, properties: object, data: object = {}) {
+function create<Tag extends 'li' | 'button' | 'span' | 'small'>(
+  tag: Tag,
+  properties: object,
+  data: object = {},
+) {
   const created = Object.assign(document.createElement(tag), properties)
   Object.assign(created.dataset, data)
   return created
@@ -34,10 +38,19 @@ function createCard(tag: 'button' | 'span', card: string, properties: object) {
   return create(tag, { className: 'card', ariaLabel: card, ...properties }, { rank, suit })
 }
 
+function showAway() {
+  for (const seat of document.querySelectorAll<HTMLElement>('[data-user-id]')) {
+    const isAway = session.match?.away.includes(seat.dataset['userId'] ?? '')
+    seat.querySelector('small')?.remove()
+    if (isAway) seat.append(create('small', { className: 'away', textContent: 'Away' }))
+  }
+}
+
 function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: (card: string) => unknown) {
   const seats = opponents.map(({ userId, cards, isOpen = false }) => {
     const textContent = isOpen ? 'Open seat' : nameOf(userId)
-    const seat = create('li', { textContent, ariaCurrent: String(!!play && userId === turn) }, { isOpen })
+    const ariaCurrent = String(!!play && userId === turn)
+    const seat = create('li', { textContent, ariaCurrent }, { userId, isOpen })
     seat.append(create('span', { textContent: cards, role: 'img', ariaLabel: `Cards: ${cards}` }, { cards }))
     return seat
   })
@@ -85,7 +98,9 @@ function run(match: Game) {
   match.on('roster', ({ teams, host = '' }) => {
     if (match.status !== 'lobby') return
     const players = teams.flat()
-    const rows = players.map((id) => create('li', { textContent: nameOf(id) }, { isHost: id === host }))
+    const rows = players.map((id) =>
+      create('li', { textContent: nameOf(id) }, { userId: id, isHost: id === host }),
+    )
     element('players').replaceChildren(...rows)
     element('start').hidden = host !== me
     element('start').toggleAttribute('disabled', players.length < 2)
@@ -95,12 +110,14 @@ function run(match: Game) {
       'Two to four can play.',
     )
   })
+  match.on('roster', showAway)
   match.on('change', ({ state }) => {
     if (!state) return
     const { turn, last } = state
     const status = turn === me ? 'Your turn' : turn ? `${nameOf(turn)}’s turn` : 'Waiting for a new player…'
     show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
     showTable(state, play)
+    showAway()
   })
   match.on('ended', ({ reason, result }) => {
     clearInterval(timer)

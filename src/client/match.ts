@@ -13,10 +13,12 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    * until the first update of a shared state.
    */
   change: { readonly state: State | null; readonly left: readonly string[] }
-  /** A player joined or left, or the lobby's start failed. */
+  /** A player joined, left, went away or came back, or the lobby's start failed. */
   roster: {
     /** The user IDs of the current members, by team. */
     readonly teams: readonly (readonly string[])[]
+    /** See `Match.away`. */
+    readonly away: readonly string[]
     /** The host of a private match. */
     readonly host: string | undefined
     /** Why the match is a lobby again. The host can call `start()` once more. */
@@ -60,6 +62,7 @@ export interface MatchSnapshot extends StateSnapshot, ClockReading {
   readonly region: string
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
+  readonly away: readonly string[]
   readonly removed?: boolean
   readonly code?: string
   readonly host?: string
@@ -166,7 +169,7 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
     return this.#snapshot.teams
   }
 
-  /** The user ID of the longest-standing member of a private match. */
+  /** The user ID of a private match's longest-standing member who is not away. */
   get host(): string | undefined {
     return this.#snapshot.host
   }
@@ -174,6 +177,11 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
   /** The user IDs of the members who left after the start. */
   get left(): readonly string[] {
     return this.#snapshot.left
+  }
+
+  /** The user IDs of the members who have been disconnected for the queue's `away_seconds`. They keep their seats. */
+  get away(): readonly string[] {
+    return this.#snapshot.away
   }
 
   /** The shared state, or this player's view of the rules' state. It is null at first, and always null in game-server mode. */
@@ -429,12 +437,12 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
   }
 
   #emitRoster(): void {
-    const { left, host, start_error: startError, epoch } = this.#snapshot
+    const { left, away, host, start_error: startError, epoch } = this.#snapshot
     const teams = this.teams.map((team) => team.filter((userId) => !left.includes(userId)))
     // The epoch distinguishes two starts that failed for the same reason.
-    const key = JSON.stringify([teams, host, startError, startError && epoch])
+    const key = JSON.stringify([teams, away, host, startError, startError && epoch])
     if (key !== this.#rosterKey)
-      this.#events.emit('roster', (this.#current.roster = { teams, host, startError }))
+      this.#events.emit('roster', (this.#current.roster = { teams, away, host, startError }))
     this.#rosterKey = key
   }
 }

@@ -100,7 +100,9 @@ namespace Gamemesh
             remove => _changed.Remove(value);
         }
 
-        /// <summary>A player joined or left, or the lobby's start failed.</summary>
+        /// <summary>
+        /// A player joined, left, went away or came back, or the lobby's start failed.
+        /// </summary>
         public event Action<Roster> RosterChanged
         {
             add => _rosterChanged.Add(value);
@@ -157,7 +159,9 @@ namespace Gamemesh
         /// </summary>
         public string? Code => _snapshot.Code;
 
-        /// <summary>The user ID of the longest-standing member of a private match.</summary>
+        /// <summary>
+        /// The user ID of a private match's longest-standing member who is not away.
+        /// </summary>
         public string? Host => _snapshot.Host;
 
         /// <summary>The user IDs on each team, including those who left after the start.</summary>
@@ -165,6 +169,12 @@ namespace Gamemesh
 
         /// <summary>The user IDs of the members who left after the start.</summary>
         public IReadOnlyList<string> Left => _snapshot.Left;
+
+        /// <summary>
+        /// The user IDs of the members who have been disconnected for the queue's
+        /// <c>away_seconds</c>. They keep their seats.
+        /// </summary>
+        public IReadOnlyList<string> Away => _snapshot.Away;
 
         /// <summary>
         /// The shared state, or this player's view of the rules' state. It is null at first, and
@@ -330,7 +340,8 @@ namespace Gamemesh
         {
             var teams = Teams.Select(team => team.Except(Left).ToArray()).ToArray();
             var members = string.Join("\n", teams.Select(team => string.Join("\t", team)));
-            var key = $"{members}\n{Host}\n";
+            var away = string.Join("\t", Away);
+            var key = $"{members}\n{away}\n{Host}\n";
             if (_snapshot.StartError != null)
             {
                 // The epoch distinguishes two starts that failed for the same reason.
@@ -340,7 +351,7 @@ namespace Gamemesh
             if (key != _rosterKey)
             {
                 _rosterKey = key;
-                _rosterChanged.Set(new Roster(teams, Host, _snapshot.StartError));
+                _rosterChanged.Set(new Roster(teams, Away, Host, _snapshot.StartError));
             }
         }
 

@@ -28,10 +28,12 @@ namespace Gamemesh
     /// <summary>
     /// The user IDs of a match's current members, by team. If a lobby's start failed,
     /// <c>StartError</c> is <c>no_capacity</c>, <c>rejected</c>, <c>allocation_failed</c> or
-    /// <c>member_left</c>, and the host can start again.
+    /// <c>member_left</c>, and the host can start again. <c>Away</c> lists the members who are
+    /// disconnected.
     /// </summary>
     public sealed record Roster(
         IReadOnlyList<IReadOnlyList<string>> Teams,
+        IReadOnlyList<string> Away,
         string? Host,
         string? StartError);
 

@@ -183,3 +183,24 @@ it('[GAME-3] quick play fills the seat of a player who left, and a wrong code is
   await status(mover, 'Your turn')
   expect((await readScreen(gus)).hand).toEqual(hand)
 })
+
+it('[GAME-487] shows who is away, and lets the next player start if the host is', async () => {
+  const hal = await open('Hal', `${main.url}/cards?region=us#new`)
+  await status(hal, 'Invite your friends')
+  const invite = hal.url()
+  const joy = await open('Joy', invite)
+  await status(joy, 'Waiting for Hal')
+  await status(await open('Kim', invite), 'Waiting for Hal')
+  const awayIn = (name: string) =>
+    joy.getByRole('list', { name }).getByRole('listitem').filter({ hasText: 'Away' })
+
+  await hal.close()
+  await awayIn('Players').filter({ hasText: 'Hal' }).waitFor()
+  await click(joy, 'Start the game')
+  await awayIn('Opponents').filter({ hasText: 'Hal' }).waitFor()
+  expect(await awayIn('Opponents').count()).toBe(1)
+  await expectAccessible(joy)
+
+  await open('Hal', invite)
+  await awayIn('Opponents').waitFor({ state: 'detached' })
+})

@@ -6,7 +6,7 @@ import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
 import { startStudioServer } from '../../support/studio-server.ts'
 import { Cluster, DUEL } from './cluster.ts'
-import type { DriverProcess } from './driver-process.ts'
+import type { DriverProcess, Fields } from './driver-process.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const services = new AsyncDisposableStack()
@@ -27,6 +27,7 @@ beforeAll(async () => {
       'secret-duel': { ...DUEL, rules: SECRET_RULES },
       doubles: { ...DUEL, team_size: 2 },
       party,
+      presence: { ...party, away_seconds: 1 },
       secrets: { ...party, rules: SECRET_RULES },
     }),
   )
@@ -330,3 +331,34 @@ scenario('[MATCH-262] Ticket: the rules reject one player, and the other gets a 
   })
   expect((await second.play('secret-duel', { pool })).id).toBe((await waiting).id)
 })
+
+scenario(
+  '[CLIENT-486] Presence: a guest replaces a host who is away, and sees that player return',
+  async ({ cleanup, join }) => {
+    const host = await cluster.startOpponent(cleanup)
+    const friend = await cluster.startOpponent(cleanup)
+    const guest = await join(cluster.url)
+    const expectRoster = (expected: Fields) =>
+      eventually('the roster', () => {
+        expect(guest.events('roster').at(-1)).toMatchObject(expected)
+        return true
+      })
+    const { code = '' } = await host.createLobby('presence')
+    await guest.call('join_lobby', { code })
+    await friend.joinLobby(code)
+    await expectRoster({ away: [], host: host.userId })
+
+    host.disconnect()
+    await expectRoster({ away: [host.userId], host: guest.userId })
+    await guest.call('start_match')
+    await guest.event('started')
+
+    const returned = await join(cluster.url, { user_id: host.userId })
+    await returned.event('started')
+    await expectRoster({ away: [] })
+
+    // Only `away` changes here, because the friend is not the host.
+    friend.disconnect()
+    await expectRoster({ away: [friend.userId] })
+  },
+)

@@ -276,6 +276,7 @@ internal static class Driver
         {
             @event = "roster",
             teams = roster.Teams,
+            away = roster.Away,
             host = roster.Host,
             start_error = roster.StartError,
         });

@@ -41,8 +41,8 @@ function follow(next: Match) {
     match.on('started', forward('started'))
     match.on('ended', forward('match_ended'))
     match.on('placing', ({ waitingFor }) => print({ event: 'placing', waiting_for: waitingFor }))
-    match.on('roster', ({ teams, host, startError }) =>
-      print({ event: 'roster', teams, host, start_error: startError }),
+    match.on('roster', ({ teams, away, host, startError }) =>
+      print({ event: 'roster', teams, away, host, start_error: startError }),
     )
     match.on('server', ({ server, joinToken, epoch }) =>
       print({ event: 'server', server, join_token: joinToken, epoch }),

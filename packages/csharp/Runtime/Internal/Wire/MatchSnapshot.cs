@@ -23,6 +23,7 @@ namespace Gamemesh.Internal
             JoinToken = json["join_token"].AsString();
             IsPlayerRemoved = json["removed"].IsTrue;
             Left = json["left"].AsStrings().ToList().AsReadOnly();
+            Away = json["away"].AsStrings().ToList().AsReadOnly();
             Teams = json["teams"].Items
                 .Select(team => team.AsStrings().ToList().AsReadOnly())
                 .ToList()
@@ -48,6 +49,7 @@ namespace Gamemesh.Internal
         public string? JoinToken { get; }
         public bool IsPlayerRemoved { get; }
         public IReadOnlyList<string> Left { get; }
+        public IReadOnlyList<string> Away { get; }
         public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
         public MatchState State { get; }
         public ClockReading? Clock { get; }
