@@ -146,6 +146,7 @@ type MatchRule =
   | 'a player is in two matches'
   | 'a match mixes queues or pools'
   | 'a party was split'
+  | 'other servers would ignore a row'
   | 'the rules missed an event'
   | 'a batch differs from its moves applied one at a time'
   | 'a game server rejected a join token'

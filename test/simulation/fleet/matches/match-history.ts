@@ -1,3 +1,4 @@
+import { isSendable, isValidRow } from '../../../../src/backend/live/routing/row-schema.ts'
 import {
   hasRules,
   hasStarted,
@@ -318,6 +319,7 @@ export class MatchHistory {
     if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
     this.#rosters.matchCommitted(match, previous)
+    if (isSendable(match) && !isValidRow(match)) this.fail('other servers would ignore a row', matchId)
     if (previous) checkBatch(this, previous, match)
     if (
       previous &&
