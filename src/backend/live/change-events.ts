@@ -5,7 +5,7 @@ import { Throttle } from '../../base/throttle.ts'
 import type { WriteNotice } from '../matches/writes/write-arbiter.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
-import { ticketChangeSchema, type TicketPosition } from './tickets/ticket-position.ts'
+import { isBefore, ticketChangeSchema, type TicketPosition } from './tickets/ticket-position.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
@@ -85,6 +85,9 @@ export class ChangePublisher {
   }
 
   ticketChanged(userId: string, position: TicketPosition): void {
+    const pending = this.#tickets.get(userId)
+    // An event for the player's previous match must not hide a new ticket.
+    if (pending && isBefore(position, pending)) return
     this.#enqueue('ticket', this.#tickets, userId, position)
   }
 

@@ -151,7 +151,7 @@ export interface Member {
   readonly queuedAtMs: number
   readonly joinedAtMs: number
   readonly previousMatchId?: string | undefined
-  /** The run ID of the server that has the member's WebSocket. Absent if the member has never had one. */
+  /** The run ID of the server that has the member's WebSocket. Absent until a server has recorded one. */
   readonly server?: string | undefined
   /** When `server` recorded the WebSocket. Absent if `server` comes from the ticket. */
   readonly connectedAtMs?: number

@@ -111,11 +111,12 @@ export interface Allocator {
   ): Promise<Allocation>
 }
 
-/** Is notified of this server's writes after the store has acknowledged them. */
+/** Is notified of this server's writes. */
 export interface MatchListener {
+  /** The store has acknowledged the write. */
   matchChanged(match: Match, previous: Match | undefined): void
-  /** A player has retried a change that the match already has. The server that wrote it may have failed to announce it. */
-  changeRepeated(match: Match): void
+  /** The store may have this version without anyone knowing, because its write had an unknown outcome or its writer failed. */
+  matchMayHaveChanged(match: Match, previous: Match | undefined): void
 }
 
 export interface MatchMetrics {

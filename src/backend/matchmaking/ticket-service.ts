@@ -57,7 +57,7 @@ export interface TicketServiceDeps {
   /** Returns the region of the player's active session, if there is one. */
   readonly findRegion: (userId: string, context: RequestContext) => Promise<string | undefined>
   /** Returns this server's run ID if the player has a WebSocket here. */
-  readonly findServer: (userId: string) => string | undefined
+  readonly runIdIfConnected: (userId: string) => string | undefined
   readonly leases: TicketLeases
   readonly runtime: Runtime
 }
@@ -70,7 +70,7 @@ export class TicketService {
   }
 
   async create(command: CreateTicket, context: RequestContext): Promise<TicketState> {
-    const { queues, rows, ticketRows, guardTicket, findRegion, findServer, lobbies, leases, runtime } =
+    const { queues, rows, ticketRows, guardTicket, findRegion, runIdIfConnected, lobbies, leases, runtime } =
       this.#deps
     const { deadline } = context
     const queue = queues.get(command.request.queue)
@@ -90,7 +90,7 @@ export class TicketService {
         if (current && isRepeat(current.ticket, command)) return current
         const created = createTicket(current, command, request, queue, runtime.wallNowMs())
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created)
-        const server = findServer(command.userId)
+        const server = runIdIfConnected(command.userId)
         return ticketRows.write(attempt, current?.ticket, { ...ticket, server, trace: deadline.span?.trace })
       })
       if (request.lobby !== undefined && state.status === 'waiting')

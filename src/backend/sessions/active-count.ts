@@ -116,11 +116,11 @@ export class ActiveCount {
 
   /** Counts the sessions, or joins the count that is in flight. */
   #refresh(): Promise<void> {
-    this.#query ??= this.#queryStore().finally(() => (this.#query = undefined))
+    this.#query ??= this.#queryStoreHealth().finally(() => (this.#query = undefined))
     return this.#query
   }
 
-  async #queryStore(): Promise<void> {
+  async #queryStoreHealth(): Promise<void> {
     const { store, runtime, region } = this.#deps
     const countedAt = runtime.wallNowMs()
     const added = this.#addedCount

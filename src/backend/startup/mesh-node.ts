@@ -152,7 +152,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       const { responses } = await node.query(STATS_QUERY, body, { to, timeoutMs: STATS_TIMEOUT_MS }).collect()
       return responses.find(({ ok }) => ok)?.payload.json
     },
-    async queryStore(to) {
+    async queryStoreHealth(to) {
       const { responses } = await node
         .query(STORE_QUERY, undefined, { to, timeoutMs: STORE_TIMEOUT_MS })
         .collect()

@@ -5,6 +5,7 @@ import type { ChangePublisher } from '../live/change-events.ts'
 import { parseMatchMessage } from '../live/routing/match-message.ts'
 import { MatchRouter } from '../live/routing/match-router.ts'
 import { FollowedTickets } from '../live/tickets/followed-tickets.ts'
+import { memberChange } from '../live/tickets/ticket-position.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { MatchClock } from '../matches/rules/match-clock.ts'
 import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
@@ -93,21 +94,24 @@ export function composeMatchmaking(
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
   const peers = new PeerMonitor({ discovery, runtime })
   const router = new MatchRouter({ discovery, peers, publisher, runtime })
-  const announce = (match: Match, previous: Match | undefined) => {
-    router.publish(match, previous)
-    followedTickets.matchChanged(match)
-  }
   const listener: MatchListener & TicketListener = {
     ticketChanged(ticket) {
       monitor.ticketChanged(ticket)
-      followedTickets.ticketWritten(ticket)
+      followedTickets.changed(ticket.userId, [ticket.version, 0])
+      // A socket on this server may be dead, so it does not show where the player is.
+      publisher.ticketChanged(ticket.userId, [ticket.version, 0])
     },
     matchChanged(match, previous) {
       monitor.matchChanged(match, previous)
       sender.matchChanged(match)
-      if (!isSave(match, previous)) announce(match, previous)
+      if (isSave(match, previous)) return
+      router.publish(match, previous)
+      followedTickets.matchChanged(match)
     },
-    changeRepeated: (match) => announce(match, match),
+    matchMayHaveChanged(match, previous) {
+      if (isSave(match, previous) || !router.requestRead(match, previous)) return
+      for (const member of match.members) followedTickets.changed(...memberChange(match, member))
+    },
   }
   const outageMonitor = new OutageMonitor({
     store,
@@ -121,7 +125,7 @@ export function composeMatchmaking(
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
-  const followedMatch = (userId: string): Match | undefined => followedTickets.currentMatch(userId)
+  const followedMatch = (userId: string): Match | undefined => followedTickets.followedMatch(userId)
   const rows = new MatchRows({ store, followedMatch, listener, rules, clock, writeArbiter, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
@@ -145,7 +149,7 @@ export function composeMatchmaking(
     checkCapacity: (userId) => followedTickets.checkCapacity(userId),
     renew: (state) => isEnabled && followedTickets.renew(state),
   }
-  const findServer = (userId: string): string | undefined =>
+  const runIdIfConnected = (userId: string): string | undefined =>
     followedTickets.hasFeed(userId) ? discovery.runId : undefined
   const tickets = new TicketService({
     ...deps,
@@ -155,7 +159,7 @@ export function composeMatchmaking(
     lobbies,
     rules,
     leases,
-    findServer,
+    runIdIfConnected,
   })
   const followedTickets = new FollowedTickets({
     presence: {
@@ -172,7 +176,6 @@ export function composeMatchmaking(
     },
     tickets,
     router,
-    publisher,
     offers,
     viewer,
     outageMonitor,

@@ -32,6 +32,16 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
   expect(received.removed.get(longId(999))).toBe(7n)
 })
 
+it('[MATCH-401] an event for an old match does not replace the event for a new ticket', async () => {
+  const { runtime, advance } = manualRuntime()
+  const sent: unknown[] = []
+  const publisher = new ChangePublisher(runtime, (json) => sent.push(...JSON.parse(json).tickets))
+  publisher.ticketChanged('bob', [2, 0])
+  publisher.ticketChanged('bob', [1, 9])
+  await advance(0)
+  expect(sent).toEqual([['bob', [2, 0]]])
+})
+
 it('[LIVE-3] changes that do not fit in the queue are counted', async () => {
   const metrics = createMetrics('eu')
   const publisher = new ChangePublisher(manualRuntime().runtime, () => {}, metrics)

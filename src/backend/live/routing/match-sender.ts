@@ -8,6 +8,8 @@ import { encodeMatchMessage, type MatchUpdate } from './match-message.ts'
  * larger batches, and never has more than about 30 in flight.
  */
 const DELAY_PER_MESSAGE_MS = 5
+/** Leaves room for other senders within the mesh's 1,000 open queries. */
+const MAX_IN_FLIGHT = 400
 
 export interface MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'send'>
@@ -15,51 +17,56 @@ export interface MatchSenderDeps {
   readonly runtime: Runtime
 }
 
-/** Sends updates to one server at a time, and broadcasts the versions of those that it cannot deliver. */
+/** Batches updates per server, and broadcasts the versions of those that it cannot deliver. */
 export class MatchSender {
   readonly #deps: MatchSenderDeps
   readonly #pending = new Map<string, MatchUpdate[]>()
   readonly #inFlight = new Map<string, number>()
+  #totalInFlight = 0
 
   constructor(deps: MatchSenderDeps) {
     this.#deps = deps
   }
 
-  send(server: string, update: MatchUpdate): void {
-    const pending = this.#pending.get(server)
+  send(peerName: string, update: MatchUpdate): void {
+    const pending = this.#pending.get(peerName)
     if (pending) pending.push(update)
-    else runGuarded(this.#deps.runtime, () => this.#sendBatch(server, [update]))
+    else runGuarded(this.#deps.runtime, () => this.#sendBatch(peerName, [update]))
   }
 
-  broadcast({ versions }: MatchUpdate): void {
-    for (const [userId, position] of versions) this.#deps.publisher.ticketChanged(userId, position)
+  broadcast(updates: readonly MatchUpdate[]): void {
+    for (const [userId, position] of updates.flatMap(({ versions }) => versions))
+      this.#deps.publisher.ticketChanged(userId, position)
   }
 
-  async #sendBatch(server: string, updates: MatchUpdate[]): Promise<void> {
+  async #sendBatch(peerName: string, updates: MatchUpdate[]): Promise<void> {
     const { discovery, runtime } = this.#deps
-    const inFlight = this.#inFlight.get(server) ?? 0
+    const inFlight = this.#inFlight.get(peerName) ?? 0
     if (inFlight > 0) {
-      this.#pending.set(server, updates)
+      this.#pending.set(peerName, updates)
       await runtime.sleep(inFlight * DELAY_PER_MESSAGE_MS)
-      this.#pending.delete(server)
+      this.#pending.delete(peerName)
     }
 
-    const { json, omitted } = encodeMatchMessage(updates)
-    for (const update of omitted) this.broadcast(update)
+    if (this.#totalInFlight >= MAX_IN_FLIGHT) return this.broadcast(updates)
 
-    const trySend = () => discovery.send(server, 'matches', json)
-    this.#countInFlight(server, 1)
+    const { json, omitted } = encodeMatchMessage(updates)
+    this.broadcast(omitted)
+
+    const trySend = () => discovery.send(peerName, 'matches', json)
+    this.#countInFlight(peerName, 1)
     // Without the resend, a lost message would delay a move until the next poll.
     const isDelivered = (await trySend()) || (await trySend())
-    this.#countInFlight(server, -1)
+    this.#countInFlight(peerName, -1)
 
     // A broadcast can reach the server through a third one.
-    if (!isDelivered) for (const update of updates) this.broadcast(update)
+    if (!isDelivered) this.broadcast(updates)
   }
 
-  #countInFlight(server: string, change: 1 | -1): void {
-    const count = (this.#inFlight.get(server) ?? 0) + change
-    if (count > 0) this.#inFlight.set(server, count)
-    else this.#inFlight.delete(server)
+  #countInFlight(peerName: string, change: 1 | -1): void {
+    this.#totalInFlight += change
+    const count = (this.#inFlight.get(peerName) ?? 0) + change
+    if (count > 0) this.#inFlight.set(peerName, count)
+    else this.#inFlight.delete(peerName)
   }
 }

@@ -87,12 +87,15 @@ const match = z.discriminatedUnion('status', [
   }),
 ])
 
-/** Other rows change too rarely to be worth sending, so their members' servers read them from the store. */
+/** Void matches and those with a game server rarely change, so their members' servers read them from the store. */
 export function isSendable({ status, hosting }: Match): boolean {
   return status !== 'void' && !hosting
 }
 
-/** Checks the structure of a row from another server. Its content is trusted, because that server can also write to the store. */
+/**
+ * Checks the structure of a row from another server. Its content is trusted, because that server can also write to the store.
+ * Callers keep the original object, because parsing would drop the optional fields that the schema does not list.
+ */
 export function isValidRow(row: unknown): row is Match {
   return match.safeParse(row).success
 }

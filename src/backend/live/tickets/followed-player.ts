@@ -28,8 +28,6 @@ export class FollowedPlayer {
   leaseEndsAtMs = 0
   /** The ticket and match versions from the latest change event. The field is reset when a poll starts. */
   notified: TicketPosition | undefined
-  /** The position of an open ticket that this server wrote without a broadcast. */
-  unannounced: TicketPosition | undefined
   /** The ID of the match whose row has named this server since the player's newest feed opened. */
   recordedIn: string | undefined
   /** True until the first read for a client that has reconnected during a match. */
@@ -76,7 +74,6 @@ export class FollowedPlayer {
     if (!state) return
 
     if (isOpen(state)) this.schedule.bringForward(state, this.offer.isActive)
-    else if (!this.notified) this.unannounced = undefined
     this.feeds.push(state)
   }
 

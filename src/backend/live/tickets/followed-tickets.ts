@@ -3,8 +3,7 @@ import { type Deadline, every } from '../../../base/runtime-port.ts'
 import { isReadOnly } from '../../../platform/http/callers.ts'
 import type { Match } from '../../matches/match.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
-import { isOpen, type Ticket, type TicketState } from '../../matchmaking/ticket.ts'
-import type { ChangePublisher } from '../change-events.ts'
+import { isOpen, type TicketState } from '../../matchmaking/ticket.ts'
 import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
 import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
@@ -23,7 +22,6 @@ const MAX_WITHOUT_FEED = 20_000
 
 export interface FollowedTicketsDeps extends FollowedPlayerDeps, TicketPollerDeps, OutageNotifierDeps {
   readonly presence: PresenceTrackerDeps
-  readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
 }
 
 /** Decides whose tickets this server follows: those of players who have a feed here or recently sent a request. */
@@ -81,11 +79,7 @@ export class FollowedTickets implements TicketLeases {
     this.#byFeed.delete(feed)
     player.feeds.remove(feed)
     this.#presence.socketClosed(player)
-    if (player.feeds.size > 0) return
-
-    // The player may have switched to another server while the ticket was being created.
-    if (player.unannounced) this.#deps.publisher.ticketChanged(player.userId, player.unannounced)
-    this.#unfollow(player)
+    if (player.feeds.size === 0) this.#unfollow(player)
   }
 
   hasFeed(userId: string): boolean {
@@ -120,19 +114,10 @@ export class FollowedTickets implements TicketLeases {
   }
 
   /** Returns the player's match, unless this server has reason to doubt that its row is the latest. */
-  currentMatch(userId: string): Match | undefined {
+  followedMatch(userId: string): Match | undefined {
     const player = this.#byUser.get(userId)
     const match = player?.notified ? undefined : player?.playing?.match
     return match && this.#deps.router.isRoutedHere(match) ? match : undefined
-  }
-
-  /** Handles this server's write to a ticket. The other servers need to know only if the player is not connected here. */
-  ticketWritten({ userId, version }: Ticket): void {
-    const position = [version, 0] as const
-    const player = this.#byUser.get(userId)
-    if (player && player.feeds.size > 0) player.unannounced = position
-    else this.#deps.publisher.ticketChanged(userId, position)
-    this.changed(userId, position)
   }
 
   /** Handles a row that any server has written. */

@@ -28,8 +28,8 @@ export class PollSchedule {
   readonly #router: Pick<MatchRouter, 'isRoutedHere'>
   readonly #runtime: Runtime
   #nextAtMs: number
-  /** An earlier poll, which happens only if this server cannot rely on receiving the match's rows by then. */
-  #fallback: { readonly atMs: number; readonly match: Match } | undefined
+  /** Happens only if the match's rows may not reach this server, the match has expired, or it has a pause to save. */
+  #earlyPoll: { readonly atMs: number; readonly match: Match } | undefined
   #nextSerialAtMs = 0
   /** The longest delay after a failed poll. */
   #retryMs = ACTIVE_POLL_MS
@@ -43,23 +43,24 @@ export class PollSchedule {
 
   isDue(nowMs: number): boolean {
     if (this.#nextAtMs <= nowMs) return true
-    if (!this.#fallback || nowMs < this.#fallback.atMs) return false
+    if (!this.#earlyPoll || nowMs < this.#earlyPoll.atMs) return false
 
-    const { match } = this.#fallback
-    if (!this.#router.isRoutedHere(match)) return true
+    const { match } = this.#earlyPoll
+    const wallNowMs = this.#runtime.wallNowMs()
+    if (!this.#router.isRoutedHere(match) || match.expiresAtMs <= wallNowMs) return true
     // A poll saves the pause before another server fires the timer.
-    return isRunningWithRules(match) && this.#clock.hasUnsavedLocalPause(match, this.#runtime.wallNowMs())
+    return isRunningWithRules(match) && this.#clock.hasUnsavedLocalPause(match, wallNowMs)
   }
 
   pollIn(delayMs: number): void {
     this.#nextAtMs = this.#runtime.monotonicNowMs() + delayMs
-    this.#fallback = undefined
+    this.#earlyPoll = undefined
   }
 
   /** Schedules the next poll at the idle interval. For an open ticket, `bringForward` then shortens the wait. */
   postpone(readAtMs: number): void {
     this.#nextAtMs = readAtMs + IDLE_POLL_MS
-    this.#fallback = undefined
+    this.#earlyPoll = undefined
   }
 
   bringForward(state: TicketState, hasOffer: boolean): void {
@@ -68,7 +69,7 @@ export class PollSchedule {
 
     const { match } = state
     if (match && !match.hosting)
-      this.#fallback = { atMs: this.#fallback?.atMs ?? nowMs + ACTIVE_POLL_MS, match }
+      this.#earlyPoll = { atMs: this.#earlyPoll?.atMs ?? nowMs + ACTIVE_POLL_MS, match }
   }
 
   needsSerialRead(nowMs: number): boolean {

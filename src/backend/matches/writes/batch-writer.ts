@@ -1,6 +1,6 @@
 import type { Deadline } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError } from '../../sessions/errors.ts'
-import { hasRules, type Match } from '../match.ts'
+import { hasRules, isRunningWithRules, type Match } from '../match.ts'
 import type { MatchReadLevel } from '../ports.ts'
 import { readRow } from '../versioned-rows.ts'
 import { type Batch, reduceBatch } from './batch.ts'
@@ -86,7 +86,7 @@ export class BatchWriter {
     if (batch) await this.#finishWithoutWrite(batch, slowAttempt)
   }
 
-  /** The followed row replaces the first local read, which can be stale too. */
+  /** The followed row replaces the first local read. A stale row is safe, because the write is conditional. */
   async #read(
     requests: readonly QueuedRequest[],
     level: MatchReadLevel,
@@ -105,9 +105,11 @@ export class BatchWriter {
   async #finishWithoutWrite(batch: Batch, slowAttempt: Promise<void> | undefined): Promise<void> {
     const { match, accepted, rejected } = batch
     const confirmsEarlierWrite = accepted.some(({ unconfirmedWrites }) => unconfirmedWrites > 0)
+    // The server that applied a retried move may have crashed before it announced the row.
+    const hasRetry = accepted.some(({ change }) => change?.isIdempotent && change.userId !== undefined)
     if (match && confirmsEarlierWrite) this.#deps.listener.matchChanged(match, this.#beforeUnknownWrite)
-    else if (match && accepted.some(({ change }) => change?.userId !== undefined))
-      this.#deps.listener.changeRepeated(match)
+    else if (match && isRunningWithRules(match) && hasRetry)
+      this.#deps.listener.matchMayHaveChanged(match, match)
 
     if (!slowAttempt || rejected.size === 0) return respond(batch)
     // The slow attempt may still apply an earlier copy of a rejected move.

@@ -1,7 +1,8 @@
 import type { Deadline } from '../../../base/runtime-port.ts'
+import { OutcomeUnknownError } from '../../sessions/errors.ts'
 import type { Match } from '../match.ts'
 import type { MatchListener, MatchStore } from '../ports.ts'
-import { type RowWrite, tryWriteRow } from '../versioned-rows.ts'
+import { nextVersion, type RowWrite, tryWriteRow } from '../versioned-rows.ts'
 import { addReminder, reminderBefore } from '../webhooks/reminders.ts'
 
 export interface WriteMatchDeps {
@@ -20,7 +21,11 @@ export async function tryWriteMatch(
   const dueAtMs = reminderBefore(previous, next)
   if (dueAtMs !== undefined) await addReminder(store, next, dueAtMs, deadline)
 
-  const written = await tryWriteRow(store, matchWrite(previous, next), deadline)
+  const written = await tryWriteRow(store, matchWrite(previous, next), deadline).catch((error: unknown) => {
+    if (previous && error instanceof OutcomeUnknownError)
+      listener.matchMayHaveChanged({ ...next, version: nextVersion(previous) }, previous)
+    throw error
+  })
   if (written) listener.matchChanged(written, previous)
   return written
 }

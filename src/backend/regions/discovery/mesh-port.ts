@@ -44,7 +44,7 @@ export interface Mesh {
    */
   queryStats(name: string, request: object): Promise<unknown>
   /** Resolves with true if the member responds within a second that it can use the store. */
-  queryStore(name: string): Promise<boolean>
+  queryStoreHealth(name: string): Promise<boolean>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
@@ -70,7 +70,7 @@ export interface MeshEvents {
   onQueuesQuery(): object
   /** Returns this server's response to a member's `queryStats`. The request is unvalidated. */
   onStatsQuery?(request: unknown): object | undefined
-  /** Returns this server's response to a member's `queryStore`. */
+  /** Returns this server's response to a member's `queryStoreHealth`. */
   onStoreQuery?(): boolean
   /** Called when the node stops unexpectedly. The node's last member list is no longer valid. */
   onStop(reason: string): void

@@ -143,7 +143,7 @@ export class ServerDiscovery {
     )
     const peer = peers[Math.floor(this.#deps.runtime.random('store-queries').next() * peers.length)]
     if (!peer || !this.#mesh) return false
-    return this.#mesh.queryStore(peer.name).catch(() => false)
+    return this.#mesh.queryStoreHealth(peer.name).catch(() => false)
   }
 
   members(): readonly MeshMember[] {

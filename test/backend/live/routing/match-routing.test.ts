@@ -1,5 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../src/backend/index.ts'
+import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { createCluster } from '../../matches/cluster.ts'
 
@@ -22,6 +23,7 @@ async function startDuel() {
   await cluster.advance(3_000)
 
   sent.messages.length = 0
+  sent.broadcasts.length = 0
   return {
     ...cluster,
     match,
@@ -39,7 +41,7 @@ async function startDuel() {
 }
 
 describe('a move', () => {
-  it('[MATCH-400] costs one write and one message, and nothing about its match is broadcast', async () => {
+  it('[MATCH-400] costs one write and one message, and no broadcast', async () => {
     const { match, bobMoves, bobSees, read, write, sent } = await startDuel()
     await match.move('ann', 1)
     expect(bobSees()).toEqual([1])
@@ -94,6 +96,7 @@ describe('a move', () => {
 
     faults.dropsEvents = false
     await match.move('ann', 1, 'id')
+    await advance(0)
     expect(bobSees()).toEqual([1])
   })
 
@@ -133,15 +136,35 @@ describe('a running match', () => {
   })
 })
 
-it('[MATCH-403] a ticket follows its player, who switched servers while creating it', async () => {
-  const { connect, connectToMain, put, advance, sent } = createCluster()
-  const [oldFeed, newFeed] = [connect('ann'), connectToMain('ann')]
+it('[MATCH-403] a move with an unknown outcome reaches the opponent without a retry', async () => {
+  const { match, memory, write, advance, bobSees } = await startDuel()
+  write.mockImplementationOnce(async (...args) => {
+    await memory.compareAndSet(...args)
+    throw new OutcomeUnknownError('the response was lost')
+  })
+  await expect(match.move('ann', 1)).rejects.toThrow(OutcomeUnknownError)
+  await advance(0)
+  expect(bobSees()).toEqual([1])
+})
+
+it('[MATCH-401] a player who repeats requests causes one more message', async () => {
+  const { match, advance, sent } = await startDuel()
+  await match.move('ann', 1, 'id')
+  await match.leave('ann')
+  for (let count = 0; count < 20; count++) {
+    await match.move('ann', 1, 'id')
+    await match.leave('ann')
+    await advance(20)
+  }
+  expect(sent.messages.length).toBeLessThanOrEqual(3)
+})
+
+it('[MATCH-401] a new ticket reaches its player if the writer still has their dead socket', async () => {
+  const { connect, connectToMain, put, advance } = createCluster()
+  connect('ann')
+  const feed = connectToMain('ann')
   await advance(3_000)
   await put('ann')
   await advance(0)
-  expect(sent.broadcasts).toEqual([])
-
-  oldFeed.close()
-  await advance(0)
-  expect(newFeed.latest()).toMatchObject({ status: 'waiting' })
+  expect(feed.latest()).toMatchObject({ status: 'waiting' })
 })

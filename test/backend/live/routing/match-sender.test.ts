@@ -19,8 +19,11 @@ function senderToPeer(roundTripMs: number, isAcknowledged: boolean) {
     publisher: { ticketChanged: () => void seen.broadcasts++ },
     runtime,
   })
-  const send = (index: number) =>
-    sender.send('peer', { rowJson: JSON.stringify('я'.repeat(500)), versions: [[`player-${index}`, [1, 1]]] })
+  const send = (index: number, peerName = 'peer') =>
+    sender.send(peerName, {
+      rowJson: JSON.stringify('я'.repeat(500)),
+      versions: [[`player-${index}`, [1, 1]]],
+    })
   return { send, advance, seen }
 }
 
@@ -34,6 +37,12 @@ it("[MATCH-401] a frozen server cannot use up the mesh's queries", async () => {
 
   expect(seen.mostInFlight).toBeLessThanOrEqual(30)
   expect(seen.broadcasts).toBe(500)
+})
+
+it('[MATCH-401] many frozen servers share a limit on the messages in flight', () => {
+  const { send, seen } = senderToPeer(1_000, false)
+  for (let index = 0; index < 500; index++) send(index, `peer-${index}`)
+  expect(seen).toMatchObject({ mostInFlight: 400, broadcasts: 100 })
 })
 
 it('[MATCH-401] a burst is sent as rows, then as versions, and the rest is broadcast', async () => {
