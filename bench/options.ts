@@ -44,6 +44,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['cluster-size', './cluster-size/main.ts'],
   ['contention', './contention/main.ts'],
   ['active-list', './active-list.ts'],
+  ['ranking', './ranking/main.ts'],
 ])
 
 export const HELP = `npm run bench -- [options]

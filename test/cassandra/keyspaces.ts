@@ -3,10 +3,10 @@ import { v4 } from 'uuid'
 import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
 import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../src/backend/storage/cassandra/options.ts'
+import type { OpenedStore } from '../../src/backend/storage/opened-store.ts'
 import { CASSANDRA_IS_DISPOSABLE } from '../support/cassandra/settings.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
@@ -34,7 +34,7 @@ export function cassandraOptions(keyspace: string): CassandraOptions {
 export interface TestKeyspace {
   readonly name: string
   readonly options: CassandraOptions
-  open(changed?: Partial<CassandraOptions>): Promise<SessionStore>
+  open(changed?: Partial<CassandraOptions>): Promise<OpenedStore>
   cql(query: string, params?: readonly unknown[]): Promise<cassandra.types.Row[]>
   drop(): Promise<void>
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
 import { parsingCost, PlayerRateLimiter, readingCost } from '../../src/backend/auth/player-rate-limiter.ts'
-import { MAX_BEST_PLAYERS } from '../../src/backend/schemas/player.ts'
+import { MAX_BEST_PLAYERS } from '../../src/backend/players/player.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
 import { enableMockTimers } from '../support/mock-timers.ts'
 

@@ -32,7 +32,7 @@ export function playersRouter(
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { limit } = validate(bestPlayersQuery, req.query)
       charge(res.locals.caller, readingCost(limit))
-      res.type('json').send(rankingJson(await players.best(limit, res.locals.context)))
+      res.type('json').send(rankingJson(await players.cachedBest(limit, res.locals.context)))
     })
     .all(methodNotAllowed)
 

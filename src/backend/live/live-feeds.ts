@@ -7,7 +7,7 @@ import { type AcceptSocket, guardSocket, type SocketListener } from '../../platf
 import { parsingCost, RATE_LIMIT_EXCEEDED, readingCost } from '../auth/player-rate-limiter.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
-import { MAX_BEST_PLAYERS } from '../schemas/player.ts'
+import { MAX_BEST_PLAYERS } from '../players/player.ts'
 import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'

@@ -1,5 +1,5 @@
-import { MAX_BEST_PLAYERS, playerJson } from '../schemas/player.ts'
-import { leaderboard, type PlayerState, type RankedPlayer } from '../players/player.ts'
+import { playerJson } from '../schemas/player.ts'
+import { leaderboard, MAX_BEST_PLAYERS, type PlayerState, type RankedPlayer } from '../players/player.ts'
 import type { Feed } from './feed.ts'
 import { type PlayersMessage, playersMessages, topMessage } from './protocol.ts'
 

@@ -1,9 +1,11 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
-import type { PlayerState, RankedPlayer } from './player.ts'
+import { MAX_BEST_PLAYERS, type PlayerState, type RankedPlayer } from './player.ts'
 import { type PlayerRow, type PlayerWrite, toState } from './player-row.ts'
 import type { PlayerStore } from './player-store.ts'
+
+const TOP_CACHE_MS = 1_000
 
 export interface PlayerListener {
   playerChanged(id: string, state: PlayerState): void
@@ -16,6 +18,7 @@ export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime
   readonly #listeners: readonly PlayerListener[]
+  #cachedTop: { readonly players: Promise<readonly RankedPlayer[]>; readonly untilMs: number } | undefined
 
   constructor(store: PlayerStore, runtime: Runtime, listeners: readonly PlayerListener[]) {
     this.#store = store
@@ -60,6 +63,18 @@ export class PlayerService {
     return this.#store.best(limit, deadline)
   }
 
+  /** Like `best`, but all calls within a second share one read, even if that read fails. */
+  async cachedBest(limit: number, { deadline }: RequestContext): Promise<readonly RankedPlayer[]> {
+    const nowMs = this.#runtime.monotonicNowMs()
+    if (!this.#cachedTop || nowMs >= this.#cachedTop.untilMs) {
+      // A caller who disconnects must not cancel the read for the others.
+      deadline.throwIfExpired('reading the ranking')
+      const players = deadline.shield(() => this.#store.best(MAX_BEST_PLAYERS, deadline))
+      this.#cachedTop = { players, untilMs: nowMs + TOP_CACHE_MS }
+    }
+    return (await this.#cachedTop.players).slice(0, limit)
+  }
+
   readProtectedMetadata(id: string, { deadline }: RequestContext): Promise<string | undefined> {
     return this.#store.readProtectedMetadata(id, deadline)
   }
@@ -69,7 +84,9 @@ export class PlayerService {
   }
 
   #notifyRemoved(id: string, timestamp: bigint | undefined): void {
-    if (timestamp !== undefined) for (const listener of this.#listeners) listener.playerRemoved(id, timestamp)
+    if (timestamp === undefined) return
+    this.#cachedTop = undefined
+    for (const listener of this.#listeners) listener.playerRemoved(id, timestamp)
   }
 
   #nowNanos(): bigint {

@@ -21,7 +21,10 @@ export interface PlayerStore {
   erase(id: string, throughNanos: bigint, nowNanos: bigint, deadline: Deadline): Promise<bigint | undefined>
   /** Returns the players with the given IDs. Unknown IDs are skipped. */
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
-  /** Returns the highest-scoring players, in the same order as `leaderboard`. */
+  /**
+   * Returns the highest-scoring players, in the same order as `leaderboard`. On Cassandra, the list ends early for a
+   * while after hundreds of leaders have fallen at once.
+   */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
   /** Returns the protected metadata as canonical JSON. A player can have protected metadata without a score. */
   readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined>

@@ -30,6 +30,7 @@ export interface PlayerUpdate {
 
 export const MAX_SCORE = 2n ** 63n - 1n
 export const MIN_SCORE = -(2n ** 63n)
+export const MAX_BEST_PLAYERS = 100
 
 export function isScore(score: bigint): boolean {
   return score >= MIN_SCORE && score <= MAX_SCORE

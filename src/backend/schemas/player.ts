@@ -3,6 +3,7 @@ import { z } from 'zod'
 import type { BigIntJson } from '../../base/exact-json.ts'
 import {
   isScore,
+  MAX_BEST_PLAYERS,
   MAX_METADATA_LENGTH,
   MAX_SCORE,
   MIN_SCORE,
@@ -12,8 +13,6 @@ import {
   stateJsonFields,
 } from '../players/player.ts'
 import { regionName, userId } from './session.ts'
-
-export const MAX_BEST_PLAYERS = 100
 
 const INT64 = { type: 'integer', format: 'int64' } as const
 /** Without `additionalProperties`, type generators treat this schema as an empty object. */

@@ -76,7 +76,8 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     requestParams: { query: bestPlayersQuery },
     responses: {
       200: jsonResponse(
-        'The players, highest score first. In a tie, the player who set the score earlier comes first.',
+        'The players, highest score first. In a tie, the player who set the score earlier comes first. ' +
+          'The list can be a second old.',
         bestPlayers,
       ),
       400: problemResponse('The query is invalid.'),

@@ -48,9 +48,11 @@ export async function openCassandraSessionStore(
     runtime,
     log,
   })
+  const closed = new AbortController()
   const connection: Connection = {
     client,
     close() {
+      closed.abort()
       localCommit.stop()
       return driver.close()
     },
@@ -81,14 +83,16 @@ export async function openCassandraSessionStore(
     sweep: SLOW_SWEEP,
   })
   repository.run()
+  const players = new CassandraPlayerStore({
+    tables: new DriverPlayerTables(client, keyspace, levels),
+    runtime,
+    log,
+  })
+  void players.run(closed.signal)
   return Object.assign(repository, {
     clusterValues,
     serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
-    players: new CassandraPlayerStore({
-      tables: new DriverPlayerTables(client, keyspace, levels),
-      runtime,
-      log,
-    }),
+    players,
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
     nodes() {
       const hosts = client.hosts.values()

@@ -8,6 +8,8 @@ import {
 import {
   type Entry,
   type PlayerTables,
+  type Position,
+  type RankingState,
   shardFor,
 } from '../../../../src/backend/storage/cassandra/players/table-port.ts'
 import type { ReadLevel } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
@@ -21,6 +23,7 @@ import type { Consistency } from './sites.ts'
 
 /** `players_by_score` has a short `gc_grace_seconds`, which also limits its hints. */
 const RANKING_HINT_TTL_MS = 10_000
+const SCAN_PAGE_SIZE = 2_000
 
 /**
  * The player tables on all replicas. Each cell of `players` and `protected` starts with its stamp, which stands in for
@@ -30,6 +33,8 @@ export class PlayerDatabase {
   readonly players = new ReplicatedTable()
   readonly protected = new ReplicatedTable()
   readonly ranking = new ReplicatedTable()
+  /** Has only one copy, because it is written conditionally and read from a majority. */
+  rankingState: RankingState | undefined
   /** For the checker: each player's row on an imaginary replica that receives every write at once. */
   readonly #logs = new Map<string, { readonly row: ReplicatedRow; readonly scores: StoredScore[] }>()
   readonly #trueMs: () => number
@@ -100,6 +105,11 @@ export class SimPlayerTables implements PlayerTables {
     })
   }
 
+  async scanScores(cursor: string | undefined) {
+    const { entries, lastKey } = await this.scanRows(cursor, SCAN_PAGE_SIZE)
+    return { entries, next: lastKey }
+  }
+
   async putScore(id: string, { score, metadata }: PlayerUpdate, stamp: bigint) {
     await this.#putRow('write score', id, stamp, {
       id,
@@ -127,12 +137,36 @@ export class SimPlayerTables implements PlayerTables {
     )
   }
 
-  putEntry(entry: Entry, replaced?: Entry) {
-    return this.#changeRanking(this.#plain, entry, replaced)
+  putEntry(entry: Entry, minStamp: bigint, replaced?: Entry) {
+    return this.#changeRanking(this.#plain, minStamp, entry, replaced)
   }
 
-  removeEntry(entry: Entry) {
-    return this.#changeRanking('QUORUM', undefined, entry)
+  removeEntry(entry: Entry, minStamp: bigint) {
+    return this.#changeRanking('QUORUM', minStamp, undefined, entry)
+  }
+
+  trimEntries(shard: number, cutoff: Position, stamp: bigint) {
+    const includes = (key: string) => {
+      const [score = 0n, timestamp = 0n] = key.split(',').slice(-2).map(BigInt)
+      return score < cutoff.score || (score === cutoff.score && timestamp > cutoff.timestamp)
+    }
+    return this.#write('write ranking', stamp, (visibleAtMs, nowMs) => {
+      const mutation = { timestampUs: toMicros(stamp), visibleAtMs }
+      this.#database.ranking.deleteRange(String(shard), { includes, mutation }, nowMs)
+    })
+  }
+
+  readState() {
+    return this.#coordinator.read('read ranking', 'QUORUM', () => this.#database.rankingState)
+  }
+
+  async replaceState(expectedStamp: bigint, state: RankingState) {
+    let wasApplied = false
+    await this.#write('write ranking', state.stamp, () => {
+      wasApplied = (this.#database.rankingState?.stamp ?? 0n) === expectedStamp
+      if (wasApplied) this.#database.rankingState = state
+    })
+    return wasApplied
   }
 
   readProtectedMetadata(id: string) {
@@ -159,13 +193,18 @@ export class SimPlayerTables implements PlayerTables {
     return this.#coordinator.write(name, 'QUORUM', [{ hintTtlMs: Infinity, store }], toMicros(stamp))
   }
 
-  #changeRanking(consistency: Consistency, added: Entry | undefined, removed: Entry | undefined) {
+  #changeRanking(
+    consistency: Consistency,
+    minStamp: bigint,
+    added: Entry | undefined,
+    removed: Entry | undefined,
+  ) {
     const store: RowWrite['store'] = (visibleAtMs, nowMs) => {
       for (const entry of [added, removed]) {
         if (!entry) continue
         const cells = { id: entry.id, score: String(entry.score), stamp: String(entry.timestamp) }
         const mutation = {
-          timestampUs: toMicros(entry.timestamp),
+          timestampUs: toMicros(latest(entry.timestamp, minStamp)),
           visibleAtMs,
           ...(entry === added && { cells }),
         }

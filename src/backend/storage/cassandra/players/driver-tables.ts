@@ -10,8 +10,11 @@ import {
 } from '../../../players/player-row.ts'
 import { toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
-import type { ReadLevel } from '../sessions/table-port.ts'
-import { type Entry, type PlayerTables, shardFor } from './table-port.ts'
+import { scanPage } from '../connection/token-scan.ts'
+import type { ReadLevel, ScanCursor } from '../sessions/table-port.ts'
+import { type Entry, type PlayerTables, type Position, type RankingState, shardFor } from './table-port.ts'
+
+const SCAN_PAGE_SIZE = 2_000
 
 /** Implements `PlayerTables` with the Cassandra driver. */
 export class DriverPlayerTables implements PlayerTables {
@@ -42,6 +45,17 @@ export class DriverPlayerTables implements PlayerTables {
     return { entries, lastKey: rows[limit - 1]?.['player_hash'] }
   }
 
+  async scanScores(cursor: ScanCursor | undefined) {
+    const { rows, next } = await scanPage(cursor, (range, pageState) =>
+      this.#execute(this.#cql.scanScores, [...range], {
+        consistency: this.#levels.read('quorum'),
+        fetchSize: SCAN_PAGE_SIZE,
+        ...(pageState && { pageState }),
+      }),
+    )
+    return { entries: rows.filter((row) => row['score'] !== null).map(parseEntry), next }
+  }
+
   /** Deleted metadata is written as an empty value, because the write timestamp of a tombstone cannot be read. */
   putScore(id: string, { score, metadata }: PlayerUpdate, stamp: bigint) {
     const text = metadata === 'keep' ? cassandra.types.unset : (metadata.text ?? '')
@@ -60,14 +74,37 @@ export class DriverPlayerTables implements PlayerTables {
     return (await this.#read(this.#cql.findEntries, [shardFor(id), id])).map(parseEntry)
   }
 
-  putEntry(entry: Entry, replaced?: Entry) {
-    const params = [...entryKey(entry), toMicros(entry.timestamp)]
-    if (replaced) params.push(toMicros(replaced.timestamp), ...entryKey(replaced))
+  putEntry(entry: Entry, minStamp: bigint, replaced?: Entry) {
+    const params = [...entryKey(entry), writeTimestamp(entry, minStamp)]
+    if (replaced) params.push(writeTimestamp(replaced, minStamp), ...entryKey(replaced))
     return this.#write(replaced ? this.#cql.replaceEntry : this.#cql.putEntry, params, this.#levels.write)
   }
 
-  removeEntry(entry: Entry) {
-    return this.#write(this.#cql.removeEntry, [toMicros(entry.timestamp), ...entryKey(entry)])
+  removeEntry(entry: Entry, minStamp: bigint) {
+    return this.#write(this.#cql.removeEntry, [writeTimestamp(entry, minStamp), ...entryKey(entry)])
+  }
+
+  trimEntries(shard: number, { score, timestamp }: Position, stamp: bigint) {
+    const params = [toMicros(stamp), shard, score]
+    return this.#write(this.#cql.trimEntries, [...params, ...params, toMicros(timestamp)])
+  }
+
+  async readState() {
+    const [row] = await this.#read(this.#cql.readState, [])
+    return row && parseState(row)
+  }
+
+  async replaceState(
+    expectedStamp: bigint,
+    { stamp, cutoff, isRefilling, refillStamp, depth }: RankingState,
+  ) {
+    const values = [stamp, cutoff?.score ?? null, cutoff?.timestamp ?? null, isRefilling, refillStamp, depth]
+    const result = await this.#execute(this.#cql.replaceState, [...values, expectedStamp || null], {
+      consistency: this.#levels.global,
+      serialConsistency: this.#levels.serial,
+      isIdempotent: false,
+    })
+    return result.wasApplied()
   }
 
   async readProtectedMetadata(id: string) {
@@ -82,16 +119,16 @@ export class DriverPlayerTables implements PlayerTables {
   }
 
   async #read(query: string, params: unknown[], level: ReadLevel = 'quorum') {
-    return (await this.#execute(query, params, this.#levels.read(level))).rows
+    return (await this.#execute(query, params, { consistency: this.#levels.read(level) })).rows
   }
 
   async #write(query: string, params: unknown[], consistency = this.#levels.global): Promise<void> {
-    await this.#execute(query, params, consistency)
+    await this.#execute(query, params, { consistency })
   }
 
-  async #execute(query: string, params: unknown[], consistency: cassandra.types.consistencies) {
+  async #execute(query: string, params: unknown[], options: cassandra.QueryOptions) {
     try {
-      return await this.#client.execute(query, params, { prepare: true, consistency, isIdempotent: true })
+      return await this.#client.execute(query, params, { prepare: true, isIdempotent: true, ...options })
     } catch (error) {
       throw toUnavailableError(error)
     }
@@ -101,18 +138,23 @@ export class DriverPlayerTables implements PlayerTables {
 function statements(keyspace: string) {
   const players = `${keyspace}.players`
   const ranking = `${keyspace}.players_by_score`
+  const state = `${keyspace}.leaderboard_state`
   const protectedMetadata = `${keyspace}.protected_metadata`
   const selectRows =
     'SELECT player_hash, player_id, score, metadata, deleted_at, erased_through, WRITETIME(score) AS stamp, ' +
     `WRITETIME(metadata) AS metadata_stamp, WRITETIME(deleted_at) AS removal_stamp FROM ${players}`
   const selectEntries = `SELECT player_id, score, stamp FROM ${ranking} WHERE shard = ?`
   const putEntry = `INSERT INTO ${ranking} (shard, score, stamp, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
-  const removeEntry = `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND stamp = ? AND player_id = ?`
+  const deleteEntries = `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ?`
+  const removeEntry = `${deleteEntries} AND score = ? AND stamp = ? AND player_id = ?`
   return {
     // Without a LIMIT, Cassandra pages the query, and then reads one partition after another.
     readRows: `${selectRows} WHERE player_hash IN ? LIMIT ?`,
     firstRows: `${selectRows} LIMIT ?`,
     nextRows: `${selectRows} WHERE token(player_hash) > token(?) LIMIT ?`,
+    scanScores:
+      `SELECT player_id, score, WRITETIME(score) AS stamp FROM ${players} ` +
+      'WHERE token(player_hash) > ? AND token(player_hash) <= ?',
     putScore: `UPDATE ${players} USING TIMESTAMP ? SET player_id = ?, score = ?, metadata = ? WHERE player_hash = ?`,
     putRemoval:
       `UPDATE ${players} USING TIMESTAMP ? AND TTL ${REMOVAL_TTL_SECONDS} SET player_id = null, score = null, ` +
@@ -122,6 +164,13 @@ function statements(keyspace: string) {
     putEntry,
     removeEntry,
     replaceEntry: `BEGIN UNLOGGED BATCH ${putEntry}; ${removeEntry}; APPLY BATCH`,
+    trimEntries:
+      `BEGIN UNLOGGED BATCH ${deleteEntries} AND score < ?; ` +
+      `${deleteEntries} AND score = ? AND stamp > ?; APPLY BATCH`,
+    readState: `SELECT * FROM ${state} WHERE id = 0`,
+    replaceState:
+      `UPDATE ${state} SET stamp = ?, cutoff_score = ?, cutoff_stamp = ?, is_refilling = ?, refill_stamp = ?, ` +
+      'depth = ? WHERE id = 0 IF stamp = ?',
     readProtectedMetadata: `SELECT value, WRITETIME(value) AS stamp FROM ${protectedMetadata} WHERE player_hash = ?`,
     putProtectedMetadata: `UPDATE ${protectedMetadata} USING TIMESTAMP ? AND TTL ? SET value = ? WHERE player_hash = ?`,
   }
@@ -135,12 +184,27 @@ function toNanos(micros: bigint | null | undefined): bigint {
   return BigInt(micros ?? 0) * NANOS_PER_MICRO
 }
 
+function writeTimestamp({ timestamp }: Entry, minStamp: bigint): bigint {
+  return toMicros(latest(timestamp, minStamp))
+}
+
 function entryKey({ id, score, timestamp }: Entry): unknown[] {
   return [shardFor(id), score, toMicros(timestamp), id]
 }
 
 function parseEntry(row: cassandra.types.Row): Entry {
   return { id: String(row['player_id']), score: BigInt(row['score']), timestamp: toNanos(row['stamp']) }
+}
+
+function parseState(row: cassandra.types.Row): RankingState {
+  const score = row['cutoff_score']
+  return {
+    stamp: BigInt(row['stamp']),
+    cutoff: score === null ? undefined : { score: BigInt(score), timestamp: BigInt(row['cutoff_stamp']) },
+    isRefilling: row['is_refilling'],
+    refillStamp: BigInt(row['refill_stamp']),
+    depth: row['depth'],
+  }
 }
 
 function parseRow(row: cassandra.types.Row): PlayerRow {

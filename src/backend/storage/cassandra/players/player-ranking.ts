@@ -4,11 +4,12 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import { leaderboard, MIN_SCORE, type PlayerState, type RankedPlayer } from '../../../players/player.ts'
 import { applyWrite, holdsScore, NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
 import { boundedMap, type Call } from '../connection/call.ts'
-import { type Entry, type PlayerTables, SHARDS } from './table-port.ts'
+import { bestFirst, makesCutoff, type RankingStateCache } from './ranking-state.ts'
+import { type Entry, type PlayerTables, SHARD_NUMBERS, SHARDS } from './table-port.ts'
 
 const PLAYERS_PER_READ = 25
 const READ_CONCURRENCY = 8
-const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
+const REPAIR_CONCURRENCY = 128
 /** The number of extra ranking entries to read, because some entries may be stale. */
 const EXTRA_ENTRIES = 20
 /** The first read of each shard fetches `OVERFETCH_FACTOR` times the shard's expected share (`limit / SHARDS`). */
@@ -19,7 +20,8 @@ const SWEEP_INTERVAL_MS = 5_000
 const SWEEP_PAGE_SIZE = 100
 const SWEEP_CONCURRENCY = 4
 
-interface RankingDeps {
+export interface RankingDeps {
+  readonly stateCache: RankingStateCache
   readonly tables: PlayerTables
   readonly runtime: Runtime
   readonly log: Logger
@@ -54,34 +56,41 @@ export class PlayerRanking {
     this.#sweptKey = deps.runtime.newId()
   }
 
+  /** Omits the players below the cutoff, because players without an entry could be ahead of them. */
   async best(limit: number, call: Call): Promise<RankedPlayer[]> {
+    const { cutoff } = await call.read(() => this.#deps.stateCache.get())
     void this.#sweep()
     for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
-      const entries = await this.#bestEntries(fetchSize, call)
+      const entries = (await this.#bestEntries(fetchSize, call)).filter((entry) => makesCutoff(entry, cutoff))
       const rows = await readRows(this.#deps.tables, [...new Set(entries.map(({ id }) => id))], call)
       // A player whose score is below the last entry could be behind players that have not been read.
-      const cutoff = entries[fetchSize - 1]?.score ?? MIN_SCORE
+      const lastScore = entries[fetchSize - 1]?.score ?? MIN_SCORE
       const ranked = new Map<string, PlayerState>()
-      const repairs = []
+      const stale: Entry[] = []
       for (const entry of entries) {
         const row = rows.get(entry.id) ?? NO_ROW
         const state = toState(row)
-        if (state && state.score >= cutoff) ranked.set(entry.id, state)
+        if (state && state.score >= lastScore && makesCutoff(state, cutoff)) ranked.set(entry.id, state)
         // An entry that would win over the row may belong to a write that is still in flight.
         const merged = applyWrite(row, { score: entry.score, metadata: 'keep' }, entry.timestamp)
-        if (!holdsScore(merged, entry.score, entry.timestamp))
-          repairs.push(this.#replace(entry, entryFor(entry.id, row)))
+        if (!holdsScore(merged, entry.score, entry.timestamp)) stale.push(entry)
       }
+      const repairs = boundedMap(stale, REPAIR_CONCURRENCY, (entry) =>
+        this.#replace(entry, entryFor(entry.id, rows.get(entry.id) ?? NO_ROW)),
+      )
       if (ranked.size >= limit || entries.length < fetchSize || round === MAX_ROUNDS)
         return leaderboard(ranked, limit)
-      await Promise.all(repairs)
+      await repairs
     }
   }
 
   /** Never rejects. If the write fails, the next query that finds the stale entry tries again. */
   #replace(stale: Entry, current: Entry | undefined): Promise<void> {
     const { tables } = this.#deps
-    return this.#repair(() => (current ? tables.putEntry(current, stale) : tables.removeEntry(stale)))
+    const { refillStamp } = this.#deps.stateCache
+    return this.#repair(() =>
+      current ? tables.putEntry(current, refillStamp, stale) : tables.removeEntry(stale, refillStamp),
+    )
   }
 
   /**
@@ -89,12 +98,13 @@ export class PlayerRanking {
    * failed before replicating them. The sweep runs only during leaderboard queries, so an unused ranking costs nothing.
    */
   async #sweep(): Promise<void> {
-    const { tables, runtime } = this.#deps
+    const { tables, stateCache, runtime } = this.#deps
     if (runtime.monotonicNowMs() < this.#sweepAtMs) return
     this.#sweepAtMs = Infinity
     await this.#repair(async () => {
       const { entries, lastKey } = await tables.scanRows(this.#sweptKey, SWEEP_PAGE_SIZE)
-      await boundedMap(entries, SWEEP_CONCURRENCY, (entry) => tables.putEntry(entry))
+      const needed = entries.filter((entry) => stateCache.needsEntry(entry))
+      await boundedMap(needed, SWEEP_CONCURRENCY, (entry) => tables.putEntry(entry, stateCache.refillStamp))
       this.#sweptKey = lastKey
     })
     this.#sweepAtMs = runtime.monotonicNowMs() + SWEEP_INTERVAL_MS
@@ -118,20 +128,15 @@ export class PlayerRanking {
     const read = (shard: number, count: number) =>
       call.read(() => this.#deps.tables.readEntries(shard, count))
     const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
-    const cutoff = pages.flat().sort(bestFirst)[limit - 1]
+    const lastOfAll = pages.flat().sort(bestFirst)[limit - 1]
     const fullPages = await Promise.all(
       pages.map(async (page, shard) => {
         const lastEntry = page[perShard - 1]
         const mayHaveMore =
-          lastEntry !== undefined && (cutoff === undefined || bestFirst(lastEntry, cutoff) < 0)
+          lastEntry !== undefined && (lastOfAll === undefined || bestFirst(lastEntry, lastOfAll) < 0)
         return mayHaveMore ? read(shard, limit) : page
       }),
     )
     return fullPages.flat().sort(bestFirst).slice(0, limit)
   }
-}
-
-function bestFirst(a: Entry, b: Entry): number {
-  if (a.score !== b.score) return a.score > b.score ? -1 : 1
-  return a.timestamp < b.timestamp ? -1 : 1
 }

@@ -6,6 +6,7 @@ import {
   applyRemoval,
   applyWrite,
   holdsScore,
+  latest,
   NO_ROW,
   type PlayerRow,
   type PlayerWrite,
@@ -18,7 +19,9 @@ import { boundedMap, Call, RetryBudget } from '../connection/call.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
 import { UserQueue } from '../../user-queue.ts'
 import { entryFor, PlayerRanking, readRows } from './player-ranking.ts'
-import type { PlayerTables } from './table-port.ts'
+import { RankingMaintenance } from './ranking-maintenance.ts'
+import { bestFirst, RankingStateCache } from './ranking-state.ts'
+import type { Entry, PlayerTables } from './table-port.ts'
 
 const DELETE_CONCURRENCY = 8
 /** A second (hedged) read is sent if a read across sites is still pending this long after the write has completed. */
@@ -33,13 +36,15 @@ interface PlayerStoreDeps {
 }
 
 /**
- * Stores scores in two tables: `players` is the source of truth, and `players_by_score` is the ranking. A write's stamp
- * is its write timestamp, so Cassandra itself discards out-of-order writes.
+ * Stores scores in two tables: `players` is the source of truth, and `players_by_score` ranks the best players. A
+ * write's stamp is its write timestamp, so Cassandra itself discards out-of-order writes.
  */
 export class CassandraPlayerStore implements PlayerStore {
   readonly #runtime: Runtime
   readonly #tables: PlayerTables
+  readonly #stateCache: RankingStateCache
   readonly #ranking: PlayerRanking
+  readonly #maintenance: RankingMaintenance
   /** Concurrent writes would all replace the same ranking entry, and leave each other's entries behind. */
   readonly #queue = new UserQueue()
   readonly #retryBudget = new RetryBudget()
@@ -47,10 +52,22 @@ export class CassandraPlayerStore implements PlayerStore {
   constructor(deps: PlayerStoreDeps) {
     this.#runtime = deps.runtime
     this.#tables = deps.tables
-    this.#ranking = new PlayerRanking(deps)
+    this.#stateCache = new RankingStateCache(deps.tables, deps.runtime)
+    this.#ranking = new PlayerRanking({ ...deps, stateCache: this.#stateCache })
+    this.#maintenance = new RankingMaintenance({
+      ...deps,
+      stateCache: this.#stateCache,
+      ranking: this.#ranking,
+    })
+  }
+
+  /** Trims and refills the ranking until `signal` aborts. */
+  run(signal: AbortSignal): Promise<void> {
+    return this.#maintenance.run(signal)
   }
 
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerRow> {
+    this.#maintenance.markUsed()
     return this.#runCall('saving the score', deadline, (call) =>
       this.#queue.run(id, () => this.#write(id, write, nowNanos, call)),
     )
@@ -63,13 +80,13 @@ export class CassandraPlayerStore implements PlayerStore {
   /** The scan for stale ranking entries comes last, because it is slow and can fail. */
   erase(id: string, throughNanos: bigint, nowNanos: bigint, deadline: Deadline) {
     return this.#runCall('erasing the player', deadline, async (call) => {
+      // Deleting an entry that a refill wrote requires the refill's stamp.
+      await call.read(() => this.#stateCache.refresh())
       const removedAt = await this.#remove(id, nowNanos, call, throughNanos)
       await this.#putProtectedMetadata(id, undefined, nowNanos, call, MAX_CLOCK_SKEW)
       // `call` has already written data, so it would retry a failed read until the deadline.
       const entries = await call.fork().read(() => this.#tables.findEntries(id))
-      await boundedMap(entries, DELETE_CONCURRENCY, (entry) =>
-        call.write(() => this.#tables.removeEntry(entry)),
-      )
+      await boundedMap(entries, DELETE_CONCURRENCY, (entry) => this.#removeEntry(entry, nowNanos, call))
       return removedAt
     })
   }
@@ -87,6 +104,7 @@ export class CassandraPlayerStore implements PlayerStore {
   }
 
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
+    this.#maintenance.markUsed()
     return this.#runCall('reading the ranking', deadline, (call) => this.#ranking.best(limit, call))
   }
 
@@ -124,16 +142,22 @@ export class CassandraPlayerStore implements PlayerStore {
   /**
    * Writes the row and replaces the ranking entry. The order of the two writes ensures that the player always has an
    * entry at or above the stored score, even if the second write fails. Readers then find the player and fix the entry.
+   * A score that stays below the cutoff needs no entry.
    */
   async #save(id: string, row: PlayerRow, write: PlayerWrite, stamp: bigint, call: Call): Promise<PlayerRow> {
     const merged = applyWrite(row, write, stamp)
-    const steps = [() => this.#tables.putScore(id, write, stamp)]
-    if (holdsScore(merged, write.score, stamp)) {
-      const replaced = holdsScore(row, write.score, stamp) ? undefined : entryFor(id, row)
-      steps.push(() => this.#tables.putEntry({ id, score: write.score, timestamp: stamp }, replaced))
-      if (write.score >= (row.score ?? write.score)) steps.reverse()
-    }
-    for (const step of steps) await call.write(step)
+    const entry = { id, score: write.score, timestamp: stamp }
+    const replaced = holdsScore(row, write.score, stamp) ? undefined : entryFor(id, row)
+    const rises = !replaced || bestFirst(entry, replaced) < 0
+    const changesRanking = () =>
+      holdsScore(merged, write.score, stamp) && this.#stateCache.needsEntry(rises ? entry : replaced)
+    const putEntry = () => this.#tables.putEntry(entry, this.#stateCache.refillStamp, replaced)
+
+    const isEntryFirst = rises && changesRanking()
+    if (isEntryFirst) await call.write(putEntry)
+    await call.write(() => this.#tables.putScore(id, write, stamp))
+    // This also covers a rising score if a refill began during the write, and may have scanned the old row.
+    if (!isEntryFirst && changesRanking()) await call.write(putEntry)
     return merged
   }
 
@@ -157,12 +181,18 @@ export class CassandraPlayerStore implements PlayerStore {
   }
 
   async #remove(id: string, nowNanos: bigint, call: Call, erasedThrough?: bigint) {
+    this.#maintenance.markUsed()
     const row = await this.#readRow(id, 'quorum', call)
     const removed = applyRemoval(row, nowNanos, erasedThrough)
     await call.write(() => this.#tables.putRemoval(id, removed))
     const entry = entryFor(id, row)
-    if (entry) await call.write(() => this.#tables.removeEntry(entry))
+    if (entry) await this.#removeEntry(entry, nowNanos, call)
     return entry && removed.timestamp
+  }
+
+  /** The current time covers a refill that this server does not know of, such as one from before a restore. */
+  #removeEntry(entry: Entry, nowNanos: bigint, call: Call): Promise<void> {
+    return call.write(() => this.#tables.removeEntry(entry, latest(this.#stateCache.refillStamp, nowNanos)))
   }
 
   async #putProtectedMetadata(id: string, json: string | undefined, nowNanos: bigint, call: Call, lead = 0n) {

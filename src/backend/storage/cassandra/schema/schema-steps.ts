@@ -5,7 +5,7 @@ import { SESSION_CQL } from '../sessions/session-columns.ts'
  * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
  * is tagged, edit the one step below and raise this number instead of adding a step.
  */
-export const FORMAT = 7
+export const FORMAT = 8
 
 /**
  * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
@@ -26,10 +26,19 @@ export interface SchemaStep {
  * With a short `gc_grace_seconds`, a deleted row can reappear if a replica missed the delete. That is safe,
  * because readers check every row against its source table and delete stale rows again.
  */
-const FAST_TOMBSTONE_PURGE =
-  "gc_grace_seconds = 10 AND memtable_flush_period_in_ms = 10000 AND compaction = {'class': " +
-  "'SizeTieredCompactionStrategy', 'min_threshold': 2, 'tombstone_threshold': 0.1, " +
-  "'tombstone_compaction_interval': 10, 'unchecked_tombstone_compaction': true}"
+function fastTombstonePurge(moreCompactionOptions = ''): string {
+  return (
+    "gc_grace_seconds = 10 AND memtable_flush_period_in_ms = 10000 AND compaction = {'class': " +
+    "'SizeTieredCompactionStrategy', 'min_threshold': 2, 'tombstone_threshold': 0.1, " +
+    `'tombstone_compaction_interval': 10, 'unchecked_tombstone_compaction': true${moreCompactionOptions}}`
+  )
+}
+
+/**
+ * Compacts all SSTables of up to 1 GiB together. Otherwise, a table that was once large would keep an old SSTable that
+ * never meets the tombstones that delete its rows.
+ */
+const SINGLE_TIER = `, 'min_sstable_size': ${2 ** 30}`
 
 /** Tables whose rows only expire by TTL need tombstones just for the three-hour hinted handoff window. */
 const TTL_ONLY = 'gc_grace_seconds = 10800'
@@ -75,7 +84,7 @@ function sessionTables(keyspace: string): string[] {
     `CREATE TABLE IF NOT EXISTS ${keyspace}.active_sessions (region text, hour int, shard int, ` +
       'started_at timestamp, session_id text, user_id text, ' +
       'PRIMARY KEY ((region, hour, shard), started_at, session_id)) ' +
-      `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${FAST_TOMBSTONE_PURGE}`,
+      `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${fastTombstonePurge()}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.active_session_hours (region text, hour int, ` +
       'changed_at timestamp, sessions int, counted_at timestamp, ' +
       'PRIMARY KEY (region, hour)) WITH CLUSTERING ORDER BY (hour DESC)',
@@ -97,7 +106,9 @@ function playerTables(keyspace: string): string[] {
       `metadata text, deleted_at bigint, erased_through bigint) WITH gc_grace_seconds = ${REMOVAL_TTL_SECONDS}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, stamp bigint, ` +
       'player_id text, PRIMARY KEY (shard, score, stamp, player_id)) ' +
-      `WITH CLUSTERING ORDER BY (score DESC, stamp ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
+      `WITH CLUSTERING ORDER BY (score DESC, stamp ASC, player_id ASC) AND ${fastTombstonePurge(SINGLE_TIER)}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.leaderboard_state (id int PRIMARY KEY, stamp bigint, ` +
+      'cutoff_score bigint, cutoff_stamp bigint, is_refilling boolean, refill_stamp bigint, depth int)',
     `CREATE TABLE IF NOT EXISTS ${keyspace}.protected_metadata (player_hash text PRIMARY KEY, value text)`,
   ]
 }

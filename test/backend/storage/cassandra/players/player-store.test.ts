@@ -84,6 +84,7 @@ describe('players in Cassandra', () => {
       entries.push({ player_id: `gone ${index}`, score: 1_000n, stamp: NOW / 1_000n })
     entries.sort((a, b) => Number(b.score - a.score))
     const { players, runtime } = openPlayers(async (query, [first, second]) => {
+      if (query.includes('leaderboard_state')) return { rows: [] }
       if (query.includes('players_by_score')) {
         const shardEntries = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
         return { rows: shardEntries.slice(0, Number(second)) }
