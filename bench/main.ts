@@ -8,9 +8,10 @@ import { load } from './load/part.ts'
 import { matches } from './matches/part.ts'
 import { type BenchOptions, HELP, parseOptions, type PartName, STANDALONE } from './options.ts'
 import type { Part } from './part.ts'
+import { play } from './play/part.ts'
 import { sites } from './sites/part.ts'
 
-const PARTS: Readonly<Record<PartName, Part>> = { load, embedded, sites, matches }
+const PARTS: Readonly<Record<PartName, Part>> = { load, embedded, sites, matches, play }
 
 async function run({ parts, json, ...settings }: BenchOptions): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))

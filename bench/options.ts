@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util'
 
-export const PART_NAMES = ['load', 'embedded', 'sites', 'matches'] as const
+export const PART_NAMES = ['load', 'embedded', 'sites', 'matches', 'play'] as const
 export type PartName = (typeof PART_NAMES)[number]
 
 const SCENARIO_NAMES = [
@@ -43,6 +43,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['cluster', './cluster.ts'],
   ['cluster-size', './cluster-size/main.ts'],
   ['contention', './contention/main.ts'],
+  ['soak', './soak/main.ts'],
   ['active-list', './active-list.ts'],
   ['ranking', './ranking/main.ts'],
 ])
@@ -109,7 +110,7 @@ function parseNames<Name extends string>(
   })
 }
 
-function parsePositiveInteger(flag: string, value: string): number {
+export function parsePositiveInteger(flag: string, value: string): number {
   if (!/^[1-9]\d*$/.test(value)) throw new Error(`${flag}: "${value}" is not a positive integer`)
   return Number(value)
 }

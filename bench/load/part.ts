@@ -7,7 +7,7 @@ import { abandonedSessions, leaderboard, manyServers, roundTrips, statements } f
 import { longStall, regionLoss, stall, surge } from './faults.ts'
 import { fullCassandra, fullEmbedded } from './full-server.ts'
 import { massMove } from './mass-move.ts'
-import type { Check, Outcome, Scenario } from './scenario.ts'
+import { formatChecks, formatRow, meetsTargets, type Outcome, type Scenario } from './scenario.ts'
 import {
   clusterRestart,
   flappingStore,
@@ -64,12 +64,8 @@ export const load: Part = async ({ directory, scenarios, chart }) => {
   const timelines = outcomes.flatMap(({ timeline }) => timeline ?? [])
   if (chart !== undefined) writeFileSync(chart, drawChart(timelines))
   return {
-    markdown: ['| Measure | Result | Target |', '|---|---|---|', ...checks.map(formatRow)].join('\n'),
+    markdown: formatChecks(checks),
     json: { checks, timelines },
-    meetsTargets: checks.every(({ target }) => target?.isMet ?? true),
+    meetsTargets: meetsTargets(checks),
   }
-}
-
-function formatRow({ name, result, target }: Check): string {
-  return `| ${name} | ${result} | ${target?.description ?? ''}${target?.isMet === false ? ': **missed**' : ''} |`
 }

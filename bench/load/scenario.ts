@@ -24,20 +24,32 @@ export interface Outcome {
 export type Scenario = (directory: string) => Promise<Outcome>
 
 export function report(name: string, value: number, unit = ''): Check {
-  return { name, result: format(value, unit) }
+  return { name, result: formatValue(value, unit) }
 }
 
 export function atMost(name: string, value: number, limit: number, unit = ''): Check {
-  const description = limit === 0 ? 'None' : `At most ${format(limit, unit)}`
+  const description = limit === 0 ? 'None' : `At most ${formatValue(limit, unit)}`
   return { ...report(name, value, unit), target: { description, isMet: value <= limit } }
 }
 
 export function atLeast(name: string, value: number, limit: number, unit = ''): Check {
-  const description = `At least ${format(limit, unit)}`
+  const description = `At least ${formatValue(limit, unit)}`
   return { ...report(name, value, unit), target: { description, isMet: value >= limit } }
 }
 
-function format(value: number, unit: string): string {
+export function meetsTargets(checks: readonly Check[]): boolean {
+  return checks.every(({ target }) => target?.isMet ?? true)
+}
+
+export function formatChecks(checks: readonly Check[]): string {
+  return ['| Measure | Result | Target |', '|---|---|---|', ...checks.map(formatRow)].join('\n')
+}
+
+export function formatRow({ name, result, target }: Check): string {
+  return `| ${name} | ${result} | ${target?.description ?? ''}${target?.isMet === false ? ': **missed**' : ''} |`
+}
+
+export function formatValue(value: number, unit: string): string {
   if (value === Infinity) return 'never'
   const maximumFractionDigits = value < 10 ? 2 : value < 100 ? 1 : 0
   return value.toLocaleString('en-US', { maximumFractionDigits }) + unit

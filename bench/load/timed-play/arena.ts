@@ -12,7 +12,7 @@ import { startSession } from '../population.ts'
 import { Duel } from './duel.ts'
 import type { State } from './rules.ts'
 
-const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
+export const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
 const MATCH_QUEUES = { timed: { ...QUEUES.duel, rules: join(import.meta.dirname, 'rules.ts') } }
 const CONCURRENCY = 16
 

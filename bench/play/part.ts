@@ -1,0 +1,57 @@
+import { POLL_CYCLE_SECONDS } from '../load/deployment.ts'
+import { atMost, type Check, formatChecks, meetsTargets, report } from '../load/scenario.ts'
+import type { Part } from '../part.ts'
+import { percentile } from '../statistics.ts'
+import { compareSystems, formatComparison } from './comparison.ts'
+import { startMeteredCluster } from './metered-cluster.ts'
+
+const MATCHES_PER_GROUP = 50
+
+/** Measures what the players of rules matches cost, and compares that with simpler servers. */
+export const play: Part = async ({ directory }) => {
+  console.error('\nCounting statements, bytes and messages')
+  const checks = await checkTraffic(directory)
+
+  console.error('Comparing Gamemesh with ws and Colyseus')
+  const systems = await compareSystems(directory)
+
+  return {
+    markdown: `${formatChecks(checks)}\n\n${formatComparison(systems)}`,
+    json: { checks, systems },
+    meetsTargets: meetsTargets(checks),
+  }
+}
+
+export async function checkTraffic(directory: string): Promise<Check[]> {
+  await using cluster = await startMeteredCluster(directory, MATCHES_PER_GROUP)
+  const idle = cluster.perIdlePlayerSecond
+  const move = await cluster.measureMoves({ rounds: POLL_CYCLE_SECONDS, intervalMs: 1_000 })
+  const bytesPerFirstScore = await cluster.measureScores({ rounds: 1, intervalMs: 3_000 })
+  const bytesPerScore = await cluster.measureScores({ rounds: 10, intervalMs: 1_500 })
+
+  return [
+    atMost('Statements per move, on one server', move.oneServerStatements, 1.2),
+    atMost('Statements per move, on two servers', move.twoServerStatements, 1.2),
+    atMost(
+      'Statements per second for an idle player in a match, on one server',
+      idle.oneServerStatements,
+      0.3,
+    ),
+    atMost(
+      'Statements per second for an idle player in a match, on two servers',
+      idle.twoServerStatements,
+      0.3,
+    ),
+    report("Bytes per move to each of the match's two servers", move.involvedBytes),
+    atMost('Bytes per move to an uninvolved server', move.uninvolvedBytes, 10),
+    atMost('Bytes per unwatched score to an uninvolved server', bytesPerScore, 10),
+    report("The same for a player's first score", bytesPerFirstScore),
+    atMost(
+      'An opponent on another server sees a move after the mover (p90)',
+      percentile(move.opponentDelaysMs, 0.9),
+      20,
+      ' ms',
+    ),
+    atMost('Messages per second from an idle player outside a match', idle.bystanderMessages, 0.25),
+  ]
+}

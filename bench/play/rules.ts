@@ -1,0 +1,54 @@
+// A card game for two, in which a move swaps a card with the deck. Every measured system runs these functions.
+import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
+
+export const HAND_SIZE = 7
+/** A timer is always pending, but never fires during a measurement. */
+const TURN_MS = 600_000
+
+export interface State {
+  turn: number
+  /** The first player has the even turns. */
+  readonly players: readonly string[]
+  readonly hands: readonly string[][]
+  readonly deck: string[]
+}
+
+export interface Move {
+  readonly card: number
+  readonly endsMatch?: boolean
+}
+
+export type View = ReturnType<typeof view>
+
+export function deal(players: readonly string[]): State {
+  const deck = Array.from({ length: 52 }, (_, index) => `card ${index}`)
+  return { turn: 0, players, hands: players.map(() => deck.splice(0, HAND_SIZE)), deck }
+}
+
+/** Changes the state in place. Returns false if the move is out of turn. */
+export function playCard(state: State, userId: string, { card }: Move): boolean {
+  const seat = state.turn % 2
+  const hand = state.hands[seat]
+  if (!hand || state.players[seat] !== userId) return false
+
+  state.deck.push(...hand.splice(card, 1, ...state.deck.splice(0, 1)))
+  state.turn++
+  return true
+}
+
+export function reduce(
+  state: State | null,
+  event: MatchEvent<Move>,
+  { players, nowMs }: RulesContext,
+): RulesOutcome<State> {
+  const timerAtMs = nowMs + TURN_MS
+  if (!state) return { state: deal(players.map(({ userId }) => userId).sort()), timerAtMs }
+  if (event.type !== 'move') return { state }
+
+  if (!playCard(state, event.userId, event.move)) return { error: 'It is not your turn.' }
+  return event.move.endsMatch ? { state, result: { winner: event.userId } } : { state, timerAtMs }
+}
+
+export function view({ turn, players, hands, deck }: State, userId: string) {
+  return { turn, hand: hands[players.indexOf(userId)], top: deck.at(-1) }
+}
