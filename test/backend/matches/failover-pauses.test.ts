@@ -82,7 +82,7 @@ describe("the match clock when a member's server fails", () => {
   )
 
   it('[MATCH-427] stands still in other matches while moves are shed, but only for a minute after the failure', async () => {
-    const { ann, bob, connect, load, killMain, advance, elapsedMs } = await connectedMatch()
+    const { ann, bob, connect, faults, load, killMain, advance, elapsedMs } = await connectedMatch()
     ann.close()
     connect('ann')
     load.isShedding = true
@@ -90,7 +90,10 @@ describe("the match clock when a member's server fails", () => {
     expect(await elapsedMs()).toBe(11_500)
 
     await killMain()
-    await advance(30_000)
+    await advance(6_000)
+    const read = jest.spyOn(faults.store, 'read')
+    await advance(24_000)
+    expect(read).not.toHaveBeenCalled()
     expect(bob.latest()).toMatchObject({ type: 'clock', outage: true })
     expect(await elapsedMs()).toBe(11_500)
     await advance(45_000)

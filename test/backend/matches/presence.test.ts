@@ -201,7 +201,7 @@ describe('reconnects and tabs', () => {
     await advance(10_000)
     const read = jest.spyOn(faults.store, 'read').mockImplementation(unavailable)
     const ann = resumeMatch('ann')
-    expect(read.mock.lastCall?.[3].priority).toBe('high')
+    expect(read.mock.lastCall?.slice(2)).toMatchObject(['local', { priority: 'high' }])
 
     await advance(30_000)
     read.mockRestore()

@@ -1,7 +1,7 @@
 import { OverloadedError } from '../../../base/errors.ts'
 import { type Deadline, every } from '../../../base/runtime-port.ts'
 import { isReadOnly } from '../../../platform/http/callers.ts'
-import type { Match } from '../../matches/match.ts'
+import { isRunningWithRules, type Match } from '../../matches/match.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
 import { isOpen, type TicketState } from '../../matchmaking/ticket.ts'
 import type { Feed } from '../feed.ts'
@@ -160,6 +160,12 @@ export class FollowedTickets implements TicketLeases {
     this.#presence.unfollowed(player)
   }
 
+  /** During a surge, no timer fires, and polls of the stalled matches would keep the store overloaded. */
+  #isPollDue({ schedule, playing }: FollowedPlayer, nowMs: number): boolean {
+    const isPaused = this.#deps.presence.peers.isSurging && playing && isRunningWithRules(playing.match)
+    return !isPaused && schedule.isDue(nowMs)
+  }
+
   #tick(): void {
     this.#outageNotifier.tick()
     this.#presence.tick(TICK_MS)
@@ -167,7 +173,7 @@ export class FollowedTickets implements TicketLeases {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const player of this.#byUser.values()) {
       if (player.feeds.size === 0 && player.leaseEndsAtMs <= nowMs) this.#unfollow(player)
-      else if (player.schedule.isDue(nowMs)) this.#poller.request(player.userId)
+      else if (this.#isPollDue(player, nowMs)) this.#poller.request(player.userId)
       else if (player.feeds.lacksView && player.state) player.feeds.push(player.state)
     }
   }

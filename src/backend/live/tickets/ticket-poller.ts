@@ -11,7 +11,7 @@ import type { Match } from '../../matches/match.ts'
 import type { MatchReadLevel } from '../../matches/ports.ts'
 import { currentMembers } from '../../matches/roster.ts'
 import type { TicketService } from '../../matchmaking/ticket-service.ts'
-import type { TicketState } from '../../matchmaking/ticket.ts'
+import { isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
 import type { FollowedPlayer } from './followed-player.ts'
 import { isBefore, positionOf } from './ticket-position.ts'
 
@@ -109,7 +109,11 @@ export class TicketPoller {
     player.notified = undefined
 
     const nowMs = runtime.monotonicNowMs()
-    if (!schedule.needsSerialRead(nowMs)) {
+    // A serial read of the match would wait for the store's limit a second time, and could be shed halfway.
+    if (player.isResuming) {
+      const state = await read('local')
+      if (state && isPlaying(state) && !isBefore(positionOf(state), notified)) return state
+    } else if (!schedule.needsSerialRead(nowMs)) {
       const state = await read('local')
       const isStale = [position, notified].some((known) => isBefore(positionOf(state), known))
       if (!isStale) return state

@@ -60,6 +60,12 @@ export class PeerMonitor {
     return this.#surges
   }
 
+  /** True if the latest leases showed a surge. */
+  get isSurging(): boolean {
+    const isFresh = this.#deps.runtime.wallNowMs() - this.#readAtMs < SURGE_DETECTION_MS
+    return isFresh && this.#surges.at(-1)?.endMs === this.#readAtMs
+  }
+
   /** Returns the run's latest failure. Its end is Infinity while it lasts. */
   failure(runId: string): Outage | undefined {
     const peer = this.#peers.get(runId)

@@ -7,8 +7,6 @@ import type { MatchPresence, MatchPresenceDeps } from './match-presence.ts'
 const NEAR_TIMER_MS = 3_000
 /** After this long, the leases show whether a member has switched servers because of a failure. */
 const RECENT_SWITCH_MS = 6_000
-/** A surge that continues is extended more often than this. */
-const SURGE_OVER_MS = 4_000
 
 export interface FailoverWatchDeps extends Pick<MatchPresenceDeps, 'peers' | 'runtime'> {
   readonly clock: MatchClock
@@ -42,10 +40,10 @@ export class FailoverWatch {
 
   /** A pause can begin and end without a write. */
   #notifyIfChanged(presence: MatchPresence, match: RulesMatch): void {
-    const { peers, runtime } = this.#deps
+    const { peers } = this.#deps
     const surges = peers.surges.filter(({ endMs }) => endMs > match.startedAtMs)
     // Clients resend their moves when a message reports no outage, which must wait until the surge is over.
-    const isSurging = surges.some(({ endMs }) => runtime.wallNowMs() - endMs < SURGE_OVER_MS)
+    const { isSurging } = peers
     const pauses = [...failoverPauses(match, peers), ...surges]
     const notice = pauses.length > 0 ? JSON.stringify([pauses, isSurging]) : undefined
     if (notice === this.#notices.get(presence)) return
