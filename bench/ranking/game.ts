@@ -1,18 +1,16 @@
-import { silentLogger } from '../../src/base/logger-port.ts'
+import type cassandra from 'cassandra-driver'
 import { withDeadline } from '../../src/base/runtime-port.ts'
-import { hashId } from '../../src/backend/players/player-row.ts'
+import { NANOS_PER_MICRO } from '../../src/backend/players/player-row.ts'
 import type { PlayerStore } from '../../src/backend/players/player-store.ts'
 import { boundedMap } from '../../src/backend/storage/cassandra/connection/call.ts'
-import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
-import { shardFor } from '../../src/backend/storage/cassandra/players/table-port.ts'
 import { msToNanos } from '../../src/mesh/crdt/hlc.ts'
 import { runtime, type TestKeyspace } from '../../test/cassandra/keyspaces.ts'
+import { type Player, writeInBulk } from './bulk-scores.ts'
 
 const TIMEOUT_MS = 60_000
 const MAX_INITIAL_SCORE = 1_000_000
 const MAX_GAIN = 1_000
-const ACTIVE_PLAYERS = 1_000
-const SEED_BATCH_SIZE = 50
+export const ACTIVE_PLAYERS = 1_000
 const CONCURRENCY = 128
 
 const range = (length: number) => Array.from({ length }, (_, index) => index)
@@ -21,12 +19,14 @@ const randomBelow = (limit: number) => Math.floor(Math.random() * limit)
 /** A game in which only the best 1,000 players are active. That is the worst case, because every score changes the index. */
 export class Game {
   readonly #keyspace: TestKeyspace
+  readonly #client: cassandra.Client
   readonly #store: PlayerStore
-  readonly #players: { readonly id: string; score: number }[]
+  readonly #players: Player[]
   #changes = 0
 
-  constructor(keyspace: TestKeyspace, store: PlayerStore, size: number) {
+  constructor(keyspace: TestKeyspace, client: cassandra.Client, store: PlayerStore, size: number) {
     this.#keyspace = keyspace
+    this.#client = client
     this.#store = store
     this.#players = range(size)
       .map(() => ({ id: runtime.newId(), score: randomBelow(MAX_INITIAL_SCORE) }))
@@ -34,26 +34,8 @@ export class Game {
   }
 
   /** Writes what servers write before there is a cutoff: a row and an entry for every player. */
-  async seed(): Promise<void> {
-    const { name, options } = this.#keyspace
-    const putRow = `INSERT INTO ${name}.players (player_hash, player_id, score) VALUES (?, ?, ?) USING TIMESTAMP ?`
-    const putEntry = `INSERT INTO ${name}.players_by_score (shard, score, stamp, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
-    // A batch of entries is much cheaper if they share a partition.
-    const byShard = [...Map.groupBy(this.#players, ({ id }) => shardFor(id)).values()].flat()
-    const connection = await connect(options, runtime, silentLogger)
-    try {
-      await boundedMap(range(Math.ceil(byShard.length / SEED_BATCH_SIZE)), 16, async (batch) => {
-        const stamp = BigInt(Date.now()) * 1_000n
-        const players = byShard.slice(batch * SEED_BATCH_SIZE, (batch + 1) * SEED_BATCH_SIZE)
-        const statements = players.flatMap(({ id, score }) => [
-          { query: putRow, params: [hashId(id), id, BigInt(score), stamp] },
-          { query: putEntry, params: [shardFor(id), BigInt(score), stamp, id, stamp] },
-        ])
-        await connection.client.batch(statements, { prepare: true, logged: false, readTimeout: TIMEOUT_MS })
-      })
-    } finally {
-      await connection.close()
-    }
+  seed(): Promise<void> {
+    return writeInBulk(this.#client, this.#keyspace.name, this.#players)
   }
 
   /** Waits until the store has scanned the players and chosen a cutoff. */
@@ -69,12 +51,26 @@ export class Game {
 
   async changeScores(count: number): Promise<void> {
     const players = range(count).flatMap(() => this.#players[this.#changes++ % ACTIVE_PLAYERS] ?? [])
+    for (const player of players) player.score += randomBelow(MAX_GAIN)
+    await this.#save(players)
+  }
+
+  async changeAllActiveScores(): Promise<void> {
+    const active = this.#players.slice(0, ACTIVE_PLAYERS)
+    for (const player of active) player.score += randomBelow(MAX_GAIN)
+    await writeInBulk(this.#client, this.#keyspace.name, active.slice(1))
+
+    // The store maintains the index only while it handles scores.
+    await this.#save(active.slice(0, 1))
+  }
+
+  async #save(players: readonly Player[]): Promise<void> {
     await boundedMap(players, CONCURRENCY, async (player) => {
-      player.score += randomBelow(MAX_GAIN)
       const write = { score: BigInt(player.score), metadata: 'keep' } as const
-      await withDeadline(runtime, TIMEOUT_MS, (deadline) =>
+      const { timestamp } = await withDeadline(runtime, TIMEOUT_MS, (deadline) =>
         this.#store.write(player.id, write, msToNanos(Date.now()), deadline),
       )
+      player.stored = { score: write.score, stampUs: timestamp / NANOS_PER_MICRO }
     })
   }
 

@@ -1,9 +1,12 @@
 // `npm run bench -- ranking [<players> <changes>]` measures what dormant players add to the cost of the leaderboard on
 // Cassandra. It compares a large game with a game of 1,000 players.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
+import { runtime } from '../../test/cassandra/keyspaces.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
 import { median } from '../statistics.ts'
-import { Game } from './game.ts'
+import { ACTIVE_PLAYERS, Game } from './game.ts'
 
 const SMALL_GAME = 1_000
 const MAX_MIB_PER_MINUTE = 1
@@ -11,7 +14,6 @@ const MAX_READ_RATIO = 1.5
 const READS = 30
 /** Cassandra purges tombstones within this time. */
 const PURGE_SECONDS = 30
-const CHANGES_PER_TURN = 1_000
 
 const players = Number(process.argv[2] ?? 1_000_000)
 const changes = Number(process.argv[3] ?? 400_000)
@@ -24,7 +26,10 @@ async function openGame(size: number): Promise<Game> {
   const { keyspace } = cleanup.use(await startCassandraStore())
   const store = await keyspace.open()
   cleanup.defer(() => store.close())
-  const game = new Game(keyspace, store.players, size)
+  const connection = await connect(keyspace.options, runtime, silentLogger)
+  cleanup.defer(() => connection.close())
+
+  const game = new Game(keyspace, connection.client, store.players, size)
   progress(`writing ${size} players`)
   await game.seed()
   return game
@@ -69,8 +74,10 @@ const smallMib = (after[0] - before[0]) / 2 ** 20
 const largeMib = (after[1] - before[1]) / 2 ** 20
 
 progress('changing scores')
-for (let done = 0; done < changes; done += CHANGES_PER_TURN)
-  await inBothGames((game) => game.changeScores(Math.min(CHANGES_PER_TURN, changes - done)))
+// Only the store knows the stamp that deletes the entries of a refill, so it makes the first changes.
+await inBothGames((game) => game.changeScores(ACTIVE_PLAYERS))
+for (let done = ACTIVE_PLAYERS; done < changes; done += ACTIVE_PLAYERS)
+  await inBothGames((game) => game.changeAllActiveScores())
 
 progress('measuring reads')
 const immediate = await compareReads(`after ${changes} changes`)
