@@ -12,6 +12,11 @@ const LATE_MARGIN_MS = 100
  * CPU, not for the store, and a lower limit would only allow fewer calls in each slow turn of the loop.
  */
 const MIN_IDLE_MS = 25
+/**
+ * A server that takes over players in a failover runs some operations for the first time while the store has a queue.
+ * If that latency became the baseline, the server would keep the queue long for everyone.
+ */
+const MAX_FIRST_BASELINE_MS = 200
 /** The weight of one call in its operation's baseline. */
 const BASELINE_WEIGHT = 0.1
 /** The weight of one call in its operation's average. It is low, so that a few fast calls cannot lower the baseline. */
@@ -51,7 +56,7 @@ export class AdaptiveLimit {
   }
 
   record({ operation, latencyMs, idleMs, inFlight, hasSucceeded }: CallSample): void {
-    const firstMs = hasSucceeded ? latencyMs : 0
+    const firstMs = hasSucceeded ? Math.min(latencyMs, MAX_FIRST_BASELINE_MS) : 0
     const known = this.#latencies.get(operation) ?? { baselineMs: firstMs, averageMs: firstMs }
     const lateAfterMs = LATE_FACTOR * known.baselineMs + LATE_MARGIN_MS
     const fairness = FAIRNESS_STEP / this.#limit

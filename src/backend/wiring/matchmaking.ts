@@ -207,7 +207,7 @@ export function composeMatchmaking(
     peerMonitor: isEnabled ? peers : undefined,
     writeArbiter,
     receiveOffers,
-    receiveMatches(json: string): void {
+    receiveMatches: (json: string): void => {
       const { rows: received, versions } = parseMatchMessage(json)
       for (const match of received) followedTickets.matchChanged(match)
       for (const change of versions) followedTickets.changed(...change)

@@ -94,6 +94,7 @@ describe("the match clock when a member's server fails", () => {
     const read = jest.spyOn(faults.store, 'read')
     await advance(24_000)
     expect(read).not.toHaveBeenCalled()
+    expect(bob.messages).toContainEqual({ type: 'busy' })
     expect(bob.latest()).toMatchObject({ type: 'clock', outage: true })
     expect(await elapsedMs()).toBe(11_500)
     await advance(45_000)

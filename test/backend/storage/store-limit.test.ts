@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { INITIAL_LIMIT, MIN_LIMIT } from '../../../src/backend/storage/adaptive-limit.ts'
+import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '../../../src/backend/storage/adaptive-limit.ts'
 import { MAX_QUEUED_CALLS, StoreLimit } from '../../../src/backend/storage/store-limit.ts'
 import { OverloadedError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
@@ -239,4 +239,17 @@ describe('the limit', () => {
     expect((await measure(2, scores))[0]?.maxMs).toBeLessThan(100)
     expect(scores.limit.current).toBeGreaterThanOrEqual(INITIAL_LIMIT)
   })
+})
+
+it('[LOAD-1] an idle server does not mistake an existing queue in the store for latency', () => {
+  const limit = new AdaptiveLimit()
+  for (let call = 0; call < 200; call++)
+    limit.record({
+      operation: 'find',
+      latencyMs: 1_500,
+      idleMs: 1_500,
+      inFlight: INITIAL_LIMIT,
+      hasSucceeded: true,
+    })
+  expect(limit.current).toBe(MIN_LIMIT)
 })

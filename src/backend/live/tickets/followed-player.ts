@@ -29,7 +29,7 @@ export class FollowedPlayer {
   /** The ticket and match versions from the latest change event. The field is reset when a poll starts. */
   notified: TicketPosition | undefined
   /** The ID of the match whose row has named this server since the player's newest feed opened. */
-  recordedIn: string | undefined
+  recordedMatchId: string | undefined
   /** True until the first read for a client that has reconnected during a match. */
   isResuming = false
   readonly #runtime: Runtime

@@ -65,7 +65,7 @@ export class FollowedTickets implements TicketLeases {
     const player = this.#follow(userId)
     this.#byFeed.set(feed, player)
     player.feeds.add(feed)
-    player.recordedIn = undefined
+    player.recordedMatchId = undefined
     player.isResuming ||= feed.resumesMatch && !player.state
 
     if (player.state) player.feeds.push(player.state)

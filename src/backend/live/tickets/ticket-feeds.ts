@@ -5,6 +5,7 @@ import type { RulesMatch } from '../../matches/match.ts'
 import type { TicketState } from '../../matchmaking/ticket.ts'
 import { clockView, type MatchViewer, ticketView } from '../../schemas/match-views.ts'
 import type { Feed } from '../feed.ts'
+import { BUSY_MESSAGE } from '../protocol.ts'
 
 /** Pushes a player's ticket and match to the player's feeds on this server. */
 export class TicketFeeds {
@@ -61,6 +62,12 @@ export class TicketFeeds {
     const clock = clockView(this.#viewer.clock.read(match))
     const message = JSON.stringify({ type: 'clock', match_id: match.matchId, ...clock, outage: isInOutage })
     for (const feed of this.#sent.keys()) guardSocket(this.#runtime, feed, () => feed.send('clock', message))
+  }
+
+  /** Stops the client from polling, and from sending copies of its moves to other servers. */
+  pushBusy(): void {
+    for (const feed of this.#sent.keys())
+      guardSocket(this.#runtime, feed, () => feed.send('busy', BUSY_MESSAGE))
   }
 
   close(code: number, reason: string): void {

@@ -14,20 +14,26 @@ export interface ServerInterval {
 
 /** Returns the intervals in which a member's server had failed. One that is still open ends at its limit. */
 export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failure'>): ServerInterval[] {
-  return memberConnections(match).flatMap(({ server, startMs, endMs }) => {
-    const failure = peers.failure(server)
-    if (!failure) return []
+  // This runs for every match twice a second, so the usual case avoids building the intervals.
+  const hasFailed = (server: string | undefined) =>
+    server !== undefined && peers.failure(server) !== undefined
+  if (
+    !match.members.some((member) => hasFailed(member.server) || hasFailed(member.previousConnection?.server))
+  )
+    return []
 
-    return {
-      server,
-      startMs: Math.max(startMs, failure.startMs),
-      endMs: Math.min(endMs, failure.endMs, failure.startMs + MAX_FAILOVER_PAUSE_MS),
-    }
-  })
-}
+  return currentMembers(match)
+    .flatMap(connectionsOf)
+    .flatMap(({ server, startMs, endMs }) => {
+      const failure = peers.failure(server)
+      if (!failure) return []
 
-export function memberConnections(match: Match): ServerInterval[] {
-  return currentMembers(match).flatMap(connectionsOf)
+      return {
+        server,
+        startMs: Math.max(startMs, failure.startMs),
+        endMs: Math.min(endMs, failure.endMs, failure.startMs + MAX_FAILOVER_PAUSE_MS),
+      }
+    })
 }
 
 function connectionsOf(member: Member): ServerInterval[] {

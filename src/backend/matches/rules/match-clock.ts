@@ -73,7 +73,7 @@ export class MatchClock {
     return { nowMs: matchTimeMs(settled), resumesInMs: resumesAtMs - wallNowMs }
   }
 
-  /** Settling a match for no reason would keep a failure that is detected later from being credited. */
+  /** Settles only if there is a pause to save, because a failure that is detected later is credited only after the settled time. */
   settleIfPaused(match: Match, atMs: number): Match {
     if (!isRunningWithRules(match)) return match
 
@@ -101,6 +101,12 @@ export class MatchClock {
   }
 
   hasUnsavedLocalPause(match: RulesMatch, atMs: number): boolean {
+    if (
+      !this.#monitor.outages.some(
+        ({ isLocal, endMs }) => isLocal && endMs + GRACE_MS > match.clock.settledAtMs,
+      )
+    )
+      return false
     return this.settle(match, atMs).clock.localPausedMs > match.clock.localPausedMs
   }
 

@@ -58,8 +58,12 @@ export class RulesEngine {
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: MatchEvent, nowMs: number): Match {
-    // The timer is still due only if it was throttled. A late move must not overtake it, unless it is broken.
-    if (event.type === 'move' && !match.failedTimers && this.isTimerDue(match, nowMs))
+    // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.
+    if (
+      (event.type === 'move' || event.type === 'back') &&
+      !match.failedTimers &&
+      this.isTimerDue(match, nowMs)
+    )
       throw new RulesThrottledError()
 
     const settled = this.#clock.settle(match, nowMs)

@@ -23,6 +23,7 @@ const MAX_DEBT_MS = { timedOut: 10, heavy: 300, light: 800 }
 const NEGLIGIBLE_MS = 2
 const RETRY_WINDOW_MS = 3_000
 const MEMORY_MS = 60_000
+const FORGET_AFTER_MS = 5 * 60_000
 const MAX_CALLERS = 10_000
 
 /** Time that was used, and that is paid off at a fixed share of the elapsed time. */
@@ -47,6 +48,7 @@ interface CallerHistory {
   readonly debt: Debt
   readonly heavyDebt: Debt
   timedOutAtMs: number
+  calledAtMs: number
   /** The CPU time of consecutive interrupted calls. On a busy machine, an endless loop gets only a little per call. */
   interruptedCpuMs: number
 }
@@ -121,7 +123,7 @@ export class TimeBudget {
     if (spentMs < NEGLIGIBLE_MS && !this.#callers.has(caller)) return
 
     const nowMs = this.#clock.monotonicNowMs()
-    const history = this.#remember(caller)
+    const history = this.#remember(caller, nowMs)
     history.debt.add(spentMs, nowMs)
     if (spentMs >= NEGLIGIBLE_MS) history.heavyDebt.add(cpuMs + reloadMs, nowMs)
     history.interruptedCpuMs = isInterrupted ? history.interruptedCpuMs + cpuMs : 0
@@ -136,18 +138,23 @@ export class TimeBudget {
     }
   }
 
-  /** Forgets the least recent caller if there are too many. */
-  #remember(caller: string): CallerHistory {
+  /** Also forgets the callers that have been idle for long, and the least recent one if there are too many. */
+  #remember(caller: string, nowMs: number): CallerHistory {
     const history = this.#callers.get(caller) ?? {
       debt: new Debt(CALLER_SHARE),
       heavyDebt: new Debt(HEAVY_SHARE),
       timedOutAtMs: -Infinity,
+      calledAtMs: nowMs,
       interruptedCpuMs: 0,
     }
+    history.calledAtMs = nowMs
     this.#callers.delete(caller)
     this.#callers.set(caller, history)
 
-    if (this.#callers.size > MAX_CALLERS) this.#callers.delete(this.#callers.keys().next().value ?? '')
+    for (const [oldest, { calledAtMs }] of this.#callers) {
+      if (this.#callers.size <= MAX_CALLERS && nowMs - calledAtMs < FORGET_AFTER_MS) break
+      this.#callers.delete(oldest)
+    }
     return history
   }
 }

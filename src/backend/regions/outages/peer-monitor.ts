@@ -7,8 +7,10 @@ const GONE_AFTER_RENEWALS = 2
 /** About an hour. A match that nobody follows can be read long after its servers have failed. */
 const FORGET_AFTER_RENEWALS = 1_800
 const PING_INTERVAL_MS = 1_000
-/** Overload counts as a surge only this soon after a failure, because players could otherwise stop the clocks with requests. */
+/** Players can cause overload too, so it counts as a surge only this soon after a failure. */
 const MAX_SURGE_MS = 60_000
+/** Surges add up to at most `MAX_SURGE_MS` in this time, even if servers keep restarting. */
+const SURGE_WINDOW_MS = 10 * 60_000
 /** The time from the start of an overload until a call has been shed, and every server has read that in a lease. */
 const SURGE_DETECTION_MS = 7_000
 
@@ -97,7 +99,7 @@ export class PeerMonitor {
     runGuarded(runtime, () => this.#ping(runId, peer))
   }
 
-  /** Handles the leases of all servers. Call it once per renewal of this server's lease, so that a slow store fails no peer. */
+  /** Handles the leases of all servers. Call it once per renewal of this server's lease, so that a slow store does not make peers look failed. */
   recordRenewals(renewals: readonly Renewal[]): void {
     const { discovery, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
@@ -134,6 +136,9 @@ export class PeerMonitor {
     const failed = [...this.#peers].filter(([runId]) => this.isGone(runId))
     const failedAtMs = Math.max(...failed.map(([, { aliveAtMs }]) => aliveAtMs))
     if (Math.abs(nowMs - failedAtMs) > MAX_SURGE_MS) return
+
+    const recent = this.#surges.filter(({ endMs }) => nowMs - endMs < SURGE_WINDOW_MS)
+    if (recent.reduce((sum, surge) => sum + surge.endMs - surge.startMs, 0) >= MAX_SURGE_MS) return
 
     const startMs = Math.max(failedAtMs, nowMs - SURGE_DETECTION_MS)
     this.#surges = addOutage(this.#surges, { startMs, endMs: nowMs })

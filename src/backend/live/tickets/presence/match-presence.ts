@@ -25,7 +25,7 @@ export interface MatchPresenceDeps {
 export class MatchPresence {
   readonly #deps: MatchPresenceDeps
   readonly #players: ReadonlyMap<string, FollowedPlayer>
-  /** How long each member has had no socket. The time applies only while the row has the same connection. */
+  /** How long each member has had no socket. A new connection in the row restarts the count. */
   readonly #absences = new Map<string, { readonly sinceMs: number; readonly ms: number }>()
   #match: Match
 
@@ -45,19 +45,23 @@ export class MatchPresence {
   }
 
   /** True if this server may still have to mark a member as away. */
-  get namesThisServer(): boolean {
+  get hasLocalMembers(): boolean {
     return currentMembers(this.#match).some(({ server, away }) => server === this.#deps.runId && !away)
+  }
+
+  get hasAbsences(): boolean {
+    return this.#absences.size > 0
   }
 
   update(match: Match): void {
     if (match.version > this.#match.version) this.#match = match
   }
 
-  /** Notes which of this server's sockets the row accounts for. */
+  /** Marks the players for whom the row names this server, so that they do not claim it again from a newer tab. */
   markRecordedSockets(): void {
     for (const { userId, server } of currentMembers(this.#match)) {
       const follower = server === this.#deps.runId ? this.#follower(userId) : undefined
-      if (follower) follower.recordedIn = this.#match.matchId
+      if (follower) follower.recordedMatchId = this.#match.matchId
     }
   }
 
@@ -70,7 +74,7 @@ export class MatchPresence {
     for (const member of currentMembers(this.#match)) {
       const { userId } = member
       if (!this.#isAbsent(member)) this.resetAbsence(userId)
-      // If a write is late, the other servers still get the remaining time to report a socket.
+      // The count stops until `disconnected` is written, so that another tab's server has time to respond to it.
       else if (!this.#absenceChange(member))
         this.#absences.set(userId, {
           sinceMs: connectedSinceMs(member),
@@ -79,7 +83,7 @@ export class MatchPresence {
     }
   }
 
-  changesTo(match: Match): PresenceChange[] {
+  pendingChanges(match: Match): PresenceChange[] {
     if (!hasPresence(match)) return []
     return currentMembers(match).flatMap(
       (member) =>
@@ -94,7 +98,7 @@ export class MatchPresence {
     if (!follower) return undefined
 
     // A socket replaces a working server only once. Otherwise, two tabs would take turns forever.
-    const isNewSocket = server !== runId && follower.recordedIn !== this.#match.matchId
+    const isNewSocket = server !== runId && follower.recordedMatchId !== this.#match.matchId
     const isVacant = server === undefined || isDisconnected || peers.isGone(server)
     if (!isNewSocket && !isVacant) return undefined
 

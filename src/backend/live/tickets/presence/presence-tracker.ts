@@ -74,13 +74,13 @@ export class PresenceTracker {
   #isNeeded(presence: MatchPresence): boolean {
     if (!hasPresence(presence.match)) return false
 
-    const hasWork = presence.namesThisServer || this.#writer.isUnconfirmed(presence)
+    const hasWork = presence.hasLocalMembers || this.#writer.isUnconfirmed(presence)
     return (hasWork && this.#writer.failures(presence) < MAX_FAILURES) || presence.followers.length > 0
   }
 
   #advance(presence: MatchPresence, intervalMs: number): void {
     presence.markRecordedSockets()
-    presence.advance(this.#isPaused(presence.match) ? 0 : intervalMs)
+    presence.advance(presence.hasAbsences && this.#isPaused(presence.match) ? 0 : intervalMs)
     this.#failoverWatch.tick(presence)
     this.#writer.writeIfDue(presence)
   }

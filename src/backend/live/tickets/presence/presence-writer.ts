@@ -43,7 +43,7 @@ export class PresenceWriter {
     const retry = this.#retries.get(presence)
     if (this.#inFlight.has(presence) || (retry && this.#deps.runtime.monotonicNowMs() < retry.atMs)) return
 
-    const changes = presence.changesTo(presence.match)
+    const changes = presence.pendingChanges(presence.match)
     if (changes.some(({ type }) => type === 'connected')) this.#connections.add(presence)
     else if (changes.length > 0 || retry) this.#absences.add(presence)
     else return this.cancel(presence)
@@ -86,7 +86,7 @@ export class PresenceWriter {
     // Both the row and the sockets may have changed since the write became due.
     const decide = (match: Match, nowMs: number) =>
       presence
-        .changesTo(match)
+        .pendingChanges(match)
         .reduce((next, change) => changePresence(this.#deps, next, change, nowMs), match)
 
     // The match's moves wait for this write, so it needs their priority.
@@ -96,7 +96,9 @@ export class PresenceWriter {
     if (!match) return false
 
     presence.update(match)
-    return presence.changesTo(match).length === 0
+    // The store works, so a remaining change must not wait long. Its member could be marked as away meanwhile.
+    this.#retries.delete(presence)
+    return presence.pendingChanges(match).length === 0
   }
 
   #backOff(presence: MatchPresence): void {
