@@ -18,7 +18,7 @@ export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime
   readonly #listeners: readonly PlayerListener[]
-  #cachedTop: { readonly players: Promise<readonly RankedPlayer[]>; readonly untilMs: number } | undefined
+  #cachedTop: { readonly players: Promise<readonly RankedPlayer[]>; untilMs: number } | undefined
 
   constructor(store: PlayerStore, runtime: Runtime, listeners: readonly PlayerListener[]) {
     this.#store = store
@@ -37,7 +37,7 @@ export class PlayerService {
 
   /** Deletes the score and public metadata, but not the protected metadata. Safe to retry. */
   async removeScore(id: string, { deadline }: RequestContext): Promise<void> {
-    this.#notifyRemoved(id, await this.#store.removeScore(id, this.#nowNanos(), deadline))
+    await this.#finishRemoval(id, this.#store.removeScore(id, this.#nowNanos(), deadline))
   }
 
   /**
@@ -52,7 +52,7 @@ export class PlayerService {
     let throughMs = this.#runtime.wallNowMs()
     // A session may have been started during the erasure, or by a server whose clock is ahead.
     for (const { startedAtMs } of await eraseSessions()) throughMs = Math.max(throughMs, startedAtMs)
-    this.#notifyRemoved(id, await this.#store.erase(id, msToNanos(throughMs), this.#nowNanos(), deadline))
+    await this.#finishRemoval(id, this.#store.erase(id, msToNanos(throughMs), this.#nowNanos(), deadline))
   }
 
   read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerState>> {
@@ -63,14 +63,19 @@ export class PlayerService {
     return this.#store.best(limit, deadline)
   }
 
-  /** Like `best`, but all calls within a second share one read, even if that read fails. */
+  /** Like `best`, but calls share a read that is pending or began within the last second, even if it fails. */
   async cachedBest(limit: number, { deadline }: RequestContext): Promise<readonly RankedPlayer[]> {
     const nowMs = this.#runtime.monotonicNowMs()
     if (!this.#cachedTop || nowMs >= this.#cachedTop.untilMs) {
       // A caller who disconnects must not cancel the read for the others.
       deadline.throwIfExpired('reading the ranking')
       const players = deadline.shield(() => this.#store.best(MAX_BEST_PLAYERS, deadline))
-      this.#cachedTop = { players, untilMs: nowMs + TOP_CACHE_MS }
+      const top = { players, untilMs: Infinity }
+      const setExpiry = () => {
+        top.untilMs = nowMs + TOP_CACHE_MS
+      }
+      void players.then(setExpiry, setExpiry)
+      this.#cachedTop = top
     }
     return (await this.#cachedTop.players).slice(0, limit)
   }
@@ -83,9 +88,12 @@ export class PlayerService {
     return this.#store.writeProtectedMetadata(id, json, this.#nowNanos(), deadline)
   }
 
-  #notifyRemoved(id: string, timestamp: bigint | undefined): void {
+  async #finishRemoval(id: string, removal: Promise<bigint | undefined>): Promise<void> {
+    // A removal that fails may still have deleted the score.
+    const timestamp = await removal.finally(() => {
+      this.#cachedTop = undefined
+    })
     if (timestamp === undefined) return
-    this.#cachedTop = undefined
     for (const listener of this.#listeners) listener.playerRemoved(id, timestamp)
   }
 

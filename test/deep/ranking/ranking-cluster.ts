@@ -1,6 +1,6 @@
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
-import { leaderboard, type PlayerState } from '../../../src/backend/players/player.ts'
+import { leaderboard, MIN_SCORE, type PlayerState } from '../../../src/backend/players/player.ts'
 import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
 import {
   type PlayerTables,
@@ -13,8 +13,8 @@ import { immediately } from '../../support/memory-session-store.ts'
 
 const TIMEOUT_MS = 600_000
 
-/** Runs before each statement, and can delay or fail it. */
-type Intercept = (statement: keyof PlayerTables) => unknown
+/** Can delay or fail a statement or its response. */
+type Intercept = (statement: keyof PlayerTables, response?: unknown) => unknown
 
 export const playerIds = (from: number, to: number) =>
   Array.from({ length: to - from }, (_, index) => `player ${from + index}`)
@@ -28,14 +28,16 @@ function rankingCluster() {
   const now = () => msToNanos(runtime.wallNowMs())
   let scans = 0
 
-  function addServer(intercept?: Intercept) {
+  function addServer(before?: Intercept, after?: Intercept) {
     const intercepted = new Proxy(tables, {
       get(_, name: keyof PlayerTables) {
         if (name === 'usesLocalQuorum') return tables[name]
         return async (...args: unknown[]) => {
-          await intercept?.(name)
+          await before?.(name)
           if (name === 'scanScores' && args[0] === undefined) scans++
-          return Reflect.apply(tables[name], tables, args)
+          const response: unknown = await Reflect.apply(tables[name], tables, args)
+          await after?.(name, response)
+          return response
         }
       },
     })
@@ -44,6 +46,7 @@ function rankingCluster() {
     void store.run(stopped.signal)
 
     return {
+      store,
       stop: () => stopped.abort(),
       write: (ids: readonly string[], scoreAt: (index: number) => number) =>
         withDeadline(runtime, TIMEOUT_MS, async (deadline) => {
@@ -66,10 +69,13 @@ function rankingCluster() {
     addServer,
     advance,
     database,
+    runtime,
     scans: () => scans,
     trueTop: () => leaderboard(acknowledged, 120),
     indexedIds: async () => {
-      const shards = await Promise.all(SHARD_NUMBERS.map((shard) => tables.readEntries(shard, Infinity)))
+      const shards = await Promise.all(
+        SHARD_NUMBERS.map((shard) => tables.readEntries(shard, MIN_SCORE, Infinity)),
+      )
       return shards.flat().map(({ id }) => id)
     },
   }

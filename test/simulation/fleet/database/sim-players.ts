@@ -125,9 +125,11 @@ export class SimPlayerTables implements PlayerTables {
     return this.#putRow('write removal', id, timestamp, { id: null, score: null, metadata: null, removal })
   }
 
-  readEntries(shard: number, limit: number) {
+  readEntries(shard: number, minScore: bigint, limit: number) {
     return this.#coordinator.read('read ranking', 'QUORUM', (view) =>
-      this.#entries(shard, view).slice(0, limit),
+      this.#entries(shard, view)
+        .filter(({ score }) => score >= minScore)
+        .slice(0, limit),
     )
   }
 

@@ -10,6 +10,7 @@ interface ScanState {
   /** The ranges left to scan, starting with the current one. */
   readonly ranges: readonly TokenRange[]
   readonly pageState?: string
+  readonly splits: number
 }
 
 interface Page {
@@ -27,19 +28,24 @@ const PARTS = 16n
  * Cassandra rejects a read that scans too many tombstones, which happens after many rows were deleted. The scan then
  * splits the range and rereads it, so a row can be returned twice. If a single partition has too many tombstones, the
  * scan skips that partition.
+ *
+ * Other faults of a replica cause the same error, so a scan that must end sets `maxSplits`, after which it throws.
  */
 export async function scanPage(
   cursor: ScanCursor | undefined,
   read: (range: readonly bigint[], pageState: string | undefined) => Promise<Page>,
+  maxSplits = Infinity,
 ): Promise<{ readonly rows: cassandra.types.Row[]; readonly next?: ScanCursor }> {
-  const state: ScanState = cursor === undefined ? { ranges: split(WHOLE_RING) } : JSON.parse(cursor)
-  const [range = WHOLE_RING, ...rest] = state.ranges
+  const state: ScanState =
+    cursor === undefined ? { ranges: split(WHOLE_RING), splits: 0 } : JSON.parse(cursor)
+  const { ranges, splits } = state
+  const [range = WHOLE_RING, ...rest] = ranges
   try {
     const { rows, pageState } = await read(range.map(BigInt), state.pageState)
-    return { rows, ...nextCursor(pageState ? { ranges: state.ranges, pageState } : { ranges: rest }) }
+    return { rows, ...nextCursor(pageState ? { ranges, pageState, splits } : { ranges: rest, splits }) }
   } catch (error) {
-    if (!mayHaveTooManyTombstones(error)) throw error
-    return { rows: [], ...nextCursor({ ranges: [...split(range), ...rest] }) }
+    if (!mayHaveTooManyTombstones(error) || splits >= maxSplits) throw error
+    return { rows: [], ...nextCursor({ ranges: [...split(range), ...rest], splits: splits + 1 }) }
   }
 }
 

@@ -15,6 +15,8 @@ import type { ReadLevel, ScanCursor } from '../sessions/table-port.ts'
 import { type Entry, type PlayerTables, type Position, type RankingState, shardFor } from './table-port.ts'
 
 const SCAN_PAGE_SIZE = 2_000
+/** Enough to divide the whole table into thousands of ranges. */
+const MAX_SCAN_SPLITS = 1_000
 
 /** Implements `PlayerTables` with the Cassandra driver. */
 export class DriverPlayerTables implements PlayerTables {
@@ -46,12 +48,15 @@ export class DriverPlayerTables implements PlayerTables {
   }
 
   async scanScores(cursor: ScanCursor | undefined) {
-    const { rows, next } = await scanPage(cursor, (range, pageState) =>
-      this.#execute(this.#cql.scanScores, [...range], {
-        consistency: this.#levels.read('quorum'),
-        fetchSize: SCAN_PAGE_SIZE,
-        ...(pageState && { pageState }),
-      }),
+    const { rows, next } = await scanPage(
+      cursor,
+      (range, pageState) =>
+        this.#execute(this.#cql.scanScores, [...range], {
+          consistency: this.#levels.read('quorum'),
+          fetchSize: SCAN_PAGE_SIZE,
+          ...(pageState && { pageState }),
+        }),
+      MAX_SCAN_SPLITS,
     )
     return { entries: rows.filter((row) => row['score'] !== null).map(parseEntry), next }
   }
@@ -66,8 +71,8 @@ export class DriverPlayerTables implements PlayerTables {
     return this.#write(this.#cql.putRemoval, [toMicros(timestamp), deletedAt, erasedThrough, hashId(id)])
   }
 
-  async readEntries(shard: number, limit: number) {
-    return (await this.#read(this.#cql.readEntries, [shard, limit])).map(parseEntry)
+  async readEntries(shard: number, minScore: bigint, limit: number) {
+    return (await this.#read(this.#cql.readEntries, [shard, minScore, limit])).map(parseEntry)
   }
 
   async findEntries(id: string) {
@@ -159,7 +164,7 @@ function statements(keyspace: string) {
     putRemoval:
       `UPDATE ${players} USING TIMESTAMP ? AND TTL ${REMOVAL_TTL_SECONDS} SET player_id = null, score = null, ` +
       'metadata = null, deleted_at = ?, erased_through = ? WHERE player_hash = ?',
-    readEntries: `${selectEntries} LIMIT ?`,
+    readEntries: `${selectEntries} AND score >= ? LIMIT ?`,
     findEntries: `${selectEntries} AND player_id = ? ALLOW FILTERING`,
     putEntry,
     removeEntry,

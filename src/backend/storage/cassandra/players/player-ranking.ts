@@ -4,8 +4,8 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import { leaderboard, MIN_SCORE, type PlayerState, type RankedPlayer } from '../../../players/player.ts'
 import { applyWrite, holdsScore, NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
 import { boundedMap, type Call } from '../connection/call.ts'
-import { bestFirst, makesCutoff, type RankingStateCache } from './ranking-state.ts'
-import { type Entry, type PlayerTables, SHARD_NUMBERS, SHARDS } from './table-port.ts'
+import { bestFirst, meetsCutoff, type RankingStateCache } from './ranking-state.ts'
+import { type Entry, type PlayerTables, type Position, SHARD_NUMBERS, SHARDS } from './table-port.ts'
 
 const PLAYERS_PER_READ = 25
 const READ_CONCURRENCY = 8
@@ -61,7 +61,7 @@ export class PlayerRanking {
     const { cutoff } = await call.read(() => this.#deps.stateCache.get())
     void this.#sweep()
     for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
-      const entries = (await this.#bestEntries(fetchSize, call)).filter((entry) => makesCutoff(entry, cutoff))
+      const entries = await this.#bestEntries(fetchSize, cutoff, call)
       const rows = await readRows(this.#deps.tables, [...new Set(entries.map(({ id }) => id))], call)
       // A player whose score is below the last entry could be behind players that have not been read.
       const lastScore = entries[fetchSize - 1]?.score ?? MIN_SCORE
@@ -70,7 +70,7 @@ export class PlayerRanking {
       for (const entry of entries) {
         const row = rows.get(entry.id) ?? NO_ROW
         const state = toState(row)
-        if (state && state.score >= lastScore && makesCutoff(state, cutoff)) ranked.set(entry.id, state)
+        if (state && state.score >= lastScore && meetsCutoff(state, cutoff)) ranked.set(entry.id, state)
         // An entry that would win over the row may belong to a write that is still in flight.
         const merged = applyWrite(row, { score: entry.score, metadata: 'keep' }, entry.timestamp)
         if (!holdsScore(merged, entry.score, entry.timestamp)) stale.push(entry)
@@ -95,7 +95,7 @@ export class PlayerRanking {
 
   /**
    * Rewrites the ranking entries of the next page of players. This restores entries that were lost because a site
-   * failed before replicating them. The sweep runs only during leaderboard queries, so an unused ranking costs nothing.
+   * failed before replicating them. Only leaderboard queries and resizes run the sweep, so an idle server does not.
    */
   async #sweep(): Promise<void> {
     const { tables, stateCache, runtime } = this.#deps
@@ -123,10 +123,10 @@ export class PlayerRanking {
    * shard are nearly always enough. If a shard may have more top entries, that shard is read again with the full
    * `limit`.
    */
-  async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
+  async #bestEntries(limit: number, cutoff: Position | undefined, call: Call): Promise<Entry[]> {
     const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
     const read = (shard: number, count: number) =>
-      call.read(() => this.#deps.tables.readEntries(shard, count))
+      call.read(() => this.#deps.tables.readEntries(shard, cutoff?.score ?? MIN_SCORE, count))
     const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
     const lastOfAll = pages.flat().sort(bestFirst)[limit - 1]
     const fullPages = await Promise.all(
@@ -137,6 +137,10 @@ export class PlayerRanking {
         return mayHaveMore ? read(shard, limit) : page
       }),
     )
-    return fullPages.flat().sort(bestFirst).slice(0, limit)
+    return fullPages
+      .flat()
+      .filter((entry) => meetsCutoff(entry, cutoff))
+      .sort(bestFirst)
+      .slice(0, limit)
   }
 }

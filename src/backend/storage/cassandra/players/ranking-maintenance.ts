@@ -6,10 +6,13 @@ import { LeaseLostError, RankingResize, type ResizeDeps } from './ranking-resize
 const POLL_INTERVAL_MS = 5_000
 /** A state that stays unchanged for this long means that the last resize has finished or crashed. */
 const RESIZE_INTERVAL_MS = 30_000
-/** Long enough for a resize to follow the last score. */
+/** Polling stops this long after the last use, which leaves time for one more resize. */
 const IDLE_AFTER_MS = 120_000
 
-/** Polls the ranking's state, and starts a resize when one is due. A server that handles no scores sends nothing. */
+/**
+ * Polls the ranking's state, and starts a resize when one is due. A server that neither changes scores nor reads the
+ * leaderboard sends nothing.
+ */
 export class RankingMaintenance {
   readonly #deps: ResizeDeps
   #usedAtMs = -Infinity
@@ -30,7 +33,7 @@ export class RankingMaintenance {
       this.#poll(signal).catch((error: unknown) => {
         if (signal.aborted || error instanceof LeaseLostError) return
         if (!(error instanceof OperatingError)) throw error
-        log.info('leaderboard maintenance failed and will be retried', { error: errorMessage(error) })
+        log.warn('leaderboard maintenance failed and will be retried', { error: errorMessage(error) })
       })
     return every(runtime, signal, poll, () => between(random, 0.8 * POLL_INTERVAL_MS, 1.2 * POLL_INTERVAL_MS))
   }

@@ -1,10 +1,14 @@
+import { isDeepStrictEqual } from 'node:util'
+import { errorMessage, OperatingError } from '../../../../base/errors.ts'
+import { between } from '../../../../base/rng.ts'
 import { withDeadline } from '../../../../base/runtime-port.ts'
 import { msToNanos } from '../../../../mesh/crdt/hlc.ts'
+import type { RankedPlayer } from '../../../players/player.ts'
 import { stampAbove } from '../../../players/player-row.ts'
 import { boundedMap, Call } from '../connection/call.ts'
 import type { ScanCursor } from '../sessions/table-port.ts'
 import { entryFor, type PlayerRanking, type RankingDeps, readRows } from './player-ranking.ts'
-import { bestFirst, makesCutoff, STATE_TTL_MS } from './ranking-state.ts'
+import { bestFirst, meetsCutoff, STATE_TTL_MS } from './ranking-state.ts'
 import { type Entry, type Position, type RankingState, SHARD_NUMBERS } from './table-port.ts'
 
 /** The number of players that the ranking normally holds. Cassandra rewrites all their entries every 10 s. */
@@ -12,17 +16,20 @@ const NORMAL_DEPTH = 1_000
 /** A refill starts long before readers run short, so that they do not notice a gradual decline. */
 const REFILL_BELOW = 400
 /**
- * Each refill goes deeper than the last, and the cutoff then stays down for a while. Players who rise and fall together
- * therefore cannot cause one scan after another.
+ * A refill multiplies the depth, up to a limit, and the cutoff cannot rise for `SHRINK_DELAY` afterward. Each further
+ * scan in that time therefore takes more falling players.
  */
 const DEPTH_GROWTH = 4
 const MAX_DEPTH = 64_000
-const KEEP_DEPTH_FOR = msToNanos(3_600_000)
+const SHRINK_DELAY = msToNanos(3_600_000)
 
 const RENEW_LEASE_AFTER_MS = 5_000
 const STEP_TIMEOUT_MS = 20_000
 const ENTRIES_PER_STEP = 100
 const WRITE_CONCURRENCY = 8
+const MAX_FAILURES_PER_STEP = 8
+/** Short enough to keep the lease after a step has timed out. */
+const MAX_RETRY_DELAY_MS = 4_000
 
 export interface ResizeDeps extends RankingDeps {
   readonly ranking: PlayerRanking
@@ -39,6 +46,8 @@ export class RankingResize {
   readonly #signal: AbortSignal
   #state: RankingState
   #renewAtMs = -Infinity
+  /** The failures since the last completed step, including failures to renew the lease. */
+  #failures = 0
 
   constructor(deps: ResizeDeps, state: RankingState, signal: AbortSignal) {
     this.#deps = deps
@@ -53,15 +62,25 @@ export class RankingResize {
     await this.#trim()
   }
 
-  /** Counts verified players instead of entries, because one player can leave many stale entries. */
   async #adjustCutoff(): Promise<void> {
-    const best = await this.#step((call) => this.#deps.ranking.best(NORMAL_DEPTH, call))
+    const best = await this.#readBest()
     const { cutoff, depth, stamp, refillStamp } = this.#state
     if (cutoff && best.length < REFILL_BELOW) return this.#refill()
 
     const last = best[NORMAL_DEPTH - 1]
-    const keepsDepth = depth > NORMAL_DEPTH && stamp < refillStamp + KEEP_DEPTH_FOR
-    if (last && !keepsDepth) await this.#save({ cutoff: toPosition(last.state), depth: NORMAL_DEPTH })
+    const isShrinkDelayed = depth > NORMAL_DEPTH && stamp < refillStamp + SHRINK_DELAY
+    if (last && !isShrinkDelayed) await this.#save({ cutoff: toPosition(last.state), depth: NORMAL_DEPTH })
+  }
+
+  /** Reads verified players instead of entries, because one player can leave many stale entries. */
+  async #readBest(): Promise<RankedPlayer[]> {
+    try {
+      return await this.#withLease((call) => this.#deps.ranking.best(NORMAL_DEPTH, call))
+    } catch (error) {
+      // The read may have failed because of tombstones that a trim removes.
+      if (error instanceof OperatingError) await this.#trim()
+      throw error
+    }
   }
 
   async #refill(): Promise<void> {
@@ -87,7 +106,7 @@ export class RankingResize {
     let cursor: ScanCursor | undefined
     do {
       const page = await this.#step((call) => call.read(() => this.#deps.tables.scanScores(cursor)))
-      for (const entry of page.entries) if (makesCutoff(entry, best.cutoff)) best.entries.push(entry)
+      for (const entry of page.entries) if (meetsCutoff(entry, best.cutoff)) best.entries.push(entry)
       if (best.entries.length >= 2 * depth) best = selectBest(best.entries, depth)
       cursor = page.next
     } while (cursor !== undefined)
@@ -116,19 +135,50 @@ export class RankingResize {
     )
   }
 
-  /** Takes or renews the lease if necessary, and then runs `work`. */
+  /** Retries `work`, because giving up would discard the whole scan. */
   async #step<T>(work: (call: Call) => Promise<T>): Promise<T> {
+    const result = await this.#retry(() => this.#withLease(work))
+    this.#failures = 0
+    return result
+  }
+
+  async #retry<T>(work: (isRetry: boolean) => Promise<T>): Promise<T> {
+    const { runtime, log } = this.#deps
+    for (let isRetry = false; ; isRetry = true) {
+      this.#signal.throwIfAborted()
+      try {
+        return await work(isRetry)
+      } catch (error) {
+        if (!(error instanceof OperatingError) || ++this.#failures >= MAX_FAILURES_PER_STEP) throw error
+        log.warn('retrying a step of leaderboard maintenance', { error: errorMessage(error) })
+      }
+
+      const delayMs = between(runtime.random('ranking-retry'), MAX_RETRY_DELAY_MS / 4, MAX_RETRY_DELAY_MS)
+      await runtime.sleep(delayMs, this.#signal)
+    }
+  }
+
+  /** Takes or renews the lease if necessary, and then runs `work`. */
+  async #withLease<T>(work: (call: Call) => Promise<T>): Promise<T> {
     const { runtime } = this.#deps
-    this.#signal.throwIfAborted()
-    if (runtime.monotonicNowMs() >= this.#renewAtMs) await this.#save({})
+    if (runtime.monotonicNowMs() >= this.#renewAtMs) await this.#renewLease()
 
     return withDeadline(runtime, STEP_TIMEOUT_MS, (deadline) => work(new Call(deadline, runtime)))
+  }
+
+  #renewLease(): Promise<void> {
+    return this.#save({})
   }
 
   async #save(change: Partial<RankingState>): Promise<void> {
     const { stateCache, runtime } = this.#deps
     const state = { ...this.#state, ...change, stamp: this.#nextStamp() }
-    if (!(await stateCache.replace(this.#state, state))) throw new LeaseLostError()
+    const isSaved = await this.#retry(async (isRetry) => {
+      if (await stateCache.replace(this.#state, state)) return true
+      // An earlier attempt may have been applied although it timed out.
+      return isRetry && isDeepStrictEqual(await stateCache.refresh(), state)
+    })
+    if (!isSaved) throw new LeaseLostError()
 
     this.#state = state
     this.#renewAtMs = runtime.monotonicNowMs() + RENEW_LEASE_AFTER_MS
@@ -148,7 +198,7 @@ interface Selection {
 function selectBest(entries: readonly Entry[], depth: number): Selection {
   const sorted = entries.toSorted(bestFirst)
   const last = sorted[depth - 1]
-  return { entries: sorted.filter((entry) => makesCutoff(entry, last)), cutoff: last && toPosition(last) }
+  return { entries: sorted.filter((entry) => meetsCutoff(entry, last)), cutoff: last && toPosition(last) }
 }
 
 function toPosition({ score, timestamp }: Position): Position {

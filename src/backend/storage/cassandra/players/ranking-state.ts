@@ -17,7 +17,7 @@ export function bestFirst(a: Position, b: Position): number {
   return Number(b.score - a.score) || Number(a.timestamp - b.timestamp)
 }
 
-export function makesCutoff(position: Position, cutoff: Position | undefined): boolean {
+export function meetsCutoff(position: Position, cutoff: Position | undefined): boolean {
   return cutoff === undefined || bestFirst(position, cutoff) <= 0
 }
 
@@ -39,7 +39,7 @@ export class RankingStateCache {
 
   /** Never waits for the store. Without a recent state, every score needs an entry, because an extra one is harmless. */
   needsEntry(position: Position): boolean {
-    return this.#isExpired() || this.#state.isRefilling || makesCutoff(position, this.#state.cutoff)
+    return this.#isExpired() || this.#state.isRefilling || meetsCutoff(position, this.#state.cutoff)
   }
 
   async get(): Promise<RankingState> {

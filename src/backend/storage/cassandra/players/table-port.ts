@@ -52,12 +52,13 @@ export interface PlayerTables {
     afterKey: string | undefined,
     limit: number,
   ): Promise<{ entries: Entry[]; lastKey: string | undefined }>
-  /** Like `scanRows`, but for a full scan: its pages are large, and it gets past any number of deleted players. */
+  /** Like `scanRows`, but for a full scan: its pages are large, and it gets past millions of deleted players. */
   scanScores(cursor: ScanCursor | undefined): Promise<{ entries: Entry[]; next: ScanCursor | undefined }>
   putScore(id: string, update: PlayerUpdate, stamp: bigint): Promise<void>
   /** Writes a row from `applyRemoval`. */
   putRemoval(id: string, row: PlayerRow): Promise<void>
-  readEntries(shard: number, limit: number): Promise<Entry[]>
+  /** Stops at `minScore`, because a season reset leaves a tombstone for every player below the cutoff. */
+  readEntries(shard: number, minScore: bigint, limit: number): Promise<Entry[]>
   /** Returns the player's entries, including stale ones. Cassandra scans the player's shard to find them. */
   findEntries(id: string): Promise<Entry[]>
   /** Adds one entry and deletes another in one atomic write. Both belong to the same player. */

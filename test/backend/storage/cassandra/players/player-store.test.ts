@@ -83,11 +83,11 @@ describe('players in Cassandra', () => {
     for (let index = 0; index < 100; index++)
       entries.push({ player_id: `gone ${index}`, score: 1_000n, stamp: NOW / 1_000n })
     entries.sort((a, b) => Number(b.score - a.score))
-    const { players, runtime } = openPlayers(async (query, [first, second]) => {
+    const { players, runtime } = openPlayers(async (query, [first, , limit]) => {
       if (query.includes('leaderboard_state')) return { rows: [] }
       if (query.includes('players_by_score')) {
         const shardEntries = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
-        return { rows: shardEntries.slice(0, Number(second)) }
+        return { rows: shardEntries.slice(0, Number(limit)) }
       }
       const rows = entries
         .filter(({ player_id: id }) => stored.has(id) && (first as string[]).includes(hashId(id)))
