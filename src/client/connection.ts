@@ -245,7 +245,7 @@ export class Connection {
   }
 
   #returnToRegion(): void {
-    // A match should not trade a working socket for one on a server that may fail again.
+    // Keep a working socket during a match, because the region's server may fail again.
     if (this.#hooks.awaitsMatchUpdates()) return
     const server = this.#regionServer()
     if (server && !hasFailedRecently(server)) this.moveToRegion()

@@ -391,6 +391,7 @@ export class GameSession {
       to,
       pausedMs: causedDisconnect ? this.#reconnectedAtMs - this.#disconnectedAtMs : 0,
     })
+    // Switch even during a match, because the servers of a drained region may be about to stop.
     this.#connection.moveToRegion()
   }
 

@@ -146,6 +146,8 @@ export class Tickets {
     const known = this.#ticket
     const age = known ? known.version - ticket.version || matchVersion(known) - matchVersion(ticket) : 0
     if (age > 0) return
+    // An HTTP response with a newer version shows that the feed is behind.
+    if (age < 0 && requestedAtMs !== undefined) this.#isFeedTrusted = false
     this.#ticket = ticket
     // A player who rejoins a match gets a new `Match`, because the previous one has emitted `ended`.
     if (this.#match && known?.number === ticket.number && this.#match.id === ticket.match?.match_id)

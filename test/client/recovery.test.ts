@@ -197,6 +197,17 @@ describe('a running match', () => {
     expect(game.sent('ticket')).toHaveLength(2)
   })
 
+  it('[CLIENT-481] is polled every 8 s after a poll finds a newer version, until the socket catches up', async () => {
+    await start()
+    game.respond = () => [200, { version: 2 }]
+    await game.pass(39_000)
+    expect(game.sent('ticket')).toHaveLength(2)
+
+    game.feed({ version: 2 })
+    await game.pass(20_000)
+    expect(game.sent('ticket')).toHaveLength(2)
+  })
+
   it.each([
     ['there is no socket', true],
     ['the new socket delivers no ticket', false],

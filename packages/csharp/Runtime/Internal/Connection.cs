@@ -342,7 +342,7 @@ namespace Gamemesh.Internal
                 }
             }
 
-            // A match should not trade a working socket for one on a server that may fail again.
+            // Keep a working socket during a match, because the region's server may fail again.
             if (Time.Random() < ReturnProbability
                 && !_session.AwaitsMatchUpdates
                 && RegionServer?.HasFailedRecently == false)

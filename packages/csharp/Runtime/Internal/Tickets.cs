@@ -121,6 +121,12 @@ namespace Gamemesh.Internal
                 return;
             }
 
+            // An HTTP response with a newer version shows that the feed is behind.
+            if (requestedAtMs != null && _ticket.IsOlderThan(ticket))
+            {
+                _isFeedTrusted = false;
+            }
+
             // A player who rejoins gets a new GameMatch, because the previous one has raised Ended.
             var isSameTicket = ticket.Number == _ticket.Number;
             _ticket = ticket;

@@ -5,9 +5,9 @@ const FIRST_WAIT_MS = 30_000
 const MAX_WAIT_MS = 8 * 60_000
 /** The limit for each server that sends players to a region, and for each server of that region. */
 const RETURNS_PER_SECOND = 20
-/** Returns bypass the region's admission control, so they leave a margin. */
+/** Failback bypasses the region's admission control, so it leaves a margin. */
 const MAX_CAPACITY_SHARE = 0.9
-/** Returns take a region's free slots over this time, which is several times the age of its session count. */
+/** Failback fills a region's free slots over this period, because the region's session count is several seconds old. */
 const FILL_SECONDS = 60
 
 /**
