@@ -55,6 +55,10 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
     return this.#top.hasWatchers ? this.#topFloor : undefined
   }
 
+  get watchedIds(): readonly string[] {
+    return this.#watchedPlayers.watchedIds
+  }
+
   isWatched(id: string): boolean {
     return this.#watchedPlayers.has(id) || this.#top.candidates.has(id)
   }
@@ -109,7 +113,7 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
   tick(nowMs: number): void {
     this.#watchedPlayers.forgetUnwatched((id) => this.isWatched(id))
     this.#top.tick(nowMs)
-    // The floor alone would hide a candidate's fall.
+    // Watch the candidates by ID too, because a score that drops below the floor would otherwise not be sent here.
     this.#deps.scoreRouter.watch(this.#top.candidates.keys())
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { MAX_REGISTERED_PLAYERS } from '../../../src/backend/live/scores/registrations.ts'
 import { scoreCluster } from './score-cluster.ts'
 
 const playerIds = (length: number) => Array.from({ length }, (_, index) => `player-${index}`)
@@ -51,6 +52,60 @@ describe('a score', () => {
     await advance(1_000)
     expect(client.scores().size).toBe(0)
   })
+
+  it('[PLAYER-11] is not sent if its write finishes after a later removal', async () => {
+    const { writer, watcher, advance } = await threeServers()
+    for (const id of ['ann', 'ben']) writer.scoreRouter.playerRemoved(id, 5n)
+    writer.scoreRouter.playerChanged('ann', { score: 1n, timestamp: 5n })
+    writer.scoreRouter.playerChanged('ben', { score: 1n, timestamp: 6n })
+
+    const client = await watcher.watch('all')
+    await advance(1_000)
+    expect([...client.scores().keys()]).toEqual(['ben'])
+  })
+
+  it('[LIVE-442] is counted as dropped if it is queued or saved during a shutdown', async () => {
+    const { writer, watcher, advance } = await threeServers()
+    await watcher.watch('all')
+    await advance(1_000)
+
+    await writer.put('ann', 1)
+    writer.scoreRouter.stop()
+    await advance(100)
+    await writer.put('ben', 1)
+    await advance(100)
+    expect(writer.dropped.filter((kind) => kind === 'score')).toHaveLength(2)
+  })
+
+  it('[LIVE-441] reaches a watcher that was rejected while the registrations were full', async () => {
+    const { start, advance } = scoreCluster()
+    const watcher = start('a')
+    await advance(1_000)
+    watcher.scoreRouter.watch(playerIds(MAX_REGISTERED_PLAYERS))
+    const client = await watcher.watch(['ann'])
+    expect(watcher.dropped).toEqual(['score_route'])
+    await advance(10_000)
+
+    await start('b').put('ann', 1)
+    await advance(1_000)
+    expect(client.scores().get('ann')).toBe(1)
+  })
+})
+
+it('[LIVE-441] registrations move to a new server immediately, but at most every 2 s', async () => {
+  const { start, watcher, advance } = await threeServers()
+  await watcher.watch(PLAYERS)
+  await advance(3_000)
+
+  const first = start('d')
+  await advance(500)
+  expect(first.received).toHaveLength(1)
+
+  const second = start('e')
+  await advance(1_000)
+  expect(second.received).toHaveLength(0)
+  await advance(1_000)
+  expect(second.received).toHaveLength(1)
 })
 
 describe.each([
@@ -76,12 +131,17 @@ describe.each([
   it('[LIVE-441] gets the scores that are written while one server dies and another joins', async () => {
     const { start, watcher, other, putAll, advance } = await threeServers()
     const client = await watcher.watch(watched)
-    await advance(1_000)
+    await advance(3_000)
 
     other.kill()
     await putAll(1, start('d'))
     await advance(1_000)
     expect(client.scores()).toEqual(allWith(1))
+
+    // A second change has to wait for the next rebuild of the ring.
+    await putAll(2, start('e'))
+    await advance(2_000)
+    expect(client.scores()).toEqual(allWith(2))
   })
 
   it('[LIVE-441] gets the scores that were written while its peers suspected it', async () => {

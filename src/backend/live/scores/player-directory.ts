@@ -1,7 +1,10 @@
 import { LEASE_MS, MAX_REGISTERED_PLAYERS, type RegistrationsDeps } from './registrations.ts'
 import type { Role } from './score-events.ts'
 
-/** On average, a home holds as many registrations as one server makes in its two roles. */
+/**
+ * A server can register `MAX_REGISTERED_PLAYERS` as a writer and as many as a watcher, so the average home holds up to
+ * twice that number. The factor of 3 leaves room for an uneven ring.
+ */
 const MAX_REGISTRATIONS = 3 * MAX_REGISTERED_PLAYERS
 
 type PlayerDirectoryDeps = Omit<RegistrationsDeps, 'homeOf'>

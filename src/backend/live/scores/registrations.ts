@@ -44,7 +44,7 @@ export class Registrations {
   }
 
   /** Ends the registrations that are no longer needed, and renews those that are due. */
-  review(isNeeded: (id: string, idleMs: number) => boolean): void {
+  renewOrExpire(isNeeded: (id: string, idleMs: number) => boolean): void {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const [id, { home, renewAtMs, usedAtMs }] of this.#byPlayer) {
       if (!isNeeded(id, nowMs - usedAtMs)) this.#unregister(id, home)

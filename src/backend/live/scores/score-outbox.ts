@@ -73,6 +73,9 @@ export class ScoreOutbox {
       await runtime.sleep(0)
       while (!queue.isEmpty && !this.#stopped.aborted)
         await Promise.all([this.#sendRound(peer, queue), runtime.sleep(ROUND_INTERVAL_MS, this.#stopped)])
+
+      // Events remain only during a shutdown.
+      while (!queue.isEmpty) this.#countDropped(queue.takeMessage())
     } finally {
       this.#queues.delete(peer)
     }
@@ -87,21 +90,25 @@ export class ScoreOutbox {
   }
 
   async #deliver(peer: string, events: readonly QueuedEvent[]): Promise<void> {
-    const { discovery, metrics, runtime } = this.#deps
+    const { discovery, runtime } = this.#deps
     const message = encodeScoreMessage(
       discovery.runId,
       events.map(({ json }) => json),
     )
 
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    for (let attempt = 1; ; attempt++) {
       // A new peer's registration can arrive before its descriptor, so an unknown peer is also worth a retry.
       const name = discovery.peerName(peer)
       if (name !== undefined && (await discovery.send(name, 'scores', message))) return
+      if (attempt === MAX_ATTEMPTS) return this.#countDropped(events)
 
       const delayMs = between(runtime.random('score-retries'), MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS)
       await runtime.sleep(delayMs, this.#stopped)
     }
-    for (const { kind } of events) metrics.changeEventDropped(kind)
+  }
+
+  #countDropped(events: readonly QueuedEvent[]): void {
+    for (const { kind } of events) this.#deps.metrics.changeEventDropped(kind)
   }
 }
 

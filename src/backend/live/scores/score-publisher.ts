@@ -16,18 +16,21 @@ const MAX_RECENT_SCORES = 20_000
 export class ScorePublisher {
   readonly #send: SendEvent
   readonly #recentScores: ExpiringMap<PlayerState>
+  readonly #removalTimestamps: ExpiringMap<bigint>
   readonly #watchersByPlayer: ExpiringMap<readonly string[]>
   readonly #floorsByServer: ExpiringMap<bigint>
 
   constructor(runtime: Runtime, send: SendEvent) {
     this.#send = send
     this.#recentScores = new ExpiringMap(runtime, RECENT_MS, MAX_RECENT_SCORES)
+    this.#removalTimestamps = new ExpiringMap(runtime, RECENT_MS, MAX_RECENT_SCORES)
     this.#watchersByPlayer = new ExpiringMap(runtime, LEASE_MS, MAX_REGISTERED_PLAYERS)
     this.#floorsByServer = new ExpiringMap(runtime, LEASE_MS, MAX_KNOWN_SERVERS)
   }
 
   publish(id: string, state: PlayerState): void {
-    // Concurrent writes can finish in any order.
+    // Concurrent writes and removals can finish in any order.
+    if (this.#isRemoved(id, state.timestamp)) return
     if (state.timestamp < (this.#recentScores.get(id)?.timestamp ?? 0n)) return
     this.#recentScores.set(id, state)
 
@@ -37,6 +40,8 @@ export class ScorePublisher {
   }
 
   forget(id: string, throughTimestamp: bigint): void {
+    if (!this.#isRemoved(id, throughTimestamp)) this.#removalTimestamps.set(id, throughTimestamp)
+
     const state = this.#recentScores.get(id)
     if (state && state.timestamp <= throughTimestamp) this.#recentScores.delete(id)
   }
@@ -47,8 +52,10 @@ export class ScorePublisher {
 
     const state = this.#recentScores.get(id)
     if (!state) return
-    const unaware = watchers.filter((server) => !known.has(server) && state.score <= this.#floorOf(server))
-    this.#send(unaware, { type: 'score', id, state })
+    const newWatchers = watchers.filter(
+      (server) => !known.has(server) && state.score <= this.#floorOf(server),
+    )
+    this.#send(newWatchers, { type: 'score', id, state })
   }
 
   setFloor(server: string, floor: bigint | undefined): void {
@@ -56,27 +63,32 @@ export class ScorePublisher {
 
     const previous = this.#floorOf(server)
     this.#floorsByServer.set(server, floor)
-    if (floor < previous) this.#sendRecent(server, (_id, score) => score > floor && score <= previous)
+    if (floor >= previous) return
+
+    for (const [id, state] of this.#recentScores)
+      if (state.score > floor && state.score <= previous) this.#send([server], { type: 'score', id, state })
   }
 
-  /** Sends the scores that a server missed while it was unknown or suspect. */
-  catchUp(server: string): void {
-    const floor = this.#floorOf(server)
-    this.#sendRecent(
-      server,
-      (id, score) => score > floor || (this.#watchersByPlayer.get(id) ?? []).includes(server),
-    )
+  /** Sends the scores that the servers missed while they were unknown or suspect. */
+  catchUp(servers: ReadonlySet<string>): void {
+    const floors = [...this.#floorsByServer].filter(([server]) => servers.has(server))
+
+    for (const [id, state] of this.#recentScores) {
+      const recipients = new Set(this.#watchersByPlayer.get(id)?.filter((server) => servers.has(server)))
+      for (const [server, floor] of floors) if (state.score > floor) recipients.add(server)
+      this.#send([...recipients], { type: 'score', id, state })
+    }
   }
 
   sweep(): void {
     this.#recentScores.sweep()
+    this.#removalTimestamps.sweep()
     this.#watchersByPlayer.sweep()
     this.#floorsByServer.sweep()
   }
 
-  #sendRecent(server: string, isNeeded: (id: string, score: bigint) => boolean): void {
-    for (const [id, state] of this.#recentScores)
-      if (isNeeded(id, state.score)) this.#send([server], { type: 'score', id, state })
+  #isRemoved(id: string, timestamp: bigint): boolean {
+    return timestamp <= (this.#removalTimestamps.get(id) ?? -1n)
   }
 
   #floorOf(server: string): bigint {

@@ -10,8 +10,10 @@ import { ScoreOutbox, type ScoreOutboxDeps } from './score-outbox.ts'
 import { ScorePublisher } from './score-publisher.ts'
 
 const TICK_MS = 250
-/** A watch ends only at a review, so a client that turns a watch on and off causes almost no messages. */
-const REVIEW_INTERVAL_MS = 10_000
+/** A rebuild rehashes every registered player, so membership changes in quick succession share one. */
+const MIN_REBUILD_INTERVAL_MS = 2_000
+/** Unused registrations are removed only this often, so a client that toggles a watch causes almost no messages. */
+const SWEEP_INTERVAL_MS = 10_000
 /** A server stays registered as a player's writer for this long after the last write. */
 const WRITER_IDLE_MS = 60_000
 /** A home does little work, so the ring need not be well balanced. */
@@ -26,6 +28,8 @@ export interface ScoreRouterDeps extends ScoreOutboxDeps {
 /** The scores that this server's feeds need. */
 export interface ScoreInterest {
   isWatched(id: string): boolean
+  /** The players that feeds watch by ID. */
+  readonly watchedIds: readonly string[]
   /** If set, the feeds also need every score above this one. */
   readonly floor: bigint | undefined
 }
@@ -45,6 +49,8 @@ export class ScoreRouter implements PlayerListener {
   readonly #watched: Registrations
   #peers = new Set<string>()
   #homes = new HashRing()
+  #isRingStale = false
+  #nextRebuildAtMs = -Infinity
   #floor: bigint | undefined
   #renewFloorAtMs = Infinity
 
@@ -65,7 +71,7 @@ export class ScoreRouter implements PlayerListener {
     const repeat = (task: () => Promise<void>, intervalMs: number) =>
       void every(this.#deps.runtime, this.#stop.signal, task, () => intervalMs)
     repeat(async () => this.#tick(), TICK_MS)
-    repeat(async () => this.#review(interest), REVIEW_INTERVAL_MS)
+    repeat(async () => this.#renewOrExpire(interest), SWEEP_INTERVAL_MS)
   }
 
   stop(): void {
@@ -83,12 +89,12 @@ export class ScoreRouter implements PlayerListener {
     this.#publisher.forget(id, timestamp)
   }
 
-  /** Requests the players' scores, until a review finds that the players are no longer watched. */
+  /** Requests the players' scores, until shortly after the players stop being watched. */
   watch(ids: Iterable<string>): void {
     for (const id of ids) this.#watched.add(id)
   }
 
-  /** Requests every score above `floor`. Only a review raises the floor. */
+  /** Requests every score above `floor`. Only `#renewOrExpire` raises the floor. */
   watchAbove(floor: bigint): void {
     if (this.#floor === undefined || floor < this.#floor) this.#announceFloor(floor)
   }
@@ -116,24 +122,40 @@ export class ScoreRouter implements PlayerListener {
 
   #tick(): void {
     this.#publisher.sweep()
+    this.#updatePeers()
+    if (this.#isRingStale && this.#deps.runtime.monotonicNowMs() >= this.#nextRebuildAtMs) this.#rebuildRing()
+  }
 
-    const { runId, peerRunIds } = this.#deps.discovery
+  #updatePeers(): void {
+    const { peerRunIds } = this.#deps.discovery
     const newPeers = peerRunIds.filter((peer) => !this.#peers.has(peer))
     if (newPeers.length === 0 && peerRunIds.length === this.#peers.size) return
 
     this.#peers = new Set(peerRunIds)
-    this.#homes = new HashRing(peerRunIds.length > 0 ? [runId, ...peerRunIds] : [], POINTS_PER_SERVER)
-    this.#watched.moveToNewHomes()
-    this.#written.moveToNewHomes()
+    this.#isRingStale = true
+    if (newPeers.length === 0) return
 
     if (this.#floor !== undefined) this.#send(newPeers, { type: 'floor', score: this.#floor })
-    for (const peer of newPeers) this.#publisher.catchUp(peer)
+    this.#publisher.catchUp(new Set(newPeers))
   }
 
-  #review(interest: ScoreInterest): void {
+  #rebuildRing(): void {
+    const { discovery, runtime } = this.#deps
+    this.#isRingStale = false
+    this.#nextRebuildAtMs = runtime.monotonicNowMs() + MIN_REBUILD_INTERVAL_MS
+
+    const servers = this.#peers.size > 0 ? [discovery.runId, ...this.#peers] : []
+    this.#homes = new HashRing(servers, POINTS_PER_SERVER)
+    this.#watched.moveToNewHomes()
+    this.#written.moveToNewHomes()
+  }
+
+  #renewOrExpire(interest: ScoreInterest): void {
     this.#directory.sweep()
-    this.#watched.review((id) => interest.isWatched(id))
-    this.#written.review((_id, idleMs) => idleMs < WRITER_IDLE_MS)
+    this.#watched.renewOrExpire((id) => interest.isWatched(id))
+    this.#written.renewOrExpire((_id, idleMs) => idleMs < WRITER_IDLE_MS)
+    // Retry the watches that were rejected while the registrations were full.
+    this.watch(interest.watchedIds)
 
     const isRenewalDue = this.#deps.runtime.monotonicNowMs() >= this.#renewFloorAtMs
     if (interest.floor !== this.#floor || isRenewalDue) this.#announceFloor(interest.floor)
