@@ -86,6 +86,8 @@ const MEASUREMENT_SLACK_MS = 50
 const MAX_MEASUREMENT_WAIT_MS = 1_500
 /** How long a latency measurement or a recorded server failure stays valid. */
 const MEMORY_MS = 15_000
+/** The socket leaves a broken server within this time. If it is still there, the failure was only overload. */
+const SOCKET_FAILURE_MS = 5_000
 /** After this long without a response, the client pings the server to find out whether it is slow or down. */
 export const CHECK_AFTER_MS = 500
 const SILENCE_MS = 1_000
@@ -101,8 +103,8 @@ export function markFailed(server: Server): void {
   server.failedAtMs = performance.now()
 }
 
-export function hasFailedRecently({ failedAtMs = -Infinity }: Server): boolean {
-  return performance.now() - failedAtMs < MEMORY_MS
+export function hasFailedRecently({ failedAtMs = -Infinity }: Server, withinMs = MEMORY_MS): boolean {
+  return performance.now() - failedAtMs < withinMs
 }
 
 /** Returns how long a healthy server can take to respond to a ping. */
@@ -197,6 +199,13 @@ export class Servers {
     return [...this.#servers].sort(
       (a, b) => Number(!b.failedAtMs) - Number(!a.failedAtMs) || tier(a) - tier(b) || byLatency(a, b),
     )
+  }
+
+  /** Puts the socket's server first, because it follows the match and needs no read for a move. */
+  rankedForMatches(connected: Server | undefined, region: string): Server[] {
+    const ranked = this.ranked(connected?.region ?? region)
+    if (!connected || hasFailedRecently(connected, SOCKET_FAILURE_MS)) return ranked
+    return [...new Set([connected, ...ranked])]
   }
 
   async token(): Promise<string | undefined> {

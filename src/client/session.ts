@@ -149,8 +149,7 @@ export class GameSession {
       budget: this.#budget,
       request: (method, path, options) =>
         servers.request(method, path, {
-          // Requests go to the region of the socket, because the socket leaves a server that has lost the store.
-          order: () => servers.ranked(this.#connection.server?.region ?? this.region),
+          order: () => servers.rankedForMatches(this.#connection.server, this.region),
           budget: this.#budget,
           ...options,
         }),

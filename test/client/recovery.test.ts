@@ -191,6 +191,16 @@ describe('a server that has lost the store and closes the socket', () => {
 })
 
 describe('a running match', () => {
+  it("[MATCH-400] sends its moves to the socket's server again, 5 s after that server shed one", async () => {
+    await start(['eu', 'us'])
+    game.respond = (host) => (host === 'eu' ? UNAVAILABLE : APPLIED)
+    sendMove()
+    await game.pass(5_500)
+    game.respond = () => APPLIED
+    await game.match.move(2)
+    expect(game.sent('moves').map(({ host }) => host)).toEqual(['eu', 'us', 'eu'])
+  })
+
   it('[CLIENT-481] is polled every 30 s while the socket delivers it', async () => {
     await start()
     await game.pass(61_000)

@@ -60,7 +60,10 @@ namespace Gamemesh
 
             _context = servers.Platform.ClientContext;
             _watchlist = new Watchlist(_events);
-            _api = new Api(servers, new RetryBudget(), () => servers.Ranked(RequestRegion));
+            _api = new Api(
+                servers,
+                new RetryBudget(),
+                () => servers.RankedForMatches(SocketServer, Region));
             _tickets = new Tickets(_api, UserId, _events, _stop.Token);
             _connection = new Connection(this, _scores, _api);
             _outbox = new Outbox(_connection);
@@ -153,10 +156,7 @@ namespace Gamemesh
         internal bool AwaitsMatchUpdates => _tickets.AwaitsMatchUpdates;
         private bool IsStopped => _stop.IsCancellationRequested;
 
-        /// <summary>
-        /// Requests follow the socket, which leaves a server that has lost the store.
-        /// </summary>
-        private string RequestRegion => _connection.Server?.Region ?? Region;
+        private Server? SocketServer => _connection.Server;
 
         /// <summary>
         /// Joins a queue and completes when the match starts. If the player is already waiting or

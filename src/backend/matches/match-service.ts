@@ -39,6 +39,8 @@ export interface Leave {
 export interface MatchServiceDeps {
   readonly queues: MatchConfigs
   readonly rows: MatchRows
+  /** Returns the player's match if this server probably has its latest row. */
+  readonly followedMatch: (userId: string) => Match | undefined
   readonly gameServers: Pick<GameServers, 'failOver'>
   readonly heartbeats: Heartbeats
   readonly rules: Pick<RulesEngine, 'apply' | 'leave'>
@@ -185,8 +187,10 @@ export class MatchService {
     decide: MatchChange['decide'],
     { isIdempotent = false, sender = actor } = {},
   ): Promise<Match> {
+    const userId = playerId(sender)
     const change: MatchChange = {
-      userId: playerId(sender),
+      userId,
+      knownRow: () => (userId === undefined ? undefined : this.#deps.followedMatch(userId)),
       isIdempotent,
       // An operator must be able to inspect and end a match whose rules are broken.
       skipsTimer: actor.kind === 'operator',

@@ -125,8 +125,7 @@ export function composeMatchmaking(
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
-  const followedMatch = (userId: string): Match | undefined => followedTickets.followedMatch(userId)
-  const rows = new MatchRows({ store, followedMatch, listener, rules, clock, writeArbiter, runtime })
+  const rows = new MatchRows({ store, listener, rules, clock, writeArbiter, runtime })
   const ticketRows = new TicketRows(store, listener)
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
   const regions = () => availableRegions(servers, deps.region)
@@ -185,7 +184,8 @@ export function composeMatchmaking(
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
   const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
-  const matches = new MatchService({ queues, rows, gameServers, heartbeats, rules, runtime })
+  const followedMatch = (userId: string) => followedTickets.followedMatch(userId)
+  const matches = new MatchService({ queues, rows, followedMatch, gameServers, heartbeats, rules, runtime })
   const sender: ResultSender = new ResultSender({ ...deps, rows, tasks })
   const isAssigned = (shard: string) => selectMatcher(shard, digest, discovery.members())?.isSelf ?? true
   const outbox = new OutboxSweep({ queues, store, rows, sender, isAssigned, tasks, runtime })

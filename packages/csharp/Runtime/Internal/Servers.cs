@@ -34,6 +34,12 @@ namespace Gamemesh.Internal
         /// <summary>How long a latency measurement or a recorded failure stays valid.</summary>
         public const int MemoryMs = 15_000;
 
+        /// <summary>
+        /// The socket leaves a broken server within this time. If it is still there, the failure
+        /// was only overload.
+        /// </summary>
+        private const int SocketFailureMs = 5_000;
+
         private readonly List<Server> _servers;
 
         /// <summary>
@@ -85,6 +91,22 @@ namespace Gamemesh.Internal
             {
                 _servers.Add(new Server(url) { Region = region });
             }
+        }
+
+        /// <summary>
+        /// Puts the socket's server first, because it follows the match and needs no read for a
+        /// move.
+        /// </summary>
+        public List<Server> RankedForMatches(Server? connected, string region)
+        {
+            var ranked = Ranked(connected?.Region ?? region);
+            if (connected != null && Time.NowMs - connected.FailedAtMs >= SocketFailureMs)
+            {
+                ranked.Remove(connected);
+                ranked.Insert(0, connected);
+            }
+
+            return ranked;
         }
 
         /// <summary>

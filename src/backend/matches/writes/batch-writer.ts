@@ -17,8 +17,6 @@ const WRITE_BURST = 6
 
 export interface BatchWriterDeps extends CatchUpDeps, WriteMatchDeps {
   readonly writeArbiter: WriteArbiter
-  /** Returns the player's match if this server probably has its latest row. */
-  readonly followedMatch: (userId: string) => Match | undefined
 }
 
 /** Commits the batches of one match. */
@@ -86,19 +84,17 @@ export class BatchWriter {
     if (batch) await this.#finishWithoutWrite(batch, slowAttempt)
   }
 
-  /** The followed row replaces the first local read. A stale row is safe, because the write is conditional. */
+  /** A known row replaces the first local read. A stale row is safe, because the write is conditional. */
   async #read(
     requests: readonly QueuedRequest[],
     level: MatchReadLevel,
     deadline: Deadline,
   ): Promise<Match | undefined> {
-    const { store, followedMatch } = this.#deps
-    const { userId, attempts } = requests[0] ?? {}
-    const followed =
-      level === 'local' && attempts === 0 && userId !== undefined ? followedMatch(userId) : undefined
+    const { change, attempts } = requests[0] ?? {}
+    const known = level === 'local' && attempts === 0 ? change?.knownRow?.() : undefined
 
-    if (followed?.matchId === this.#matchId && followed.version > this.#staleVersion) return followed
-    return readRow<Match>(store, 'matches', this.#matchId, level, deadline)
+    if (known?.matchId === this.#matchId && known.version > this.#staleVersion) return known
+    return readRow<Match>(this.#deps.store, 'matches', this.#matchId, level, deadline)
   }
 
   /** Responds to a batch that changed nothing, after a serial read has confirmed the row. */

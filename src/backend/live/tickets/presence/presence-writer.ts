@@ -91,7 +91,11 @@ export class PresenceWriter {
 
     // The match's moves wait for this write, so it needs their priority.
     const match = await tasks.withTimeout('high', (deadline) =>
-      rows.changeMatch(presence.match.matchId, { decide, isIdempotent: true }, deadline),
+      rows.changeMatch(
+        presence.match.matchId,
+        { decide, isIdempotent: true, knownRow: () => presence.match },
+        deadline,
+      ),
     )
     if (!match) return false
 
