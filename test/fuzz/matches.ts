@@ -228,7 +228,7 @@ const targets: Record<string, Target<Server>> = {
       },
       trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
     }
-    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])), 'peer')
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])))
     await enter(`${id}-opponent`, 'ranked', id)
     await advance(MATCH_DELAY_MS)
     bodyOf(await request(`GET ${ticketPath(id)}`))
@@ -244,7 +244,7 @@ const targets: Record<string, Target<Server>> = {
     const row = await readStored()
 
     const json = toJson(mutate({ rows: [row], versions: [[id, [1, 1]]] }))
-    meshEvents().onMessage('matches', json, 'peer')
+    meshEvents().onMessage('matches', json)
     await advance(FOLLOW_TICK_MS)
 
     assert.deepEqual(await readStored(), row)
@@ -254,7 +254,7 @@ const targets: Record<string, Target<Server>> = {
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.
     const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, excluded: [1] })
-    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])), 'peer')
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])))
     const { version } = await enter(id, 'duel', id)
     await advance(MATCH_DELAY_MS)
     const ticket = await readTicket(id)

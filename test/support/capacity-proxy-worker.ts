@@ -72,7 +72,7 @@ class Relay {
   #receive(upstream: Socket, frame: Buffer): void {
     const name = this.#statementName(frame[OPCODE_OFFSET], frame.subarray(HEADER_BYTES))
     if (name === undefined) return void upstream.write(frame)
-    this.#options.statements.postMessage(name)
+    this.#options.statements.postMessage(name, [])
     this.#queue.push({ upstream, frame })
   }
 
@@ -132,4 +132,4 @@ function tableName(query: string): string {
   return /(?:FROM|INTO|UPDATE)\s+\w+\.(\w+)/.exec(query)?.[1] ?? 'unknown'
 }
 
-parentPort?.postMessage(await new Relay(workerData).listen())
+parentPort?.postMessage(await new Relay(workerData).listen(), [])

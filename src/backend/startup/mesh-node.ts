@@ -113,7 +113,10 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   )
   node.respond(STORE_QUERY, () => events.onStoreQuery?.() ?? false)
   for (const topic of MESSAGE_TOPICS)
-    node.respond(topic, ({ text }, { from }) => void events.onMessage(topic, text, from))
+    node.respond(topic, ({ text }) => {
+      events.onMessage(topic, text)
+      return undefined
+    })
   return {
     name: node.name,
     address: node.address,

@@ -12,7 +12,7 @@ export function meshParticipant(
   events: ServerEvents,
   { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
-  const receivers: Record<MessageTopic, (json: string, from: string) => void> = {
+  const receivers: Record<MessageTopic, (json: string) => void> = {
     matches: matchmaking.receiveMatches,
     offers: matchmaking.receiveOffers,
     scores: (json) => cluster.scoreRouter.receive(json),
@@ -33,7 +33,7 @@ export function meshParticipant(
     peerMonitor: matchmaking.peerMonitor,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
-      onMessage: (topic, json, from) => receivers[topic](json, from),
+      onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
       onStoreQuery: () => matchmaking.outageMonitor.canUseStore,
       onStatsQuery: (request) => webConsole.stats?.report(request),

@@ -65,7 +65,7 @@ export interface MeshEvents {
   /** Called when a member broadcasts a message. */
   onBroadcast(message: string): void
   /** Called when a member sends a message to this server only. */
-  onMessage(topic: MessageTopic, message: string, from: string): void
+  onMessage(topic: MessageTopic, message: string): void
   /** Returns this server's response to a member's `queryQueues`. */
   onQueuesQuery(): object
   /** Returns this server's response to a member's `queryStats`. The request is unvalidated. */
