@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { NOT_SERVER_POLLS, startDeployment } from '../../bench/load/deployment.ts'
+import { startDeployment } from '../../bench/load/deployment.ts'
 import { percentile } from '../../bench/statistics.ts'
 import { sumCounts } from '../support/capacity-proxy.ts'
 import { eventually } from '../support/eventually.ts'
@@ -11,12 +11,15 @@ import { createApi } from '../support/sites/api.ts'
 
 const PLAYERS = 60
 const SAMPLES = 21
+/** On a busy machine, the servers' probes and session counts would fall into most samples. */
+const NOT_BACKGROUND =
+  /^(?!SELECT active_session)\w+ (?!servers$|cluster_values$|match_cursors$|leaderboard_state$)/
 
 it('[LOAD-10] a start, an exit, a score, a match move and a moved player each cost only a few statements', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-statements-'))
   await using deployment = await startDeployment(directory.path, { size: 2, isIdle: true })
   const { proxy, population, eu } = deployment
-  const takeCount = () => sumCounts(proxy.takeCounts(), NOT_SERVER_POLLS)
+  const takeCount = () => sumCounts(proxy.takeCounts(), NOT_BACKGROUND)
   /** Returns a low percentile, because polls and sweeps fall into some of the samples. */
   async function count(operation: (index: number) => Promise<unknown>): Promise<number> {
     const samples = []
@@ -37,7 +40,7 @@ it('[LOAD-10] a start, an exit, a score, a match move and a moved player each co
   expect(await count(async (n) => (sessions[0]?.score(n), sessions[0]?.saved()))).toBe(3)
 
   const [match] = await Promise.all(sessions.map((session) => session.play<number>('duel')))
-  // One of these is the read that delivers the move to the opponent's server, unless it can deliver two moves at once.
+  // Until the row names both players' servers, each of them also reads it.
   expect(await count(async (n) => match?.update(() => n))).toBeLessThanOrEqual(3)
 
   await population.join({ size: PLAYERS, isIdle: true })

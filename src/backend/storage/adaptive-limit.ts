@@ -14,9 +14,11 @@ const LATE_MARGIN_MS = 100
 const MIN_IDLE_MS = 25
 /**
  * A server that takes over players in a failover runs some operations for the first time while the store has a queue.
- * If that latency became the baseline, the server would keep the queue long for everyone.
+ * If that latency became the baseline, the server would keep the queue long for everyone. A first baseline is therefore
+ * at most this time, or `MAX_ROUND_TRIPS` times the fastest probe of the store if that is longer.
  */
 const MAX_FIRST_BASELINE_MS = 200
+const MAX_ROUND_TRIPS = 4
 /** The weight of one call in its operation's baseline. */
 const BASELINE_WEIGHT = 0.1
 /** The weight of one call in its operation's average. It is low, so that a few fast calls cannot lower the baseline. */
@@ -49,14 +51,20 @@ export interface CallSample {
  */
 export class AdaptiveLimit {
   #limit = INITIAL_LIMIT
+  #fastestProbeMs = Infinity
   readonly #latencies = new Map<string, { baselineMs: number; averageMs: number }>()
 
   get current(): number {
     return Math.floor(this.#limit)
   }
 
+  recordProbe(latencyMs: number): void {
+    this.#fastestProbeMs = Math.min(this.#fastestProbeMs, latencyMs)
+  }
+
   record({ operation, latencyMs, idleMs, inFlight, hasSucceeded }: CallSample): void {
-    const firstMs = hasSucceeded ? Math.min(latencyMs, MAX_FIRST_BASELINE_MS) : 0
+    const maxFirstMs = Math.max(MAX_FIRST_BASELINE_MS, MAX_ROUND_TRIPS * this.#fastestProbeMs)
+    const firstMs = hasSucceeded ? Math.min(latencyMs, maxFirstMs) : 0
     const known = this.#latencies.get(operation) ?? { baselineMs: firstMs, averageMs: firstMs }
     const lateAfterMs = LATE_FACTOR * known.baselineMs + LATE_MARGIN_MS
     const fairness = FAIRNESS_STEP / this.#limit

@@ -124,6 +124,13 @@ export class StoreLimit {
     })
   }
 
+  /** Runs a call of one round trip at once, and learns the store's latency from it. */
+  async probe(call: () => Promise<void>): Promise<void> {
+    const startedAtMs = this.#runtime.monotonicNowMs()
+    await call()
+    this.#limit.recordProbe(this.#runtime.monotonicNowMs() - startedAtMs)
+  }
+
   async #start<T>(operation: string, deadline: Deadline, call: StoreCall<T>, waitedMs: number): Promise<T> {
     this.#admitted.add(deadline)
     const inFlight = ++this.#inFlight

@@ -37,7 +37,7 @@ export function limitStores(deps: ComposeDeps): LimitedDeps {
     storeLimit,
     store: limitSessionStore(store, config.sessionSettings, run, measure),
     players: limitPlayerStore(players, run),
-    matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run) },
+    matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run, storeLimit) },
     ...(auditStore && {
       auditStore: {
         find: (sessionId, nowMs, deadline) =>
@@ -97,7 +97,7 @@ function limitPlayerStore(store: PlayerStore, run: Run): PlayerStore {
   }
 }
 
-function limitMatchStore(store: MatchStore, run: Run): MatchStore {
+function limitMatchStore(store: MatchStore, run: Run, storeLimit: StoreLimit): MatchStore {
   return {
     read: (table, key, level, deadline) =>
       run(`read_${table}${level === 'serial' ? '_serial' : ''}`, 'normal', deadline, () =>
@@ -115,7 +115,7 @@ function limitMatchStore(store: MatchStore, run: Run): MatchStore {
       run(`read_${table}`, 'normal', deadline, () =>
         store.listEntries(table, partition, after, limit, deadline),
       ),
-    check: (deadline) => store.check(deadline),
+    check: (deadline) => storeLimit.probe(() => store.check(deadline)),
   }
 }
 

@@ -243,6 +243,7 @@ describe('the limit', () => {
 
 it('[LOAD-1] an idle server does not mistake an existing queue in the store for latency', () => {
   const limit = new AdaptiveLimit()
+  limit.recordProbe(2)
   for (let call = 0; call < 200; call++)
     limit.record({
       operation: 'find',
