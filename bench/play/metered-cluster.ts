@@ -43,11 +43,14 @@ export async function startMeteredCluster(directory: string, matches: number) {
   const cluster = stack.use(new Cluster(directory, env))
 
   const main = await cluster.addServer(GAME_SETTINGS)
-  const [solo, eu, us, uninvolved] = await Promise.all([
-    addGameRegion(cluster, main, 'solo', { CASSANDRA_HOSTS: oneServerProxy.address }),
-    addGameRegion(cluster, main, 'eu', { CASSANDRA_HOSTS: twoServerProxy.address }),
-    addGameRegion(cluster, main, 'us', { CASSANDRA_HOSTS: twoServerProxy.address }),
-    addGameRegion(cluster, main, 'uninvolved'),
+  // Without a player URL, a client cannot fail over to a server that another proxy meters, even on a busy machine.
+  const addRegion = (region: string, settings = {}) =>
+    addGameRegion(cluster, main, region, { PLAYER_URL: '', ...settings })
+  const [solo, first, second, uninvolved] = await Promise.all([
+    addRegion('solo', { CASSANDRA_HOSTS: oneServerProxy.address }),
+    addRegion('pair', { CASSANDRA_HOSTS: twoServerProxy.address }),
+    addRegion('pair', { CASSANDRA_HOSTS: twoServerProxy.address }),
+    addRegion('uninvolved'),
   ])
   const messages = stack.use(countMessages(uninvolved.port))
   await scoreAndWatch(await createMany(BYSTANDERS, () => connectPlayer(uninvolved, stack)))
@@ -59,7 +62,7 @@ export async function startMeteredCluster(directory: string, matches: number) {
     return startMatch(sessions)
   }
   const oneServerTables = await createMany(matches, () => openTable(solo, solo))
-  const twoServerTables = await createMany(matches, () => openTable(eu, us))
+  const twoServerTables = await createMany(matches, () => openTable(first, second))
   await sleep(SETTLE_MS)
 
   async function meter<T>(
@@ -67,7 +70,7 @@ export async function startMeteredCluster(directory: string, matches: number) {
     statements = PLAYER_STATEMENTS,
   ): Promise<Traffic & { result: T }> {
     const [involvedBefore, uninvolvedBefore] = await Promise.all([
-      meshBytesReceived(us),
+      meshBytesReceived(second),
       meshBytesReceived(uninvolved),
     ])
     const startMs = performance.now()
@@ -84,7 +87,7 @@ export async function startMeteredCluster(directory: string, matches: number) {
       twoServerStatements: sumCounts(twoServerProxy.takeCounts(), statements),
       bystanderMessages: messages.count,
       uninvolvedBytes: (await meshBytesReceived(uninvolved)) - uninvolvedBefore,
-      involvedBytes: (await meshBytesReceived(us)) - involvedBefore,
+      involvedBytes: (await meshBytesReceived(second)) - involvedBefore,
     }
   }
 

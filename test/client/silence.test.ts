@@ -58,7 +58,7 @@ it.each([
   ['in a match', 40, { match: MATCH }],
   ['on a game server', 12, { match: { ...MATCH, join_token: 'token' } }],
   ['after a match', 12, { match: { ...MATCH, status: 'ended' } }],
-])('[CLIENT-480] an idle client %s sends %i pings per minute', async (_title, pings, ticket) => {
+])('[CLIENT-480, LOAD-503] an idle client %s sends %i pings per minute', async (_title, pings, ticket) => {
   if (ticket) receiveTicket(ticket)
   await pass(60_000, home)
   expect(home.sent).toHaveLength(pings)

@@ -52,9 +52,4 @@ describe('the cost of play', () => {
     expect(cluster.perIdlePlayerSecond.oneServerStatements).toBeLessThanOrEqual(0.3)
     expect(cluster.perIdlePlayerSecond.twoServerStatements).toBeLessThanOrEqual(0.3)
   })
-
-  it('[LOAD-503] an idle player outside a match sends at most 0.25 messages per second', () => {
-    expect(cluster.perIdlePlayerSecond.bystanderMessages).toBeGreaterThan(0)
-    expect(cluster.perIdlePlayerSecond.bystanderMessages).toBeLessThanOrEqual(0.25)
-  })
 })
