@@ -224,6 +224,7 @@ function keptFields(match: MatchFields): MatchFields {
     stateVersion: match.stateVersion,
     updateIds: match.updateIds,
     updateTimesMs: match.updateTimesMs,
+    settingsJson: match.settingsJson,
     lobby: match.lobby,
     hosting: match.hosting,
     webhook: match.webhook,

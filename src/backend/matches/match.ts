@@ -35,6 +35,8 @@ export interface MatchFields {
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]
+  /** What the host of the lobby has chosen. */
+  readonly settingsJson?: string | undefined
   /** Present if the match is private, even after it has started. */
   readonly lobby: Lobby | undefined
   /** Present once the match has requested a game server, so that old server tokens are still recognized. */
@@ -145,6 +147,9 @@ export interface Member {
   readonly team: number
   readonly skill: number
   readonly dataJson?: string | undefined
+  /** Unlike the data, every member sees it. */
+  readonly profileJson?: string | undefined
+  readonly isReady?: true | undefined
   readonly partyKey?: string | undefined
   /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
   readonly ticketVersion: number

@@ -42,6 +42,7 @@ export interface TicketRequest {
   /** The region of the player's session. Set only if the request has no latencies. */
   readonly sessionRegion?: string | undefined
   readonly dataJson?: string | undefined
+  readonly profileJson?: string | undefined
   /** `new`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
   readonly lobby?: string | undefined
   /** The requested team in the lobby. */
@@ -130,6 +131,7 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     team,
     skill: request.skill,
     dataJson: request.dataJson,
+    profileJson: request.profileJson,
     partyKey: request.party?.key,
     ticketVersion,
     queuedAtMs: createdAtMs,
