@@ -79,7 +79,7 @@ describe('every page', () => {
         const script = `(() => { const module = undefined, exports = undefined, define = undefined; ${AXE} })()`
         const axe = await page.context().newCDPSession(page)
         await axe.send('Runtime.evaluate', { expression: script })
-        const found = (await page.evaluate('axe.run()')) as { violations: { id: string; impact: string }[] }
+        const found = await page.evaluate<{ violations: { id: string; impact: string }[] }>('axe.run()')
         const serious = found.violations.filter(({ impact }) => ['serious', 'critical'].includes(impact))
         expect(serious.map(({ id }) => id)).toEqual([])
         await page.context().close()
