@@ -137,8 +137,8 @@ export class Population implements Disposable {
       hasEnded: false,
     }
     session.watch([`player-${index ^ 1}`])
-    session.on('state', ({ now }) => {
-      player.isLive = now === 'live'
+    session.on('connection', ({ status }) => {
+      player.isLive = status === 'live'
       if (!player.isLive) player.disconnects++
     })
     session.on('moved', () => (player.movedAtMs ??= performance.now()))
@@ -151,8 +151,8 @@ export class Population implements Disposable {
     const sent: SentScore = { player, sentAtMs: performance.now(), savedAtMs: Infinity }
     this.scores.push(sent)
     if (player.hasEnded) return
-    player.session.score(score)
-    void player.session.saved().then((isSaved) => {
+    player.session.setScore(score)
+    void player.session.waitForSave().then((isSaved) => {
       if (!isSaved) return
       sent.savedAtMs = performance.now()
       player.savedScore = Math.max(player.savedScore, score)

@@ -142,7 +142,7 @@ async function scoreAndWatch(bystanders: readonly GameSession[]): Promise<void> 
 }
 
 async function saveScore(session: GameSession, score: number): Promise<void> {
-  session.score(score)
-  if (!(await session.saved()))
+  session.setScore(score)
+  if (!(await session.waitForSave()))
     throw new Error(`the session of ${session.userId} ended before its score was saved`)
 }

@@ -63,7 +63,7 @@ async function playTogether(pair: Pair): Promise<void> {
   for (let turn = 0; turn < TURNS; turn++) {
     await table.move()
     // Scores rise with time, so new players keep entering the leaderboard.
-    pick(pair).score(Math.round(Math.random() * performance.now()))
+    pick(pair).setScore(Math.round(Math.random() * performance.now()))
     await sleep(THINKING_MS)
   }
 

@@ -3,7 +3,7 @@ import { nickname, startSession } from './player.ts'
 import type { Move, view } from './rules.js'
 
 type View = ReturnType<typeof view>
-type Game = Match<View, unknown, Move>
+type Game = Match<View, Move>
 
 const nameOf = (userId: string) => (userId === me ? 'You' : nickname(userId))
 
@@ -152,8 +152,8 @@ const region = new URLSearchParams(location.search).get('region')
 const session = await startSession(new URL('.', location.href).href, region ? { region } : {})
 const me = session.userId
 const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
-session.on('state', ({ now }) =>
-  now === 'live' ? showRegion() : (element('connection').textContent = 'Reconnecting…'),
+session.on('connection', ({ status }) =>
+  status === 'live' ? showRegion() : (element('connection').textContent = 'Reconnecting…'),
 )
 session.on('moved', showRegion)
 session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))

@@ -11,7 +11,8 @@ export { GamemeshError } from './errors.ts'
 export { type Guest, type GuestOptions, loginAsGuest } from './guest.ts'
 export { Match, type MatchEvents } from './match.ts'
 export type { LobbyOptions, PlayOptions } from './tickets.ts'
-export { GameSession, type Player, type SessionEvents } from './session.ts'
+export { GameSession, type PlayerScore, type SessionEvents } from './session.ts'
+export type { GuestStorage } from './saved-guests.ts'
 export type { Region, TokenSource } from './servers.ts'
 
 export interface ConnectOptions {
@@ -75,9 +76,12 @@ export class Gamemesh {
   /**
    * Starts a session for a player and opens its live connection. After a page reload, this method returns the session
    * that the page had before. If the player has an active session elsewhere, the server's `ACTIVE_SESSION_POLICY`
-   * determines the result.
+   * determines the result. The type parameters apply to all of the session's matches.
    */
-  async start(userId: string, options: StartOptions = {}): Promise<GameSession> {
+  async start<State = unknown, Move = unknown, Server = unknown>(
+    userId: string,
+    options: StartOptions = {},
+  ): Promise<GameSession<State, Move, Server>> {
     checkOptions(options)
     const { region, signal } = options
     checkStart(userId, region)

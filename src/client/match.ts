@@ -112,7 +112,7 @@ export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, 
  * A match that the player is a member of. Get one from `play()`, `createLobby()`, `joinLobby()` or `match` on a
  * `GameSession`. With rules, `State` is the type of a player's view.
  */
-export class Match<State = unknown, Server = unknown, Move = unknown> {
+export class Match<State = unknown, Move = unknown, Server = unknown> {
   readonly id: string
   readonly queue: string
   /** The code with which friends join a private match, such as `K7Q2-9XMA`. */
@@ -281,7 +281,7 @@ export class Match<State = unknown, Server = unknown, Move = unknown> {
   }
 
   /** Lets new players take the free seats of a running shared-state match, or stops them from doing so. */
-  async backfill(open = true): Promise<void> {
+  async setBackfill(open = true): Promise<void> {
     check(typeof open === 'boolean', 'open', 'be a boolean')
     await this.#enqueue(() => this.#send('PUT', 'backfill', { body: { open } }))
   }

@@ -13,26 +13,26 @@ import type { Servers } from './servers.ts'
 import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
-export interface Player {
-  readonly id: string
+export interface PlayerScore {
+  readonly userId: string
   readonly score: number
   readonly metadata?: Readonly<Record<string, unknown>>
 }
 
 /** The events that you can listen for with `GameSession.on()`, and their payloads. */
-export interface SessionEvents {
+export interface SessionEvents<State = unknown, Move = unknown, Server = unknown> {
   /**
    * A watched player's score changed. When you start watching, this event also fires once for each player's current
    * score.
    */
-  player: Player
+  player: PlayerScore
   /** A watched player's score was deleted, or the player left the top 100 that you watch. */
-  removed: { readonly id: string }
+  removed: { readonly userId: string }
   /**
    * The player is in a match. The match may have been started by `play()` or a lobby, by this page before a reload, by another
    * device or by an operator. If `GameSession.match` is set, a new listener receives that match first.
    */
-  match: Match
+  match: Match<State, Move, Server>
   /**
    * The server rejected a score, for example because only game servers can write scores. The client does not resend the
    * score.
@@ -43,12 +43,12 @@ export interface SessionEvents {
    */
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
   /**
-   * The connection state changed. The game can keep running while the client reconnects, because the client sends the
+   * The client connected, or lost its connection. The game can keep running while the client reconnects, because the client sends the
    * latest score once it is connected again.
    */
-  state: { readonly now: 'live' | 'reconnecting' }
+  connection: { readonly status: 'live' | 'reconnecting' }
   /**
-   * This client has stopped and will not reconnect. `why` is one of:
+   * This client has stopped and will not reconnect. `reason` is one of:
    *
    * - `exited`: you called `exit()`, or the player started a session elsewhere.
    * - `expired` or `not_found`: the session no longer exists or is no longer active.
@@ -56,7 +56,7 @@ export interface SessionEvents {
    * - `replaced`: the player opened too many newer connections. The session is still active.
    * - `restored`: the cluster was restored from a backup. Call `start()` again to continue from the restored state.
    */
-  ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'rejected' | 'replaced' | 'restored' }
+  ended: { readonly reason: 'exited' | 'expired' | 'not_found' | 'rejected' | 'replaced' | 'restored' }
 }
 
 export interface SessionState {
@@ -73,9 +73,13 @@ interface ExitResponse {
   readonly status: 'exited' | 'expired'
 }
 
+interface FeedPlayer extends Omit<PlayerScore, 'userId'> {
+  readonly id: string
+}
+
 interface Message extends ScoreResponse {
   readonly type: string
-  readonly players?: readonly Player[]
+  readonly players?: readonly FeedPlayer[]
   readonly removed?: readonly string[]
   readonly ids?: readonly string[]
   readonly code: string
@@ -99,7 +103,7 @@ const CHECK_TIMEOUT_MS = 5_000
 const RESEND_JITTER_MS = 1_000
 
 /** Maps WebSocket close codes to `ended` reasons. See docs/protocol.md for all close codes. */
-const END_REASONS: Readonly<Record<number, SessionEvents['ended']['why']>> = {
+const END_REASONS: Readonly<Record<number, SessionEvents['ended']['reason']>> = {
   1000: 'exited',
   4404: 'not_found',
   4409: 'replaced',
@@ -108,9 +112,9 @@ const END_REASONS: Readonly<Record<number, SessionEvents['ended']['why']>> = {
 
 /**
  * A player's live session. It reconnects automatically, including when the session moves to another region. Create one
- * with `Gamemesh.start()`.
+ * with `Gamemesh.start()`. The type parameters are those of its matches.
  */
-export class GameSession {
+export class GameSession<State = unknown, Move = unknown, Server = unknown> {
   readonly id: string
   readonly userId: string
   readonly #servers: Servers
@@ -122,7 +126,7 @@ export class GameSession {
     'removed',
     'error',
     'moved',
-    'state',
+    'connection',
     'ended',
     'match',
   ])
@@ -130,13 +134,13 @@ export class GameSession {
   readonly #tickets: Tickets
   #state: SessionState
   #isLive = false
-  #endReason: SessionEvents['ended']['why'] | undefined
+  #endReason: SessionEvents['ended']['reason'] | undefined
   readonly #stop = new AbortController()
   #watch: WatchMessage | undefined
   /** The top players that the listeners have received. */
   readonly #topIds = new Set<string>()
   readonly #scores = new Scores()
-  /** Resolvers of pending `saved()` calls. They run when a score is acknowledged or the client stops. */
+  /** Resolvers of pending `waitForSave()` calls. They run when a score is acknowledged or the client stops. */
   #saveWaiters: (() => void)[] = []
   /** When the connection last dropped, and when it was restored. */
   #disconnectedAtMs = 0
@@ -180,7 +184,7 @@ export class GameSession {
         this.#isLive = false
         this.#disconnectedAtMs = atMs
         this.#tickets.distrustFeed()
-        this.#events.emit('state', { now: 'reconnecting' })
+        this.#events.emit('connection', { status: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
       ended: (code) => this.#markEnded(END_REASONS[code] ?? 'rejected'),
@@ -197,8 +201,8 @@ export class GameSession {
    * resolves. If the match ended during the reload, it stays available until an `ended` listener receives the result.
    * In a new tab or process, this property is not set until the `match` event fires.
    */
-  get match(): Match | undefined {
-    return this.#tickets.currentMatch
+  get match(): Match<State, Move, Server> | undefined {
+    return this.#tickets.currentMatch as Match<State, Move, Server> | undefined
   }
 
   /**
@@ -206,42 +210,47 @@ export class GameSession {
    * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
    */
-  play<State = unknown, Server = unknown, Move = unknown>(
+  play<QueueState = State, QueueMove = Move, QueueServer = Server>(
     queue: string,
     options: PlayOptions = {},
-  ): Promise<Match<State, Server, Move>> {
-    return this.#tickets.play({ queue }, options) as Promise<Match<State, Server, Move>>
+  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
+    return this.#tickets.play({ queue }, options) as Promise<Match<QueueState, QueueMove, QueueServer>>
   }
 
   /**
    * Creates a private match that friends can join with its `code`. This player is its host. If the player is already
    * in a private match in this queue, for example after a reload, the method returns that match.
    */
-  createLobby<State = unknown, Server = unknown, Move = unknown>(
+  createLobby<QueueState = State, QueueMove = Move, QueueServer = Server>(
     queue: string,
     options: LobbyOptions = {},
-  ): Promise<Match<State, Server, Move>> {
-    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<Match<State, Server, Move>>
+  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
+    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<
+      Match<QueueState, QueueMove, QueueServer>
+    >
   }
 
   /**
    * Joins the private match that has this code, or returns it if the player is already in it. Case and hyphens are
    * ignored. Rejects with the code `lobby_not_found`, `lobby_full`, `lobby_closed` or `cooldown`.
    */
-  joinLobby<State = unknown, Server = unknown, Move = unknown>(
+  joinLobby<QueueState = State, QueueMove = Move, QueueServer = Server>(
     code: string,
     options: LobbyOptions = {},
-  ): Promise<Match<State, Server, Move>> {
-    return this.#tickets.play({ code }, options) as Promise<Match<State, Server, Move>>
+  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
+    return this.#tickets.play({ code }, options) as Promise<Match<QueueState, QueueMove, QueueServer>>
   }
 
   /**
    * Adds an event listener and returns a function that removes it. A `player` listener receives events for the top 100
    * players, unless you select other players with `watch()`.
    */
-  on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents[K]) => void): () => void {
+  on<K extends keyof SessionEvents>(
+    kind: K,
+    listener: (event: SessionEvents<State, Move, Server>[K]) => void,
+  ): () => void {
     const current = kind === 'match' ? (this.match as SessionEvents[K] | undefined) : undefined
-    const remove = this.#events.on(kind, listener, current)
+    const remove = this.#events.on(kind, listener as (event: SessionEvents[K]) => void, current)
     if (kind === 'player' && !this.#watch) this.watch('top')
     return remove
   }
@@ -261,7 +270,7 @@ export class GameSession {
    * Sets the player's score and, optionally, metadata. You can call this method on every frame, even while the client
    * is reconnecting, because only the latest score is sent.
    */
-  score(score: number, metadata?: object): void {
+  setScore(score: number, metadata?: object): void {
     this.#scores.set(score, metadata)
     this.#sendScore()
   }
@@ -270,7 +279,7 @@ export class GameSession {
    * Waits until the latest score is saved. Resolves to false if the session ends or the client disconnects
    * first. Rejects with a `GamemeshError` if the server rejects the score.
    */
-  async saved(): Promise<boolean> {
+  async waitForSave(): Promise<boolean> {
     const scores = this.#scores
     const { count } = scores
     while (scores.savedCount < count && !this.#isStopped) {
@@ -286,7 +295,7 @@ export class GameSession {
    * no server confirms the exit, the promise rejects and the session may still be active.
    */
   async exit(): Promise<void> {
-    await withTimeout(RETRY_TIMEOUT_MS, Promise.allSettled([this.saved(), this.#tickets.cancel()]))
+    await withTimeout(RETRY_TIMEOUT_MS, Promise.allSettled([this.waitForSave(), this.#tickets.cancel()]))
     if (this.#state.status !== 'active') return
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', {
@@ -331,7 +340,7 @@ export class GameSession {
     if (this.#isLive) return
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
-    this.#events.emit('state', { now: 'live' })
+    this.#events.emit('connection', { status: 'live' })
     // Reconnects are already spread out, so more jitter would only delay the move.
     this.#handleRecovery(0)
   }
@@ -372,14 +381,14 @@ export class GameSession {
     this.#applyPlayers([], removedIds)
   }
 
-  #applyPlayers(players: readonly Player[], removedIds: readonly string[]): void {
-    for (const player of players) {
-      if (this.#watch?.players === 'top') this.#topIds.add(player.id)
-      this.#events.emit('player', player)
+  #applyPlayers(players: readonly FeedPlayer[], removedIds: readonly string[]): void {
+    for (const { id, ...player } of players) {
+      if (this.#watch?.players === 'top') this.#topIds.add(id)
+      this.#events.emit('player', { userId: id, ...player })
     }
     for (const id of removedIds) {
       this.#topIds.delete(id)
-      this.#events.emit('removed', { id })
+      this.#events.emit('removed', { userId: id })
     }
   }
 
@@ -427,10 +436,10 @@ export class GameSession {
     if (this.#watch && !this.#isStopped) this.#outbox.add('watch', () => this.#watch)
   }
 
-  #markEnded(why: SessionEvents['ended']['why']): void {
+  #markEnded(reason: SessionEvents['ended']['reason']): void {
     if (this.#isStopped) return
-    this.#endReason = why
+    this.#endReason = reason
     this.disconnect()
-    this.#events.emit('ended', { why })
+    this.#events.emit('ended', { reason })
   }
 }

@@ -40,7 +40,7 @@ export async function openGossiperMesh(deps: GossiperMeshDeps): Promise<GossipNo
       preset: 'lan',
       engine: engineConfig(config),
       types: [board.type],
-      ...(config.dataDir !== undefined && { dataFolder: config.dataDir }),
+      ...(config.dataDir !== undefined && { dataDir: config.dataDir }),
       onEvent: (event) => observe(event, deps),
       onError: (error) => logUnexpected(log, error),
     },

@@ -118,7 +118,7 @@ function memberView(
     self: isSelf,
     /** The suspicion level from the phi accrual failure detector. */
     phi: isMeasured ? roundToThousandths(node.phi(name)) : null,
-    rtt_ms: isMeasured ? roundToThousandths(node.roundTrip(name)) : null,
+    rtt_ms: isMeasured ? roundToThousandths(node.roundTripMs(name)) : null,
     metadata,
   }
 }

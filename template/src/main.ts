@@ -3,7 +3,6 @@ import {
   type GamemeshError,
   type GameSession,
   loginAsGuest,
-  type Match,
   type SessionEvents,
 } from '@gamemesh/client'
 import type { View } from '../rules.ts'
@@ -18,13 +17,13 @@ const seat = Number(query.get('seat')) || 1
 async function start() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
   const mesh = await connect(location.origin, { token: guest.token })
-  const session = await mesh.start(guest.userId)
+  const session = await mesh.start<View>(guest.userId)
 
-  session.on('state', ({ now }) => showConnection(now))
-  session.on('ended', ({ why }) => handleSessionEnd(why))
+  session.on('connection', ({ status }) => showConnection(status))
+  session.on('ended', ({ reason }) => handleSessionEnd(reason))
 
   // This event also delivers the match in progress after a reload.
-  session.on('match', (match) => showMatch(match as Match<View>, guest.userId))
+  session.on('match', (match) => showMatch(match, guest.userId))
 
   element('again').onclick = () => findMatch(session).catch(showError)
   if (!session.match) await findMatch(session)
@@ -41,11 +40,11 @@ async function findMatch(session: GameSession) {
   }
 }
 
-function handleSessionEnd(why: SessionEvents['ended']['why']) {
+function handleSessionEnd(reason: SessionEvents['ended']['reason']) {
   showConnection('ended')
 
   // A session ends while a device sleeps or after a restore. A reload starts a new one, and resumes the match.
-  if (['expired', 'not_found', 'restored'].includes(why)) location.reload()
+  if (['expired', 'not_found', 'restored'].includes(reason)) location.reload()
   else showError(new Error('Your session has ended.'))
 }
 

@@ -37,7 +37,7 @@ it('[LOAD-10] a start, an exit, a score, a match move and a moved player each co
   expect(await count((n) => api.exit(ids[n] ?? ''))).toBe(5)
 
   const sessions = population.players.map(({ session }) => session)
-  expect(await count(async (n) => (sessions[0]?.score(n), sessions[0]?.saved()))).toBe(3)
+  expect(await count(async (n) => (sessions[0]?.setScore(n), sessions[0]?.waitForSave()))).toBe(3)
 
   const [match] = await Promise.all(sessions.map((session) => session.play<number>('duel')))
   // Until the row names both players' servers, each of them also reads it.

@@ -86,7 +86,7 @@ describe('client-side validation', () => {
   it('[CLIENT-10] allows only metadata that the server accepts', () => {
     fc.assert(
       fc.property(fc.oneof(anything, fc.record({ value: anything })), (metadata) => {
-        const sent = captureSent('metadata', (session) => session.score(1, metadata as object))
+        const sent = captureSent('metadata', (session) => session.setScore(1, metadata as object))
         if (sent === undefined) return
         expect(serverAccepts(sent)).toBe(true)
         const message = parseWithEscapedKeys(sent) as { metadata?: object }
@@ -99,7 +99,7 @@ describe('client-side validation', () => {
   it('[CLIENT-10] allows all metadata that the server accepts', () => {
     fc.assert(
       fc.property(jsonMetadata, (metadata) => {
-        const sent = captureSent('metadata', (session) => session.score(1, metadata as object))
+        const sent = captureSent('metadata', (session) => session.setScore(1, metadata as object))
         expect(sent !== undefined).toBe(serverAccepts(JSON.stringify({ type: 'score', score: 1, metadata })))
       }),
       { numRuns: 1_000 },
@@ -109,7 +109,7 @@ describe('client-side validation', () => {
   it("[CLIENT-10] applies the server's rules to scores", () => {
     fc.assert(
       fc.property(fc.oneof(fc.maxSafeInteger(), fc.double(), anything), (score) => {
-        const sent = captureSent('score', (session) => session.score(score as number))
+        const sent = captureSent('score', (session) => session.setScore(score as number))
         expect(sent !== undefined && serverAccepts(sent)).toBe(Number.isSafeInteger(score))
       }),
     )
@@ -201,18 +201,18 @@ describe('an invalid argument', () => {
 
   it.each<[string, (session: GameSession) => void]>([
     [
-      'kind must be one of player, removed, error, moved, state, ended',
+      'kind must be one of player, removed, error, moved, connection, ended',
       (session) => session.on('toString' as never, () => {}),
     ],
     ['listener must be a function', (session) => session.on('player', undefined as never)],
     ['players[1] must be a string of 1 to 128', (session) => session.watch(['bob', ''])],
     [
       'metadata.bag[1].gold must be a string, finite',
-      (session) => session.score(1, { bag: [0, { gold: NaN }] }),
+      (session) => session.setScore(1, { bag: [0, { gold: NaN }] }),
     ],
-    ['metadata.items must be a string, finite', (session) => session.score(1, { items: new Map() })],
-    ['.self must not be circular', (session) => session.score(1, circular)],
-    ['metadata must be at most 4096 characters', (session) => session.score(1, { huge })],
+    ['metadata.items must be a string, finite', (session) => session.setScore(1, { items: new Map() })],
+    ['.self must not be circular', (session) => session.setScore(1, circular)],
+    ['metadata must be at most 4096 characters', (session) => session.setScore(1, { huge })],
   ])('[CLIENT-10] produces an error that explains the problem: %s', (message, call) => {
     expect(captureSent(message, call)).toBeUndefined()
   })
@@ -221,7 +221,7 @@ describe('an invalid argument', () => {
     const { session, socket } = connectedSession()
     const [players, metadata] = [['bob'], { bag: ['sword'] }]
     session.watch(players)
-    session.score(1, metadata)
+    session.setScore(1, metadata)
     players.push('')
     metadata.bag.push('\ud800')
     session.disconnect()

@@ -24,9 +24,9 @@ afterEach(() => {
 async function play(options: ConnectOptions = {}): Promise<string[]> {
   session = await (await connect(server.url, options)).start('ann')
   const received: string[] = []
-  session.on('state', ({ now }) => received.push(now))
+  session.on('connection', ({ status }) => received.push(status))
   session.on('moved', ({ to }) => received.push(to))
-  session.on('ended', ({ why }) => received.push(why))
+  session.on('ended', ({ reason }) => received.push(reason))
   return received
 }
 
@@ -92,7 +92,7 @@ describe('a token', () => {
     server.onMessage = (socket) => socket.close(4401)
     session = await (await connect([server.url, broken.url], { token: 'rejected' })).start('ann')
     const reasons: string[] = []
-    session.on('ended', ({ why }) => reasons.push(why))
+    session.on('ended', ({ reason }) => reasons.push(reason))
     await eventually('the end', () => reasons[0]).finally(() => broken.close())
     expect(reasons).toEqual(['rejected'])
     expect(tokens()).toEqual(['rejected', 'rejected'])
@@ -185,7 +185,7 @@ describe('the client', () => {
         else socket.send('{"type":"pong"}')
       }
       const received = await play()
-      session?.score(1)
+      session?.setScore(1)
       await eventually('the end', () => received.includes('rejected') || undefined)
       expect(feeds(server)).toBe(1)
     },

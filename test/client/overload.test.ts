@@ -49,7 +49,7 @@ beforeEach(async () => {
   // After 5 s, the connection is stable and the budget is full.
   await pass(5_000)
   states = []
-  session.on('state', ({ now }) => states.push(now))
+  session.on('connection', ({ status }) => states.push(status))
 })
 
 afterEach(() => {
@@ -86,7 +86,7 @@ async function keepUpdating(match: Match<number>, count: number): Promise<void> 
 
 describe('a score that is not saved', () => {
   it('[CLIENT-13] opens no socket while the server is busy, and a trial soon after it stops saying so', async () => {
-    session.score(1)
+    session.setScore(1)
     await pass(30_000, sendBusy)
     expect(newHosts()).toEqual([])
     await pass(2_000)
@@ -94,7 +94,7 @@ describe('a score that is not saved', () => {
   })
 
   it('[CLIENT-13] is tried once on each server, and then at growing intervals', async () => {
-    session.score(1)
+    session.setScore(1)
     await pass(8_000, rejectSockets)
     expect(newHosts()).toEqual(['us', 'asia'])
     await pass(52_000, rejectSockets)
@@ -102,7 +102,7 @@ describe('a score that is not saved', () => {
   })
 
   it('[CLIENT-13] opens two sockets during a 15 s stall in which handshakes hang', async () => {
-    session.score(1)
+    session.setScore(1)
     await pass(15_000)
     await pass(15_000, sendBusy)
     expect([newHosts(), states]).toEqual([['us', 'asia'], []])
@@ -117,7 +117,7 @@ describe('a score that is not saved', () => {
     await pass(30_000, () => {
       if (home.sent.length > sentCount) home.acknowledgeScore()
       sentCount = home.sent.length
-      session.score(Date.now(), { text: '€'.repeat(4_000) })
+      session.setScore(Date.now(), { text: '€'.repeat(4_000) })
       session.watch(players(Date.now()))
     })
     expect([newHosts(), states]).toEqual([[], []])
@@ -125,7 +125,7 @@ describe('a score that is not saved', () => {
 
   it('[CLIENT-2] does not delay a reconnect if the socket drops during the trials', async () => {
     downHosts.push('us', 'asia')
-    session.score(1)
+    session.setScore(1)
     await pass(6_000)
     home.closeWith(1006)
     await pass(200)
@@ -133,7 +133,7 @@ describe('a score that is not saved', () => {
   })
 
   it('[CLIENT-13] moves the player from a server that is cut off to a server that is busy', async () => {
-    session.score(1)
+    session.setScore(1)
     await pass(2_600)
     FakeSocket.newest.receive()
     await pass(STEP_MS)

@@ -48,7 +48,7 @@ it.each<[string, object | undefined, (frame: number) => 'top' | string[]]>([
 ])('[CLIENT-11] %s in every frame use less than half of the rate limit', (_what, metadata, playersAt) => {
   const { session, socket } = connectedSession()
   run(10_000, (frame) => {
-    session.score(frame, metadata)
+    session.setScore(frame, metadata)
     session.watch(playersAt(frame))
   })
   run(2_000)
@@ -71,7 +71,7 @@ it('[CLIENT-11] watching the same players again does not send a message or delay
   const { session } = connectedSession()
   run(10_000, (frame) => {
     session.watch('top')
-    session.score(frame, { team: 'red' })
+    session.setScore(frame, { team: 'red' })
   })
   const types = sentMessages().map(({ type }) => type)
   expect(types.filter((type) => type === 'watch')).toHaveLength(1)
@@ -81,12 +81,12 @@ it('[CLIENT-11] watching the same players again does not send a message or delay
 
 it('[CLIENT-11] metadata is resent until it is stored, even if newer scores are waiting', () => {
   const { session, socket } = connectedSession()
-  session.score(1, { team: 'red' })
+  session.setScore(1, { team: 'red' })
   run(1_000)
-  session.score(2)
+  session.setScore(2)
   run(1_000)
   socket.receive({ type: 'saved', write: sentMessages()[0].write })
-  session.score(3)
+  session.setScore(3)
   run(1_000)
   expect(sentMessages().map(({ metadata }) => metadata)).toEqual([
     { team: 'red' },
@@ -99,7 +99,7 @@ it('[CLIENT-11] metadata is resent until it is stored, even if newer scores are 
 it('[CLIENT-11] after close code 4429, the client waits for the rate limit to refill and then resends', () => {
   const { session, socket } = connectedSession()
   session.watch(['bob'])
-  session.score(1)
+  session.setScore(1)
   run(2_000)
   socket.closeWith(4429)
   run(1_900)

@@ -17,8 +17,8 @@ it('[CLIENT-6] reports a rejected score, does not resend it after a reconnect, a
   const errors: string[] = []
   session.on('error', ({ code }) => errors.push(code))
 
-  session.score(999, { team: 'red' })
-  const saved = session.saved()
+  session.setScore(999, { team: 'red' })
+  const saved = session.waitForSave()
   mock.timers.tick(500)
   socket.receive({ type: 'error', code: 'forbidden', detail: 'Not allowed.', write: scores()[0].write })
   await expect(saved).rejects.toMatchObject({
@@ -33,16 +33,16 @@ it('[CLIENT-6] reports a rejected score, does not resend it after a reconnect, a
   mock.timers.tick(500)
   expect([errors, scores().length, FakeSocket.all.length]).toEqual([['forbidden'], 1, 2])
 
-  session.score(1)
+  session.setScore(1)
   mock.timers.tick(500)
   reconnected.acknowledgeScore()
-  expect(await session.saved()).toBe(true)
+  expect(await session.waitForSave()).toBe(true)
   session.disconnect()
 })
 
 it('[PLAYER-8] lets the server stamp a first score if the client disconnects before it knows the time', () => {
   const { session, socket } = connectedSession()
-  session.score(42)
+  session.setScore(42)
   session.disconnect()
   expect(socket.sent.at(-1)?.text).toBe('{"type":"score","score":42}')
 })
@@ -50,8 +50,8 @@ it('[PLAYER-8] lets the server stamp a first score if the client disconnects bef
 it('[LIVE-13] reports the players who left the top while the client was disconnected', async () => {
   const { session, socket } = connectedSession()
   const board = new Set<string>()
-  session.on('player', ({ id }) => board.add(id))
-  session.on('removed', ({ id }) => board.delete(id))
+  session.on('player', ({ userId }) => board.add(userId))
+  session.on('removed', ({ userId }) => board.delete(userId))
   socket.receive({ type: 'players', players: ['ann', 'bob'].map((id) => ({ id, score: 1 })) })
   socket.closeWith(1012)
   mock.timers.tick(1_000)
@@ -67,6 +67,6 @@ it('[PLAYER-11] reports removed players', async () => {
   const { session, socket } = connectedSession()
   const removed = new Promise((resolve) => session.on('removed', resolve))
   socket.receive({ type: 'players', players: [], removed: ['bob'] })
-  expect(await removed).toEqual({ id: 'bob' })
+  expect(await removed).toEqual({ userId: 'bob' })
   session.disconnect()
 })

@@ -26,7 +26,7 @@ beforeEach(() => {
   home = FakeSocket.newest
   home.receive()
   states = []
-  session.on('state', ({ now }) => states.push(now))
+  session.on('connection', ({ status }) => states.push(status))
 })
 
 afterEach(() => {
@@ -97,7 +97,7 @@ it('[CLIENT-2] a late pong cancels the search for another server without affecti
   home.receive()
   FakeSocket.newest.receive()
   await pass(20_000, home)
-  session.score(1)
+  session.setScore(1)
   await pass(10)
   expect(home.sent.at(-1)?.text).toContain('"score":1')
   expect([hosts(), states]).toEqual([['us', 'eu'], []])
@@ -132,7 +132,7 @@ describe('a server that responds to pings but does not save scores', () => {
   }
 
   it('[CLIENT-2] is replaced by the first server that saves the score', async () => {
-    session.score(7)
+    session.setScore(7)
     await nextSocket(2_600)
     const asia = await nextSocket(1_700)
     expect(hosts()).toEqual(['us', 'eu', 'asia'])
@@ -140,7 +140,7 @@ describe('a server that responds to pings but does not save scores', () => {
     asia.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
     asia.acknowledgeScore()
     await pass(20_000, asia)
-    expect([hosts().length, session.region, await session.saved()]).toEqual([3, 'asia', true])
+    expect([hosts().length, session.region, await session.waitForSave()]).toEqual([3, 'asia', true])
     expect([states, failed()]).toEqual([
       ['reconnecting', 'live'],
       ['us', 'eu'],
@@ -148,7 +148,7 @@ describe('a server that responds to pings but does not save scores', () => {
   })
 
   it('[CLIENT-2] is neither replaced nor reported if the store has stalled everywhere', async () => {
-    session.score(7)
+    session.setScore(7)
     await nextSocket(2_600)
     await nextSocket(1_700)
     await pass(4_000, home)
@@ -169,7 +169,7 @@ describe('a server that responds to pings but does not save scores', () => {
       session = new GameSession(servers, STATE)
       home = FakeSocket.newest
       home.receive()
-      session.score(7)
+      session.setScore(7)
       await pass(delayMs - 10, home)
       expect(FakeSocket.newest).toBe(home)
       await pass(10, home)

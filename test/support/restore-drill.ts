@@ -61,8 +61,8 @@ async function startMatch(cleanup: AsyncDisposableStack, url: string, userId: st
   cleanup.defer(() => session.disconnect())
 
   let endReason: string | undefined
-  session.on('ended', ({ why }) => (endReason = why))
-  await new Promise((resolve) => session.on('state', resolve))
+  session.on('ended', ({ reason }) => (endReason = reason))
+  await new Promise((resolve) => session.on('connection', resolve))
   return { match: await session.play(queue), endReason: () => endReason }
 }
 

@@ -11,8 +11,8 @@ const DEBOUNCE_MS = 200
 
 interface Explanation {
   readonly policy: string
-  readonly ranked: readonly { readonly region: string; readonly why: string }[]
-  readonly excluded: readonly { readonly region: string; readonly why: string }[]
+  readonly ranked: readonly { readonly region: string; readonly reason: string }[]
+  readonly excluded: readonly { readonly region: string; readonly reason: string }[]
 }
 
 const explanation = signal<Explanation | undefined>(undefined)
@@ -95,7 +95,7 @@ function RegionTable({ regions }: { readonly regions: readonly ConsoleRegion[] }
   // Show the placement reason of each region's best server. The API lists the best server first, so reversing the list
   // makes its entry win.
   const reasons = new Map(
-    [...ranked, ...excluded].toReversed().map(({ region, why }) => [region, labels.reason(why)]),
+    [...ranked, ...excluded].toReversed().map(({ region, reason }) => [region, labels.reason(reason)]),
   )
   const [first] = ranked
   if (regions.length === 0) return <p class="panel empty">{strings.summary.noRegions}</p>

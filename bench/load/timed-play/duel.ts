@@ -8,7 +8,7 @@ const MAX_THINKING_MS = 7_000
 /** How long a player takes to repeat a move after the game has shown an error. */
 const REPEAT_AFTER_MS = 1_000
 
-type TimedMatch = Match<State, unknown, Move>
+type TimedMatch = Match<State, Move>
 
 /** A turn as its player experienced it. A time is Infinity until the event happens. */
 export interface Turn {
@@ -56,7 +56,7 @@ export class Duel implements Disposable {
     this.matchId = match.id
     if (this.hasIdlePlayer && seat === 1) return
 
-    session.on('ended', ({ why }) => this.errors.push(`session ${why}`))
+    session.on('ended', ({ reason }) => this.errors.push(`session ${reason}`))
     match.on('ended', ({ reason }) => this.errors.push(`match ${reason}`))
     match.on('change', ({ state }) => {
       if (!state) return

@@ -95,7 +95,7 @@ export function regionLossInPlay(fault: 'killed' | 'frozen'): Scenario {
 
     const disconnected = new Set<string>()
     for (const session of sessions.filter(({ region }) => region === 'us'))
-      session.on('state', ({ now }) => now === 'live' || disconnected.add(session.userId))
+      session.on('connection', ({ status }) => status === 'live' || disconnected.add(session.userId))
 
     await arena.failFirstRegion(fault)
     await measureStatements(arena.proxy, AFTER_REGION_LOSS_SECONDS)

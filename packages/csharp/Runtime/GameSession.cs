@@ -36,7 +36,7 @@ namespace Gamemesh
         private readonly Watchlist _watchlist;
         private readonly Scores _scores = new();
         private readonly Signal _scoreSettled = new();
-        private readonly Event<ConnectionState> _stateChanged;
+        private readonly Event<ConnectionStatus> _connectionChanged;
         private readonly Event<SessionMove> _moved;
         private readonly Event<GamemeshException> _scoreRejected;
         private readonly Event<SessionEndReason> _ended;
@@ -54,7 +54,7 @@ namespace Gamemesh
             Region = session.Region ?? "";
 
             _events = new Dispatcher(servers.Platform.GameContext);
-            _stateChanged = new Event<ConnectionState>(_events);
+            _connectionChanged = new Event<ConnectionStatus>(_events);
             _moved = new Event<SessionMove>(_events);
             _scoreRejected = new Event<GamemeshException>(_events);
             _ended = new Event<SessionEndReason>(_events);
@@ -73,10 +73,10 @@ namespace Gamemesh
         /// <summary>
         /// The connection was lost or restored. A new handler first receives the current state.
         /// </summary>
-        public event Action<ConnectionState> StateChanged
+        public event Action<ConnectionStatus> ConnectionChanged
         {
-            add => _stateChanged.Add(value);
-            remove => _stateChanged.Remove(value);
+            add => _connectionChanged.Add(value);
+            remove => _connectionChanged.Remove(value);
         }
 
         /// <summary>The session moved to another region.</summary>
@@ -288,7 +288,7 @@ namespace Gamemesh
 
             _isLive = true;
             _reconnectedAtMs = Time.NowMs;
-            _stateChanged.Set(ConnectionState.Live);
+            _connectionChanged.Set(ConnectionStatus.Live);
             // Reconnects are already spread out, so more jitter would only delay the move.
             HandleRecovery(0);
         }
@@ -298,7 +298,7 @@ namespace Gamemesh
             _isLive = false;
             _disconnectedAtMs = atMs;
             _tickets.DistrustFeed();
-            _stateChanged.Set(ConnectionState.Reconnecting);
+            _connectionChanged.Set(ConnectionStatus.Reconnecting);
         }
 
         internal void HandleFinalClose(int code)
@@ -530,7 +530,7 @@ namespace Gamemesh
             _stop.Cancel();
             _outbox.Flush();
             _connection.Close();
-            _stateChanged.Clear();
+            _connectionChanged.Clear();
             _scoreSettled.Notify();
         }
     }

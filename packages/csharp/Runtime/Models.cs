@@ -49,7 +49,7 @@ namespace Gamemesh
     public sealed record MatchEnd(MatchEndReason Reason, string? ResultJson);
 
     /// <summary>Whether a session is connected to a server.</summary>
-    public enum ConnectionState
+    public enum ConnectionStatus
     {
         /// <summary>The client is connected.</summary>
         Live,

@@ -102,9 +102,9 @@ export function serverView({ name, address, status, isSelf, descriptor }: MeshMe
 export function explanationView({ policy, ranked, excluded }: Explanation): ExplanationView {
   return {
     policy,
-    ranked: ranked.map(({ instance: { region, instance }, score, why }) => {
-      return { region, instance, score: Math.round(score * 10) / 10, why: why() }
+    ranked: ranked.map(({ instance: { region, instance }, score, reason }) => {
+      return { region, instance, score: Math.round(score * 10) / 10, reason: reason() }
     }),
-    excluded: excluded.map(({ instance: { region, instance }, why }) => ({ region, instance, why })),
+    excluded: excluded.map(({ instance: { region, instance }, reason }) => ({ region, instance, reason })),
   }
 }

@@ -15,7 +15,7 @@ export const placementExplanation = z
             description:
               'The placement score in milliseconds; lower is better. For `round-robin`, it is the position in the rotation.',
           }),
-          why: z.string().meta({ example: 'latency: 24 ms (measured), load penalty: +12 ms (38% full)' }),
+          reason: z.string().meta({ example: 'latency: 24 ms (measured), load penalty: +12 ms (38% full)' }),
         }),
       )
       .meta({
@@ -23,7 +23,7 @@ export const placementExplanation = z
           'The servers that could host the session, in the order that the main server would try them.',
       }),
     excluded: z
-      .array(server.extend({ why: z.string().meta({ example: 'missed heartbeats' }) }))
+      .array(server.extend({ reason: z.string().meta({ example: 'missed heartbeats' }) }))
       .meta({ description: 'The servers that the main server would skip when placing the session.' }),
   })
   .meta({ id: 'PlacementExplanation' })

@@ -113,7 +113,7 @@ async function openNode(
       networkType,
       metadata,
       engine: engineConfig(config),
-      ...(dataDir !== undefined && { dataFolder: dataDir }),
+      ...(dataDir !== undefined && { dataDir }),
       onEvent: reportMembers({ line: (text) => void process.stdout.write(`${text}\n`), note: printNotice }),
       onError: (error) => logUnexpected(errorOnlyLogger(printNotice), error),
     },

@@ -30,7 +30,7 @@ class Player {
   constructor(session: GameSession, onMoved: () => void) {
     this.session = session
     this.startRegion = session.region
-    session.on('state', ({ now }) => (this.isLive = now === 'live'))
+    session.on('connection', ({ status }) => (this.isLive = status === 'live'))
     session.on('moved', ({ from }) => {
       this.lastMove = { from, atMs: Date.now() }
       onMoved()
@@ -125,8 +125,8 @@ export class DemoPlayers {
   async #keepScoring(player: Player): Promise<void> {
     while (this.#players.has(player)) {
       player.pendingSinceMs = performance.now()
-      player.session.score(++player.score)
-      await player.session.saved()
+      player.session.setScore(++player.score)
+      await player.session.waitForSave()
       const waitedMs = performance.now() - player.pendingSinceMs
       player.pendingSinceMs = undefined
       if (!this.#players.has(player)) return

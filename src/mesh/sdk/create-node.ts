@@ -51,7 +51,7 @@ export async function createNode(
   const environment = { ...systemEnvironment(), ...overrides }
   const layer = await createSocketLayer(options, config.cluster)
   const transport = overrides.transport ?? tcp(options, config.cluster, layer, environment.random)
-  const generations = new Generations(options.dataFolder, environment.wallMs)
+  const generations = new Generations(options.dataDir, environment.wallMs)
   const generation = await generations.next()
   const node = new GossipNode({ ...environment, options, config, transport, generations, generation, layer })
   try {

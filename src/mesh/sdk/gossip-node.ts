@@ -118,7 +118,7 @@ export class GossipNode {
   }
 
   /** Returns the smoothed round-trip time to a member in milliseconds, or undefined if it has not been measured. */
-  roundTrip(name: string): number | undefined {
+  roundTripMs(name: string): number | undefined {
     return this.#core.runner.engine.roundTripMs(name)
   }
 

@@ -31,7 +31,7 @@ export interface NodeOptions {
    * The directory in which the node saves its generation number, so that the number increases on restart even if the
    * clock goes backward. Each node needs its own directory.
    */
-  readonly dataFolder?: string
+  readonly dataDir?: string
   /** The node's initial metadata. */
   readonly metadata?: Metadata
   /** Custom value types. Every node in the mesh must use the same ID for the same type. */

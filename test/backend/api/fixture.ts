@@ -145,8 +145,10 @@ export class FakeDeps {
       const us = toInstance({ ...REGISTRATION, region: 'us', baseUrl: 'http://us' })
       return {
         policy: 'balanced',
-        ranked: [{ instance: eu, siblings: [eu], freeSlots: 1, score: 24.04, why: () => '24 ms measured' }],
-        excluded: [{ instance: us, why: 'draining' }],
+        ranked: [
+          { instance: eu, siblings: [eu], freeSlots: 1, score: 24.04, reason: () => '24 ms measured' },
+        ],
+        excluded: [{ instance: us, reason: 'draining' }],
       }
     },
   }

@@ -11,8 +11,8 @@ describe('POST /api/placement/explain', () => {
     expect(status).toBe(200)
     expect(body).toEqual({
       policy: 'balanced',
-      ranked: [{ region: 'eu', instance: 'default', score: 24, why: '24 ms measured' }],
-      excluded: [{ region: 'us', instance: 'default', why: 'draining' }],
+      ranked: [{ region: 'eu', instance: 'default', score: 24, reason: '24 ms measured' }],
+      excluded: [{ region: 'us', instance: 'default', reason: 'draining' }],
     })
     expect(fakes.explained).toMatchObject([
       { userId: 'u', preferredRegion: 'eu', location: { latitude: 52.5, longitude: 13.4 } },

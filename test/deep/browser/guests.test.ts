@@ -15,7 +15,7 @@ const PAGE = `<!doctype html>
   const url = location.hash.slice(1)
   const guest = await loginAsGuest(url)
   const session = await (await connect(url, { token: guest.token })).start(guest.userId)
-  session.on('state', ({ now }) => now === 'live' && (document.body.textContent = guest.userId))
+  session.on('connection', ({ status }) => status === 'live' && (document.body.textContent = guest.userId))
 </script>`
 
 const cleanup = new AsyncDisposableStack()

@@ -51,9 +51,9 @@ export class DriverProcess implements AsyncDisposable {
 
   /** The connection's history, such as `['live', 'reconnecting', 'live', 'eu -> us', 'exited']`. */
   get history(): unknown[] {
-    return this.#events.flatMap(({ event, now, from, to, why }) => {
+    return this.#events.flatMap(({ event, status, from, to, reason }) => {
       if (event === 'moved') return [[from, to].join(' -> ')]
-      return event === 'state' ? [now] : event === 'ended' ? [why] : []
+      return event === 'connection' ? [status] : event === 'ended' ? [reason] : []
     })
   }
 

@@ -41,7 +41,7 @@ scenario('[CLIENT-1] Nearest region: starts the session there', async ({ cleanup
   while (String(regions) !== 'us,eu' && ++attempts < 5)
   expect(regions).toEqual(['us', 'eu'])
   expect(await game.call('start', { user_id: unique })).toMatchObject({ region: 'us' })
-  await game.event('state')
+  await game.event('connection')
   expect(network.sockets()[0]).toMatchObject({ server: SERVERS.us })
 })
 
@@ -97,7 +97,7 @@ for (const [what, damage] of Object.entries(DAMAGE))
     const { network, player } = await joinThroughProxy(context)
     damage(network)
     for (const score of [1, 2, 3]) await player.call('score', { score, metadata: { team: 'red' } })
-    await player.event('state', ({ now }) => now === 'reconnecting')
+    await player.event('connection', ({ status }) => status === 'reconnecting')
     expect(await player.save(4)).toBe(true)
     expect(await cluster.get(`players/${player.userId}`)).toMatchObject({
       score: 4,

@@ -32,7 +32,7 @@ scenario(
       status: 'active',
     })
     expect(player.history).toContain('reconnecting')
-    expect(player.events('state').at(-1)).toEqual({ now: 'live' })
+    expect(player.events('connection').at(-1)).toEqual({ status: 'live' })
     expect(player.events('moved')).toHaveLength(1)
   },
 )

@@ -77,7 +77,7 @@ scenario(
     // Some HTTP libraries repeat a request on their own if a proxy closes the connection without a response.
     network.isBadGateway = true
     await context.together(() => cluster.kill('main'))
-    await player.event('state', ({ now }) => now === 'reconnecting')
+    await player.event('connection', ({ status }) => status === 'reconnecting')
     const killedAtMs = performance.now()
     const move = player.call('move', { move: 'mine' })
     await sleep(DOWNTIME_MS)
@@ -116,9 +116,9 @@ scenario(
     search.catch(() => {})
     await context.together(restore)
 
-    expect(await latecomer.event('ended')).toEqual({ why: 'restored' })
+    expect(await latecomer.event('ended')).toEqual({ reason: 'restored' })
     await expect(search).rejects.toMatchObject({ code: 'session_ended' })
-    expect(await player.event('ended')).toEqual({ why: 'restored' })
+    expect(await player.event('ended')).toEqual({ reason: 'restored' })
     await expect(player.call('move', { move: 'stale' })).rejects.toMatchObject({ code: 'session_ended' })
 
     const resumed = await context.join(network.url, { user_id: player.userId })

@@ -63,7 +63,7 @@ async function run(script: Script, client: Client, cleanup: AsyncDisposableStack
     const driver = launch()
     await driver.call('connect', { urls: [url], token_url })
     const session = await driver.call('start', { user_id, region })
-    await driver.event('state', ({ now }) => now === 'live')
+    await driver.event('connection', ({ status }) => status === 'live')
     return Object.assign(driver, {
       userId: user_id as string,
       sessionId: session.session_id,

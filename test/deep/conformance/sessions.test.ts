@@ -40,10 +40,10 @@ scenario('[CLIENT-2] Scores: watches the top players again after a reconnect', a
   const sees = (score: number) =>
     player.event('player', (event) => event['player'] === other.userId && event['score'] === score)
   await player.call('watch', { players: 'top' })
-  other.score(1)
+  other.setScore(1)
   await sees(1)
   network.drop()
-  other.score(2)
+  other.setScore(2)
   await sees(2)
 })
 

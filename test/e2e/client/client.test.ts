@@ -35,9 +35,9 @@ async function play(userId: string, url = lines.url) {
   const session = await (await connect(url)).start(userId)
   sessions.push(session)
   const events: string[] = []
-  session.on('state', ({ now }) => events.push(now))
+  session.on('connection', ({ status }) => events.push(status))
   session.on('moved', ({ from, to }) => events.push(`${from} -> ${to}`))
-  session.on('ended', ({ why }) => events.push(why))
+  session.on('ended', ({ reason }) => events.push(reason))
   const waitForEvent = (what: string) => eventually(what, () => events.includes(what))
   await waitForEvent('live')
   return { session, events, waitForEvent }
@@ -52,8 +52,8 @@ describe('the client', () => {
   it('[CLIENT-2] does not lose data on a slow connection', async () => {
     lines.delay(300)
     const { session, events } = await play('cat')
-    for (let score = 1; score <= 50; score++) session.score(score)
-    await session.saved()
+    for (let score = 1; score <= 50; score++) session.setScore(score)
+    await session.waitForSave()
     expect(await stored('cat')).toMatchObject({ score: 50 })
     expect(events).toEqual(['live'])
   })
@@ -67,8 +67,8 @@ describe('a player', () => {
 
     await servers[session.region as 'eu' | 'us'].close()
     await waitForEvent('reconnecting')
-    session.score(8)
-    expect(await session.saved()).toBe(true)
+    session.setScore(8)
+    expect(await session.waitForSave()).toBe(true)
     expect(await stored('ida', servers.main.url)).toMatchObject({ score: 8 })
   })
 })
@@ -109,7 +109,7 @@ describe('a page', () => {
 describe('ending a session', () => {
   it.each(['exit', 'disconnect'])('[CLIENT-7] with %s() lets the process exit', async (leave) => {
     const output = await run(`
-      session.score(9)
+      session.setScore(9)
       await session.${leave}()
       console.log(process.getActiveResourcesInfo().filter((name) => name === 'Timeout'))`)
     expect(output).toBe('[]\n')
@@ -135,8 +135,8 @@ describe('a game', () => {
       session.watch(hundredPlayers(round))
       return undefined
     })
-    session.score(11)
-    expect(await session.saved()).toBe(true)
+    session.setScore(11)
+    expect(await session.waitForSave()).toBe(true)
     expect(await stored('max')).toMatchObject({ score: 11 })
     expect(events).toEqual(['live', 'reconnecting', 'live'])
   })
@@ -153,13 +153,13 @@ describe('a listener', () => {
   it('[CLIENT-8] can throw without affecting the client or other listeners', async () => {
     const output = await run(`
       process.on('uncaughtException', ({ message }) => console.log(message))
-      for (const kind of ['state', 'player', 'ended'])
+      for (const kind of ['connection', 'player', 'ended'])
         session.on(kind, () => { throw new Error(kind + ' fails') })
-      session.on('player', ({ id, score }) => id === 'hal' && score === 10 && session.exit())
-      session.on('ended', ({ why }) => console.log(why))
-      session.score(10)`)
+      session.on('player', ({ userId, score }) => userId === 'hal' && score === 10 && session.exit())
+      session.on('ended', ({ reason }) => console.log(reason))
+      session.setScore(10)`)
     expect(new Set(output.trim().split('\n'))).toEqual(
-      new Set(['state fails', 'player fails', 'ended fails', 'exited']),
+      new Set(['connection fails', 'player fails', 'ended fails', 'exited']),
     )
   })
 })

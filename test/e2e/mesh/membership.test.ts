@@ -101,8 +101,8 @@ describe('joining', () => {
   it('[MESH-1] eventually yields round-trip times and phi values for the other members', async () => {
     const all = await mesh('a', 'b')
     const a = nth(all, 0)
-    await until(a, () => a.roundTrip('b') !== undefined)
-    expect(a.roundTrip('b')).toBeGreaterThan(0)
+    await until(a, () => a.roundTripMs('b') !== undefined)
+    expect(a.roundTripMs('b')).toBeGreaterThan(0)
     expect(a.phi('b')).toBeGreaterThanOrEqual(0)
     expect(a.stats()).toMatchObject({ name: 'a', members: { alive: 2, dead: 0 }, transport: { links: 1 } })
   })
@@ -166,26 +166,26 @@ describe('creating a node', () => {
 
 describe('a restarted node', () => {
   it('[MESH-15] has a higher generation than before, even if the clock went backward', async () => {
-    const dataFolder = join(folder, 'later')
-    const a = await createNode({ name: 'a', dataFolder })
-    const saved = Number(readFileSync(join(dataFolder, 'generation'), 'utf8'))
+    const dataDir = join(folder, 'later')
+    const a = await createNode({ name: 'a', dataDir })
+    const saved = Number(readFileSync(join(dataDir, 'generation'), 'utf8'))
     expect(a.generation).toBe(saved)
     await a.close()
-    const b = await createNode({ name: 'a', dataFolder }, { wallMs: () => 1_000 })
+    const b = await createNode({ name: 'a', dataDir }, { wallMs: () => 1_000 })
     expect(b.generation).toBe(saved + 1)
     await b.close()
   })
 
   it('[MESH-15] replaces an outdated generation with a higher one and republishes its values', async () => {
     const seed = await start('seed')
-    const dataFolder = join(folder, 'lost')
-    const first = await start('a', { dataFolder })
+    const dataDir = join(folder, 'lost')
+    const first = await start('a', { dataDir })
     await first.join([seed.address])
     const { address, generation } = first
     await first.close()
-    writeFileSync(join(dataFolder, 'generation'), '7\n')
+    writeFileSync(join(dataDir, 'generation'), '7\n')
     const again = await createNode(
-      { name: 'a', dataFolder, listen: address, metadata: { zone: 'z' } },
+      { name: 'a', dataDir, listen: address, metadata: { zone: 'z' } },
       { wallMs: () => 1 },
     )
     try {
@@ -193,7 +193,7 @@ describe('a restarted node', () => {
       expect(again.generation).toBe(8)
       expect(await again.join([seed.address])).toBe(1)
       expect(again.generation).toBe(generation + 1)
-      expect(Number(readFileSync(join(dataFolder, 'generation'), 'utf8'))).toBe(generation + 1)
+      expect(Number(readFileSync(join(dataDir, 'generation'), 'utf8'))).toBe(generation + 1)
       await until(seed, () => seed.get('said') === 'before')
       await until(seed, () =>
         seed.members().some(({ name, metadata }) => name === 'a' && metadata['zone'] === 'z'),
@@ -205,13 +205,13 @@ describe('a restarted node', () => {
 
   it('[MESH-15] moves to a higher generation when a member reports a newer one', async () => {
     const seed = await start('seed')
-    const dataFolder = join(folder, 'lost-too')
-    const first = await start('a', { dataFolder })
+    const dataDir = join(folder, 'lost-too')
+    const first = await start('a', { dataDir })
     await first.join([seed.address])
     const { address, generation } = first
     await first.close()
-    writeFileSync(join(dataFolder, 'generation'), '7\n')
-    const again = await createNode({ name: 'a', dataFolder, listen: address }, { wallMs: () => 1 })
+    writeFileSync(join(dataDir, 'generation'), '7\n')
+    const again = await createNode({ name: 'a', dataDir, listen: address }, { wallMs: () => 1 })
     try {
       const between = await start('between')
       await between.join([again.address])

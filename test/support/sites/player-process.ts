@@ -55,7 +55,7 @@ const commands = {
         const resident: Resident = { sessionId: session.id, region: session.region, scores: [] }
         residents.set(session, resident)
         session.on('moved', ({ to }) => Object.assign(resident, { region: to, movedAtMs: Date.now() }))
-        session.on('ended', ({ why }) => (resident.ended = why))
+        session.on('ended', ({ reason }) => (resident.ended = reason))
         await waitUntilLive(session)
       }
     }
@@ -95,8 +95,8 @@ async function connectWithFallback(home: string, fallback: string | undefined) {
 async function sendScores(session: GameSession, { scores }: Resident): Promise<void> {
   for (;;) {
     const sentAtMs = Date.now()
-    session.score(scores.length)
-    if (!(await session.saved())) return
+    session.setScore(scores.length)
+    if (!(await session.waitForSave())) return
     scores.push({ sentAtMs, savedAtMs: Date.now() })
     await sleep(SCORE_INTERVAL_MS)
   }
@@ -127,8 +127,8 @@ async function visit(exits: boolean): Promise<Visit> {
 
 function waitUntilLive(session: GameSession): Promise<void> {
   return new Promise((resolve, reject) => {
-    session.on('state', ({ now }) => now === 'live' && resolve())
-    session.on('ended', ({ why }) => reject(new Error(`the session ended before it was live: ${why}`)))
+    session.on('connection', ({ status }) => status === 'live' && resolve())
+    session.on('ended', ({ reason }) => reject(new Error(`the session ended before it was live: ${reason}`)))
     setTimeout(() => reject(new Error('the session did not become live')), LIVE_TIMEOUT_MS)
   })
 }

@@ -23,7 +23,7 @@ const PHRASES: ReadonlyArray<readonly [english: RegExp, russian: string]> = [
   ],
 ]
 
-/** Translates the placement API's `why` field from English. Unknown phrases are left unchanged. */
-export function placementReasonInRussian(why: string): string {
-  return PHRASES.reduce((text, [english, russian]) => text.replace(english, russian), why)
+/** Translates the placement API's `reason` field from English. Unknown phrases are left unchanged. */
+export function placementReasonInRussian(reason: string): string {
+  return PHRASES.reduce((text, [english, russian]) => text.replace(english, russian), reason)
 }

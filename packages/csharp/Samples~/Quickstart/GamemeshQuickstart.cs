@@ -42,7 +42,7 @@ public sealed class GamemeshQuickstart : MonoBehaviour
         destroyed.Register(_session.Dispose);
 
         // The events run on the main thread, so their handlers can use Unity's API.
-        _session.StateChanged += state => Debug.Log($"{state} in {_session.Region}");
+        _session.ConnectionChanged += status => Debug.Log($"{status} in {_session.Region}");
         _session.Moved += move => Debug.Log($"Moved from {move.From} to {move.To}");
         _session.PlayerChanged += player => Debug.Log($"{player.UserId} has {player.Score} points");
         _session.WatchTop();

@@ -109,7 +109,7 @@ export class StartDispatcher {
   }
 
   async #forwardToServer(
-    { instance: target, why }: RankedServer,
+    { instance: target, reason }: RankedServer,
     request: StartAttempt,
     context: RequestContext,
   ): Promise<ForwardResult> {
@@ -132,7 +132,7 @@ export class StartDispatcher {
       context.log.debug('session start forwarded', {
         to_region: region,
         to_instance: instance,
-        why: why(),
+        reason: reason(),
         status: result.response.status,
       })
       return result

@@ -21,7 +21,7 @@ export function byCost(...terms: readonly CostTerm[]): PlacementPolicy {
         const candidateCosts = costs.map((termCosts) => termCosts[index] ?? NO_COST)
         return {
           value: candidateCosts.reduce((sum, { ms }) => sum + ms, 0),
-          why: () => describe(candidateCosts),
+          reason: () => describe(candidateCosts),
         }
       })
     },

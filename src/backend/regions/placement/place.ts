@@ -37,7 +37,7 @@ export interface Score {
    */
   readonly value: number
   /** Builds the explanation on demand. */
-  readonly why: () => string | undefined
+  readonly reason: () => string | undefined
 }
 
 export interface PlacementPolicy {
@@ -53,13 +53,13 @@ export interface RankedServer {
   /** The estimated number of additional sessions that the region can accept. */
   readonly freeSlots: number
   readonly score: number
-  readonly why: () => string
+  readonly reason: () => string
 }
 
 export interface Placement {
   /** The servers in the order in which they are tried, best first. */
   readonly ranked: readonly RankedServer[]
-  readonly excluded: readonly { readonly instance: RegionInstance; readonly why: string }[]
+  readonly excluded: readonly { readonly instance: RegionInstance; readonly reason: string }[]
   /** Whether any region was excluded because it is at capacity. */
   readonly hasFullRegion: boolean
 }
@@ -76,19 +76,19 @@ export function place(
   request: PlacementRequest,
   starts: StartTracker,
 ): Placement {
-  const excluded: { instance: RegionInstance; why: string }[] = []
+  const excluded: { instance: RegionInstance; reason: string }[] = []
   const eligible: RegionInstance[] = []
   for (const instance of instances) {
-    const why = exclusionReason(instance)
-    if (why === undefined) eligible.push(instance)
-    else excluded.push({ instance, why })
+    const reason = exclusionReason(instance)
+    if (reason === undefined) eligible.push(instance)
+    else excluded.push({ instance, reason })
   }
   const candidates: Candidate[] = []
   const regions = serversByRegion(eligible)
   for (const servers of regions) {
-    const why = capacityExclusionReason(servers)
-    if (why === undefined) candidates.push(toCandidate(servers, starts))
-    else for (const instance of servers) excluded.push({ instance, why })
+    const reason = capacityExclusionReason(servers)
+    if (reason === undefined) candidates.push(toCandidate(servers, starts))
+    else for (const instance of servers) excluded.push({ instance, reason })
   }
   // Score authenticated and unauthenticated servers separately, so that false data from an unauthenticated server
   // cannot affect the other group's scores.
@@ -100,10 +100,10 @@ export function place(
   ]
   const ranked: RankedServer[] = []
   for (const { candidate, score } of scoredCandidates.sort(bestFirst)) {
-    const why = () => explain(candidate, request, score.why())
+    const reason = () => explain(candidate, request, score.reason())
     const freeSlots = (candidate.capacity ?? Infinity) - candidate.activeSessions
     for (const instance of candidate.servers)
-      ranked.push({ instance, siblings: candidate.servers, freeSlots, score: score.value, why })
+      ranked.push({ instance, siblings: candidate.servers, freeSlots, score: score.value, reason })
   }
   return { ranked, excluded, hasFullRegion: candidates.length < regions.length }
 }
@@ -181,11 +181,11 @@ function bestFirst(a: ScoredCandidate, b: ScoredCandidate): number {
 function explain(
   { region, isAuthenticated }: Candidate,
   { preferredRegion }: PlacementRequest,
-  why: string | undefined,
+  reason: string | undefined,
 ): string {
   const reasons = [
     region === preferredRegion && 'preferred region',
-    why,
+    reason,
     !isAuthenticated && 'unauthenticated, so ranked after authenticated servers',
   ].filter(Boolean)
   return reasons.join(', ') || 'alphabetical order'

@@ -82,7 +82,7 @@ export class Placer {
       ranked: ranked.filter((server) => !blockedServers.includes(server)),
       excluded: [
         ...excluded,
-        ...blockedServers.map(({ instance }) => ({ instance, why: BREAKER_OPEN_REASON })),
+        ...blockedServers.map(({ instance }) => ({ instance, reason: BREAKER_OPEN_REASON })),
       ],
     }
   }

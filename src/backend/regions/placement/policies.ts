@@ -36,7 +36,7 @@ function roundRobin(candidates: readonly Candidate[], { turn }: PlacementRequest
     const wait = (index - nextIndex + candidates.length) % candidates.length
     return {
       value: wait,
-      why: () => (wait === 0 ? 'next in the rotation' : `position ${wait + 1} in the rotation`),
+      reason: () => (wait === 0 ? 'next in the rotation' : `position ${wait + 1} in the rotation`),
     }
   })
 }

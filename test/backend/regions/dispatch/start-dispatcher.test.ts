@@ -308,7 +308,7 @@ describe('the start dispatcher', () => {
         expect(requestedRegions()).toEqual(servers.slice(0, requestedRegions().length))
       }
       expect((await explain()).excluded).toMatchObject([
-        { instance: { region: 'asia' }, why: expect.stringContaining('circuit breaker is open') },
+        { instance: { region: 'asia' }, reason: expect.stringContaining('circuit breaker is open') },
       ])
     },
   )

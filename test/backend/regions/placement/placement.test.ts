@@ -28,7 +28,7 @@ function regions(...args: Parameters<typeof rank>): string[] {
 }
 
 function reasons(...args: Parameters<typeof rank>): string[] {
-  return rank(...args).ranked.map(({ instance, why }) => `${instance.region}: ${why()}`)
+  return rank(...args).ranked.map(({ instance, reason }) => `${instance.region}: ${reason()}`)
 }
 
 /** Places several starts in a row and returns where they went. */
@@ -62,7 +62,11 @@ describe('every policy', () => {
     const latenciesMs = new Map([['measured', 24]])
     const request = { location, latenciesMs, preferredRegion: 'located', lastRegion: 'measured' }
     const { ranked, excluded } = rank(policy, servers, request)
-    const all = [...ranked.map(({ why }) => why()), ...excluded.map(({ why }) => why), BREAKER_OPEN_REASON]
+    const all = [
+      ...ranked.map(({ reason }) => reason()),
+      ...excluded.map(({ reason }) => reason),
+      BREAKER_OPEN_REASON,
+    ]
     expect(all).toHaveLength(servers.length + 1)
     expect(all.map(messagesFor('ru').regions.reason).filter((text) => /[a-z]/i.test(text))).toEqual([])
   })
@@ -107,7 +111,7 @@ describe('every policy', () => {
       server('d', { capacity: 10, activeSessions: 9 }),
     ])
     expect(ranked.map(({ instance }) => instance.region)).toEqual(['d'])
-    expect(excluded.map(({ why }) => why)).toEqual([
+    expect(excluded.map(({ reason }) => reason)).toEqual([
       'missed heartbeats',
       'draining',
       'full: 10 of 10 sessions in the region',
@@ -284,7 +288,7 @@ describe('the servers of one region', () => {
       eu('b', { capacity: 30, activeSessions: 100, countedAtMs: 1 }),
     ]
     expect(rank('first', servers(39)).ranked).toHaveLength(2)
-    expect(rank('first', servers(40)).excluded.map(({ why }) => why)).toEqual([
+    expect(rank('first', servers(40)).excluded.map(({ reason }) => reason)).toEqual([
       'full: 40 of 40 sessions in the region',
       'full: 40 of 40 sessions in the region',
     ])

@@ -56,7 +56,7 @@ internal static class Checks
         var options = new ClientOptions { Transport = Server, TokenProvider = GetToken };
         var client = await GamemeshClient.ConnectAsync(new[] { "http://eu" }, options);
         var session = await client.StartAsync("ann");
-        await Next<ConnectionState>(handler => session.StateChanged += handler);
+        await Next<ConnectionStatus>(handler => session.ConnectionChanged += handler);
         return session;
     }
 
@@ -141,7 +141,7 @@ internal static class Checks
     {
         var session = await Start();
         var events = 0;
-        session.StateChanged += _ => events++;
+        session.ConnectionChanged += _ => events++;
         session.Dispose();
         await Task.Yield();
         return new { events };

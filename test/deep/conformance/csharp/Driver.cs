@@ -210,14 +210,15 @@ internal static class Driver
 
     private static void Subscribe(GameSession session)
     {
-        session.StateChanged += state => Print(new { @event = "state", now = Name(state) });
+        session.ConnectionChanged += status =>
+            Print(new { @event = "connection", status = Name(status) });
         session.Moved += move => Print(new { @event = "moved", from = move.From, to = move.To });
         session.ScoreRejected += error => Print(new
         {
             @event = "score_rejected",
             code = error.Code,
         });
-        session.Ended += reason => Print(new { @event = "ended", why = Name(reason) });
+        session.Ended += reason => Print(new { @event = "ended", reason = Name(reason) });
         session.MatchJoined += match =>
         {
             Adopt(match);

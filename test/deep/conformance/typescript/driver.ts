@@ -58,19 +58,21 @@ const commands: Record<string, (command: Command) => unknown> = {
   },
   async start({ user_id: userId, region }) {
     session = await mesh.start(userId, region === undefined ? {} : { region })
-    for (const event of ['state', 'moved', 'ended'] as const) session.on(event, forward(event))
+    for (const event of ['connection', 'moved', 'ended'] as const) session.on(event, forward(event))
     session.on('error', ({ code }) => print({ event: 'score_rejected', code }))
     session.on('match', (next) => print({ event: 'match', match_id: follow(next).match_id }))
     return { session_id: session.id, region: session.region }
   },
-  score: ({ score, metadata }) => session.score(score, metadata),
-  saved: () => session.saved(),
+  score: ({ score, metadata }) => session.setScore(score, metadata),
+  saved: () => session.waitForSave(),
   watch({ players }) {
     session.watch(players)
     if (isWatching) return
     isWatching = true
-    session.on('player', ({ id, score, metadata }) => print({ event: 'player', player: id, score, metadata }))
-    session.on('removed', ({ id }) => print({ event: 'removed', player: id }))
+    session.on('player', ({ userId, score, metadata }) =>
+      print({ event: 'player', player: userId, score, metadata }),
+    )
+    session.on('removed', ({ userId }) => print({ event: 'removed', player: userId }))
   },
   exit: () => session.exit(),
   disconnect: () => session.disconnect(),
@@ -92,7 +94,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   start_match: () => match.start(),
   leave: () => match.leave(),
   remove: ({ user_id: userId }) => match.remove(userId),
-  backfill: ({ open }) => match.backfill(open),
+  backfill: ({ open }) => match.setBackfill(open),
   end: ({ result }) => match.end(result),
   report_connected: () => match.reportConnected(),
   report_unreachable: ({ epoch }) => match.reportUnreachable(epoch),

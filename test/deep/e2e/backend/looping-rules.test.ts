@@ -19,7 +19,7 @@ it('[MATCH-221, MATCH-226, MATCH-231] other players keep playing while rules loo
   const startSession = async (userId: string, region: string) => {
     const session = await (await connect(main.url)).start(userId, { region })
     cleanup.defer(() => session.exit())
-    session.on('state', ({ now }) => now === 'reconnecting' && disconnected.push(userId))
+    session.on('connection', ({ status }) => status === 'reconnecting' && disconnected.push(userId))
     return session
   }
   const startMatch = async (name: string) => {

@@ -65,10 +65,10 @@ it('[PLC-6] two servers share the start requests, sessions and capacity of their
 })
 
 it('[PLC-14] the placement explanation names the full servers', async () => {
-  const why = 'full: 40 of 40 sessions in the region'
+  const reason = 'full: 40 of 40 sessions in the region'
   expect(await post('/api/placement/explain', { user_id: 'new' })).toEqual({
     policy: 'first',
     ranked: [],
-    excluded: ['a', 'b'].map((instance) => ({ region: 'eu', instance, why })),
+    excluded: ['a', 'b'].map((instance) => ({ region: 'eu', instance, reason })),
   })
 })

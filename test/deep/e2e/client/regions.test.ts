@@ -59,8 +59,8 @@ afterEach(() => {
 async function play(userId: string): Promise<GameSession> {
   const session = await mesh.start(userId)
   sessions.push(session)
-  session.score(1)
-  await session.saved()
+  session.setScore(1)
+  await session.waitForSave()
   return session
 }
 
@@ -92,9 +92,9 @@ it.each(['SIGSTOP', 'SIGKILL'] as const)(
     const moved = nextMove(session)
     const startMs = performance.now()
     for (const server of [servers.us, servers.main]) server.child.kill(signal)
-    session.score(2)
+    session.setScore(2)
     expect(await moved).toBe('eu')
-    await session.saved()
+    await session.waitForSave()
     expect(performance.now() - startMs).toBeLessThan(6_000)
     const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
     await (await newcomer.start('ben')).exit()
@@ -106,10 +106,10 @@ it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it th
   await startServers(cluster)
   const session = await play('ann')
   proxies.us.delay(60_000)
-  session.score(2)
-  expect(await session.saved()).toBe(true)
-  session.score(3)
-  await session.saved()
+  session.setScore(2)
+  expect(await session.waitForSave()).toBe(true)
+  session.setScore(3)
+  await session.waitForSave()
   const response = await fetch(`${mainUrl}/game/sessions/${session.id}`)
   expect(await response.json()).toEqual(expect.not.objectContaining({ epoch: expect.anything() }))
 })

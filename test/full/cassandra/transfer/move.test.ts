@@ -18,7 +18,7 @@ const SESSION_TTL_MS = 20_000
 const DOWNTIME_MS = 4 * TURN_MS
 const SUCCESS = expect.objectContaining({ status: 0 })
 
-type TimedMatch = Match<State, unknown, Move>
+type TimedMatch = Match<State, Move>
 
 let cleanup: AsyncDisposableStack
 let keyspace: TestKeyspace
@@ -74,7 +74,7 @@ describe('a move from one server to Cassandra', () => {
     const waiter = await arrive('waiter')
     const lobby = await host.createLobby('duel')
     const waiting = waiter.play('duel')
-    const startMatch = () => Promise.all(rivals.map((session) => session.play<State, unknown, Move>('timed')))
+    const startMatch = () => Promise.all(rivals.map((session) => session.play<State, Move>('timed')))
     const undelivered = await startMatch()
     await playTurns(undelivered, 0, TURNS)
     await eventually('both see the end', () => undelivered.every(({ status }) => status === 'ended'))
@@ -89,7 +89,10 @@ describe('a move from one server to Cassandra', () => {
 
     acceptsResults = true
     const reconnected = rivals.map(
-      (session) => new Promise((resolve) => session.on('state', ({ now }) => now === 'live' && resolve(now))),
+      (session) =>
+        new Promise((resolve) =>
+          session.on('connection', ({ status }) => status === 'live' && resolve(status)),
+        ),
     )
     await Promise.all([
       cluster.addServer({ ...onCassandra, PORT: String(single.port) }),

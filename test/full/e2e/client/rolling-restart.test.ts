@@ -17,8 +17,8 @@ it('[DRAIN-483, DRAIN-484] after a rolling restart, players return to their regi
   const join = async (userId: string, region: string) => {
     const session = await (await connect(servers.main.url)).start(userId, { region })
     cleanup.defer(() => session.disconnect())
-    session.score(1)
-    await session.saved()
+    session.setScore(1)
+    await session.waitForSave()
     return session
   }
   const joinMany = (length: number, region: string) =>
@@ -41,7 +41,7 @@ it('[DRAIN-483, DRAIN-484] after a rolling restart, players return to their regi
   const states: string[] = []
   for (const session of fromUs) {
     session.on('moved', () => returnsMs.push(performance.now() - restartedAtMs))
-    session.on('state', ({ now }) => states.push(now))
+    session.on('connection', ({ status }) => states.push(status))
   }
 
   await waitForRegion(fromUs, 'us')

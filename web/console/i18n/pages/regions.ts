@@ -9,7 +9,7 @@ export interface RegionsMessages {
   readonly preferredRegion: string
   readonly anyRegion: string
   readonly reasonColumn: string
-  readonly reason: (why: string) => string
+  readonly reason: (reason: string) => string
   readonly mainOnlyHint: string
   readonly drain: (region: string) => string
   readonly stopDraining: (region: string) => string
@@ -25,7 +25,7 @@ export const REGIONS_EN: RegionsMessages = {
   preferredRegion: 'Preferred region:',
   anyRegion: 'any region',
   reasonColumn: 'Reason',
-  reason: (why) => why,
+  reason: (reason) => reason,
   mainOnlyHint: 'To preview placement or drain a region, open the main server:',
   drain: (region) => `Drain ${region}`,
   stopDraining: (region) => `Stop draining ${region}`,
