@@ -1,10 +1,12 @@
 import { errorMessage, isError, OperatingError } from '../base/errors.ts'
+import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { RequestContext } from '../base/request-context.ts'
 import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
 import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
+import { profileValue } from './schemas/match-requests.ts'
 import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
@@ -32,7 +34,7 @@ export interface StartAttempt {
 
 /**
  * Runs before every ticket is created, including retries and the tickets that your backend creates. It can reject the
- * request as `BeforeStart` does, or return the `skill` and `data` that the ticket gets instead of the caller's.
+ * request as `BeforeStart` does, or return the `skill`, `data` and `profile` that the ticket gets instead of the caller's.
  */
 export type BeforeTicket = (ticket: TicketAttempt) => TicketChanges | void | Promise<TicketChanges | void>
 
@@ -45,6 +47,8 @@ export interface TicketAttempt {
   readonly lobby: string | undefined
   /** Null if the caller sent no data. */
   readonly data: unknown
+  /** Null if the caller sent no profile. */
+  readonly profile: unknown
   /** Aborts when the request times out or the client disconnects. */
   readonly signal: AbortSignal
 }
@@ -54,6 +58,8 @@ export interface TicketChanges {
   readonly skill?: number
   /** Up to 256 bytes of JSON. */
   readonly data?: unknown
+  /** Up to 256 bytes of JSON. Unless you return a profile, the player can replace theirs in a lobby without this hook. */
+  readonly profile?: unknown
 }
 
 /**
@@ -90,16 +96,29 @@ export function guardTickets(beforeTicket: BeforeTicket): TicketGuard {
         lobby,
         skill: request.skill,
         data: JSON.parse(request.dataJson ?? 'null'),
+        profile: parseWithEscapedKeys(request.profileJson ?? 'null'),
         signal,
       }
-      const { skill = request.skill, data } = (await beforeTicket(attempt)) ?? {}
+      const { skill = request.skill, data, profile } = (await beforeTicket(attempt)) ?? {}
       const dataJson = data === undefined ? request.dataJson : JSON.stringify(data)
       if (!Number.isInteger(skill) || skill < 0 || skill > MAX_SKILL)
         throw new RangeError(`the returned skill must be an integer from 0 to ${MAX_SKILL}`)
       if (Buffer.byteLength(dataJson ?? '') > MAX_TICKET_DATA_BYTES)
         throw new RangeError(`the returned data must be at most ${MAX_TICKET_DATA_BYTES} bytes of JSON`)
-      return { ...request, skill, dataJson }
+      return {
+        ...request,
+        skill,
+        dataJson,
+        ...(profile !== undefined && { profileJson: serializeProfile(profile), isProfileLocked: true }),
+      }
     })
+}
+
+/** A hook often returns a name that a player chose, so it gets the same checks as a request. */
+function serializeProfile(profile: unknown): string {
+  const parsed = profileValue.safeParse(profile)
+  if (!parsed.success) throw new RangeError(`the returned profile ${parsed.error.issues[0]?.message}`)
+  return parsed.data
 }
 
 /** Runs a hook within the request's deadline. If the hook fails or times out, the request fails. */

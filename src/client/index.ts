@@ -9,6 +9,7 @@ import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
 export { type Guest, type GuestOptions, loginAsGuest } from './guest.ts'
+export type { LobbyUpdate, MatchPlayer } from './lobby.ts'
 export { Match, type MatchEvents } from './match.ts'
 export type { LobbyOptions, PlayOptions } from './tickets.ts'
 export { GameSession, type PlayerScore, type SessionEvents } from './session.ts'

@@ -2,6 +2,13 @@ import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import { ATTEMPT_TIMEOUT_MS, newIdempotencyKey, RETRY_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
+import {
+  checkLobbyUpdate,
+  type LobbySnapshot,
+  type LobbyUpdate,
+  type MatchPlayer,
+  toPlayers,
+} from './lobby.ts'
 import type { ClockReading, MatchClock } from './match-clock.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
 import type { RequestOptions, Servers } from './servers.ts'
@@ -13,10 +20,14 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    * until the first update of a shared state.
    */
   change: { readonly state: State | null; readonly left: readonly string[] }
-  /** A player joined, left, went away or came back, or the lobby's start failed. */
+  /** A player joined, left, went away, came back or called `updateLobby()`, or the lobby's start failed. */
   roster: {
     /** The user IDs of the current members, by team. */
     readonly teams: readonly (readonly string[])[]
+    /** See `Match.players`. */
+    readonly players: readonly MatchPlayer[]
+    /** See `Match.settings`. */
+    readonly settings: unknown
     /** See `Match.away`. */
     readonly away: readonly string[]
     /** The host of a private match. */
@@ -54,13 +65,13 @@ interface StateSnapshot {
   readonly state?: unknown
 }
 
-export interface MatchSnapshot extends StateSnapshot, ClockReading {
+export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, ClockReading {
   readonly match_id: string
   readonly version: number
   readonly status: 'lobby' | 'placing' | 'running' | 'ended'
   readonly queue: string
   readonly region: string
-  readonly teams: readonly (readonly string[])[]
+  readonly settings_version?: number
   readonly left: readonly string[]
   readonly away: readonly string[]
   readonly removed?: boolean
@@ -169,6 +180,16 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     return this.#snapshot.teams
   }
 
+  /** Everyone in `teams`, with their profiles. */
+  get players(): readonly MatchPlayer[] {
+    return toPlayers(this.#snapshot)
+  }
+
+  /** What the lobby's host chose, or null. It can be any JSON value, so check it before you use it. */
+  get settings(): unknown {
+    return this.#snapshot.settings ?? null
+  }
+
   /** The user ID of a private match's longest-standing member who is not away. */
   get host(): string | undefined {
     return this.#snapshot.host
@@ -265,8 +286,22 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /**
+   * Changes this player's `ready` or `profile`, or the lobby's `settings`. Rejects with the code `settings_changed` if
+   * the settings change before `ready` arrives, and with `lobby_closed` once the host has started the match.
+   */
+  async updateLobby(update: LobbyUpdate): Promise<void> {
+    // The player agreed to the settings as they are now, not as they are after the queued writes.
+    const { settings_version } = this.#snapshot
+    const fields = { ...checkLobbyUpdate(update), settings_version, user_id: this.#deps.userId }
+    await this.#enqueue(() =>
+      this.#send('PUT', 'lobby', { body: { ...fields, version: this.#snapshot.version } }),
+    )
+  }
+
+  /**
    * Starts a lobby's match. Only the host can call this method. Rejects with the code `not_enough_players` if the lobby
-   * has fewer than the queue's `min_players`. If no game server can be allocated, a `roster` event has the `startError`.
+   * has fewer than the queue's `min_players`, and with `illegal_move` and the rules' message if they reject the start.
+   * If no game server can be allocated, a `roster` event has the `startError`.
    */
   async start(): Promise<void> {
     await this.#enqueue(() => this.#send('POST', 'start', { body: { user_id: this.#deps.userId } }))
@@ -407,7 +442,8 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     const current = this.#current
     const isNewState = (state.state_version ?? -1) > (this.#state.state_version ?? -1)
     if (isNewState) this.#state = state
-    if (next.version >= this.#snapshot.version) this.#snapshot = next
+    const { version, profiles, ready, settings } = this.#snapshot
+    if (next.version >= version) this.#snapshot = { profiles, ready, settings, ...next }
     if (current.ended) return
     const {
       status,
@@ -439,10 +475,10 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   #emitRoster(): void {
     const { left, away, host, start_error: startError, epoch } = this.#snapshot
     const teams = this.teams.map((team) => team.filter((userId) => !left.includes(userId)))
+    const roster = { teams, players: this.players, settings: this.settings, away, host, startError }
     // The epoch distinguishes two starts that failed for the same reason.
-    const key = JSON.stringify([teams, away, host, startError, startError && epoch])
-    if (key !== this.#rosterKey)
-      this.#events.emit('roster', (this.#current.roster = { teams, away, host, startError }))
+    const key = JSON.stringify([roster, startError && epoch])
+    if (key !== this.#rosterKey) this.#events.emit('roster', (this.#current.roster = roster))
     this.#rosterKey = key
   }
 }

@@ -1,6 +1,7 @@
 import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
+import { checkProfile } from './lobby.ts'
 import { hasLeft, Match, type MatchDeps, type MatchSnapshot } from './match.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
 import type { RetryBudget } from './retry-budget.ts'
@@ -22,6 +23,8 @@ export interface PlayOptions {
   readonly party?: readonly string[]
   /** Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character. Other players cannot see it. */
   readonly data?: unknown
+  /** Up to 256 bytes of JSON that every member and spectator sees, such as the player's name. */
+  readonly profile?: unknown
   /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
   readonly signal?: AbortSignal
 }
@@ -106,6 +109,7 @@ export class Tickets {
     checkOptions(options)
     const { signal, data } = options
     if (data !== undefined) checkJson(data, 'data', MAX_DATA_LENGTH, MAX_DATA_DEPTH)
+    checkProfile(options.profile)
     signal?.throwIfAborted()
     const previous = this.#pending
     if (previous && !previous.cancel.signal.aborted)
@@ -225,7 +229,7 @@ export class Tickets {
     options: PlayOptions & LobbyOptions,
     canceled: AbortSignal,
   ): Promise<number> {
-    const { skill, pool, party, data, team } = options
+    const { skill, pool, party, data, profile, team } = options
     const { queue, lobby } = 'code' in target ? { queue: undefined, lobby: target.code } : target
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
     const measuring = this.#deps.servers.confirmLatencies()
@@ -237,7 +241,12 @@ export class Tickets {
     for (let conflicts = 0; ; conflicts++) {
       const open = this.#isOpen && isFor(last, target) ? last : undefined
       const isSameRequest =
-        !lobby && (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size && data === undefined
+        !lobby &&
+        (open?.pool ?? '') === (pool ?? '') &&
+        !party &&
+        !open?.party_size &&
+        data === undefined &&
+        profile === undefined
       // Replacing a ticket from the game's backend would lose its skill, and strand the rest of its party.
       if (open && (this.#isPlaying || open.from_backend || isSameRequest)) return open.number
       await measuring
@@ -254,6 +263,7 @@ export class Tickets {
         pool,
         party,
         data,
+        profile,
         latencies_ms: Object.fromEntries(this.#deps.servers.latencies),
         number,
       }

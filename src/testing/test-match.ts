@@ -17,7 +17,7 @@ import { RulesEngine } from '../backend/matches/rules/rules-engine.ts'
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
 import { MAX_MATCH_PLAYERS } from '../backend/matchmaking/queue.ts'
-import { moveRequest, ticketRequest } from '../backend/schemas/match-requests.ts'
+import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
 import type { TestRules } from './load-rules.ts'
@@ -46,12 +46,14 @@ const QUEUE = {
   serverTimeoutMs: 0,
 }
 
-/** A user ID, or a player with a team, a skill or ticket data. */
+/** A user ID, or a player with a team, a skill, ticket data or a profile. A player is ready by default. */
 export type TestPlayer = string | (Partial<RulesPlayer> & { readonly userId: string })
 
 export interface MatchOptions {
   /** By default, each player is on a separate team. */
   readonly players: readonly TestPlayer[]
+  /** The settings of the lobby. Defaults to `null`, as in a public match. */
+  readonly settings?: unknown
   /** The same seed gives the same random numbers. Defaults to 1. */
   readonly seed?: number
   /** Starts the match with backfill on, as the queue setting does. */
@@ -80,7 +82,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
 
   constructor(
     rules: TestRules,
-    { players, seed = 1, backfill = false, seats = players.length }: MatchOptions,
+    { players, settings = null, seed = 1, backfill = false, seats = players.length }: MatchOptions,
     print?: (line: string) => void,
   ) {
     const members = players.map((player, seat) => toMember(player, seat, START_MS))
@@ -99,7 +101,13 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
       rules: { digest: rules.digest, createRunner: () => this.#runner },
     }
 
-    const draft = { ...draftMatch('test', this.#queue, '', [], members), backfill }
+    const draft = {
+      ...draftMatch('test', this.#queue, '', [], members),
+      backfill,
+      settingsJson: serializeInput('settings', settingsValue, settings),
+      // Only a private match can have players who are not ready.
+      lobby: { code: '', expiresAtMs: START_MS, admitsStrangers: true },
+    }
     this.#match = startWithRules(draft, this.#queue, `seed ${seed}`, START_MS)
     this.#act((engine, match) => engine.apply(match, { type: 'start' }, START_MS))
   }
@@ -315,9 +323,21 @@ function toMember(player: TestPlayer, defaultTeam: number, nowMs: number): Membe
     team = defaultTeam,
     skill = 0,
     data = null,
+    profile = null,
+    ready = true,
   } = typeof player === 'string' ? { userId: player } : player
   const dataJson = serializeInput('data', ticketRequest.shape.data.unwrap(), data)
-  return { userId, team, skill, dataJson, ticketVersion: 1, queuedAtMs: nowMs, joinedAtMs: nowMs }
+  return {
+    userId,
+    team,
+    skill,
+    dataJson,
+    profileJson: serializeInput('profile', profileValue, profile),
+    isReady: ready || undefined,
+    ticketVersion: 1,
+    queuedAtMs: nowMs,
+    joinedAtMs: nowMs,
+  }
 }
 
 /** Rejects what the API would not pass to the rules. */

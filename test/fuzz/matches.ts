@@ -134,6 +134,7 @@ const targets: Record<string, Target<Server>> = {
       party: [id, 'friend'],
       latencies_ms: { main: 24 },
       data: { hero: 'mage' },
+      profile: { name: 'Ann' },
     }
     const body = toJson(mutate(sample))
     if (!isAccepted(await request(`PUT ${ticketPath(id)}`, body))) return false
@@ -152,7 +153,14 @@ const targets: Record<string, Target<Server>> = {
   async 'a ticket for a lobby'(server, mutate, id) {
     const { path, view } = (server.unusedMatch ??= await server.newLobby(`${id}-host`, 0))
     const body = toJson(
-      mutate({ queue: 'trios', lobby: view.code, team: 1, number: 1, data: { hero: 'mage' } }),
+      mutate({
+        queue: 'trios',
+        lobby: view.code,
+        team: 1,
+        number: 1,
+        data: { hero: 'mage' },
+        profile: { name: 'Ann' },
+      }),
     )
     const isCreated = isAccepted(await server.request(`PUT ${ticketPath(id)}`, body))
     const stored = bodyOf(await server.request(`GET ${path}`))
@@ -187,6 +195,23 @@ const targets: Record<string, Target<Server>> = {
     'duel',
     (id) => ({ user_id: id }),
     (stored, sent) => assert.deepEqual(stored.left, [sent.user_id]),
+  ),
+  'PUT /game/matches/:match_id/lobby': matchWrite(
+    ['PUT', 'lobby'],
+    'lobby',
+    (id) => ({
+      ready: true,
+      profile: { name: 'Ann' },
+      settings: { minutes: 5 },
+      settings_version: 0,
+      version: 1,
+      user_id: id,
+    }),
+    (stored, sent) =>
+      assert.deepEqual(
+        [stored.ready, stored.profiles[0]?.profile ?? null, stored.settings],
+        [sent.ready ? [sent.user_id] : [], sent.profile ?? null, sent.settings ?? null],
+      ),
   ),
   'POST /game/matches/:match_id/start': matchWrite(
     ['POST', 'start'],
@@ -229,6 +254,7 @@ const targets: Record<string, Target<Server>> = {
         party: { key: id, size: 1 },
         latenciesMs: { main: 24 },
         dataJson: '1',
+        profileJson: '2',
       },
       trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
     }

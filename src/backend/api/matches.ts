@@ -18,6 +18,7 @@ import {
   backfillRequest,
   endRequest,
   leaveRequest,
+  lobbyRequest,
   matchParams,
   matchQuery,
   moveRequest,
@@ -128,6 +129,24 @@ export function matchesRouter(
       const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
       const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
       const match = await matches.move(matchId(req, res), move, res.locals.context)
+      sendJson(res, memberMatchView(match, userId, viewer))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/lobby')
+    .put(allowMember, noQuery, matchBytes, middleware.shedLoad, async (req, res) => {
+      const body = parseBody(lobbyRequest, req.body)
+      const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
+      const update = {
+        userId,
+        isReady: body.ready,
+        profileJson: body.profile,
+        settingsJson: body.settings,
+        settingsVersion: body.settings_version,
+        version: body.version,
+      }
+      const match = await matches.updateLobby(matchId(req, res), update, res.locals.context)
       sendJson(res, memberMatchView(match, userId, viewer))
     })
     .all(methodNotAllowed)

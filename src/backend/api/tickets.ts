@@ -62,7 +62,8 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         throw forbidden(
           `Only game servers and operators can create tickets in the queue "${queue.name}". Create the ticket from your backend.`,
         )
-      const request = toTicketRequest(body, userId, queue)
+      const isProfileLocked = body.profile === undefined ? undefined : isFromBackend
+      const request = { ...toTicketRequest(body, userId, queue), isProfileLocked }
       const command = { userId, number: body.number, request, isFromBackend }
 
       const quota = guestQuota(guestLimiter, 'tickets', caller, req)
@@ -83,7 +84,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         ? tickets.find(userId, context.deadline, isFromBackend)
         : tickets.get(userId, context, isFromBackend))
       if (!state) throw ticketNotFound(userId)
-      sendJson(res, ticketView(state, viewer, !isReadOnly))
+      sendJson(res, ticketView(state, viewer, { hasSecrets: !isReadOnly }))
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)
@@ -127,6 +128,7 @@ function toTicketRequest(body: TicketBody, userId: string, queue: Queue): Ticket
     skill,
     pool,
     dataJson: body.data,
+    profileJson: body.profile,
     lobby,
     team,
     ...(party.length > 1 && { party: toParty(party) }),

@@ -117,7 +117,7 @@ export class Feed {
     text: string,
   ): void {
     if (!this.isOpen) return
-    if (this.#isSlow) this.#queuedMessages.set(kind, text)
+    if (this.isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)
   }
 
@@ -150,7 +150,7 @@ export class Feed {
 
   /** Closes the feed after the queued messages have been sent. It does not wait for queued players. */
   finish(code: number, reason: string): void {
-    if (this.#isSlow) this.#closeAfterFlush = () => this.close(code, reason)
+    if (this.isSlow) this.#closeAfterFlush = () => this.close(code, reason)
     else this.close(code, reason)
   }
 
@@ -182,12 +182,12 @@ export class Feed {
   }
 
   /** New messages must not overtake queued messages. They do overtake queued players, so scores cannot delay a match. */
-  get #isSlow(): boolean {
+  get isSlow(): boolean {
     return this.#queuedMessages.size > 0 || this.socket.unsentBytes > MAX_BUFFERED_BYTES
   }
 
   get #canSendPlayers(): boolean {
-    return this.isOpen && !this.#isSlow && this.#budgetBytes > 0
+    return this.isOpen && !this.isSlow && this.#budgetBytes > 0
   }
 
   #sendPlayersText(text: string): void {

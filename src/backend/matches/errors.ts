@@ -21,6 +21,7 @@ export type MatchErrorCode =
   | 'lobby_not_found'
   | 'lobby_full'
   | 'lobby_closed'
+  | 'settings_changed'
   | 'not_enough_players'
   | 'illegal_move'
   | 'rules_failed'

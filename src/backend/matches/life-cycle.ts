@@ -79,6 +79,8 @@ export function startWithSharedState(
     status: 'running',
     mode: 'shared_state',
     startedAtMs: nowMs,
+    // Every move rewrites the row, so it drops what only a lobby needs.
+    members: match.members.map(({ lobbyUpdate: _, ...member }) => member),
     // A lobby can have the epochs of failed starts from when its queue had an allocator.
     hosting: undefined,
   }

@@ -6,6 +6,8 @@ export const MAX_STATE_BYTES = 16 * 1024
 export const MAX_MOVE_BYTES = 2 * 1024
 /** The maximum size of the JSON that describes a game server. */
 export const MAX_SERVER_BYTES = 2 * 1024
+export const MAX_PROFILE_BYTES = 256
+export const MAX_SETTINGS_BYTES = 1024
 
 /** The part of a queue's configuration that applies to its matches. */
 export interface MatchConfig {

@@ -5,6 +5,7 @@ import { isRunningEpoch } from './hosting/epochs.ts'
 import type { GameServers } from './hosting/game-servers.ts'
 import type { Heartbeats } from './hosting/heartbeats.ts'
 import { runOnGameServer } from './life-cycle.ts'
+import { applyLobbyUpdate, type LobbyUpdate } from './lobbies/lobby-update.ts'
 import {
   type Actor,
   checkCurrentServer,
@@ -81,6 +82,12 @@ export class MatchService {
     const actor = { kind: 'player', userId: move.userId } as const
     const decide = (match: Match, nowMs: number) => applyMove(match, move, this.#deps.rules, nowMs)
     return this.#change(matchId, actor, deadline, decide, { isIdempotent: move.updateId !== undefined })
+  }
+
+  updateLobby(matchId: string, update: LobbyUpdate, { deadline }: RequestContext): Promise<Match> {
+    const actor = { kind: 'player', userId: update.userId } as const
+    const decide = (match: Match, nowMs: number) => applyLobbyUpdate(match, update, nowMs)
+    return this.#change(matchId, actor, deadline, decide, { isIdempotent: true, isPaced: true })
   }
 
   setBackfill(matchId: string, actor: Actor, isOpen: boolean, { deadline }: RequestContext): Promise<Match> {
@@ -185,13 +192,14 @@ export class MatchService {
     actor: Actor,
     deadline: Deadline,
     decide: MatchChange['decide'],
-    { isIdempotent = false, sender = actor } = {},
+    { isIdempotent = false, isPaced = false, sender = actor } = {},
   ): Promise<Match> {
     const userId = playerId(sender)
     const change: MatchChange = {
       userId,
       knownRow: () => (userId === undefined ? undefined : this.#deps.followedMatch(userId)),
       isIdempotent,
+      isPaced,
       // An operator must be able to inspect and end a match whose rules are broken.
       skipsTimer: actor.kind === 'operator',
       decide: (match, nowMs) => decide(checkReader(match, matchId, actor), nowMs),

@@ -149,7 +149,11 @@ export interface Member {
   readonly dataJson?: string | undefined
   /** Unlike the data, every member sees it. */
   readonly profileJson?: string | undefined
+  /** True if the studio's code provided the profile, which the player then cannot change. */
+  readonly isProfileLocked?: true | undefined
   readonly isReady?: true | undefined
+  /** The version that stored the member's last change to the lobby, and when their limit on changes is full again. */
+  readonly lobbyUpdate?: { readonly version: number; readonly refilledAtMs: number } | undefined
   readonly partyKey?: string | undefined
   /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
   readonly ticketVersion: number
@@ -194,6 +198,9 @@ export interface Lobby {
   readonly expiresAtMs: number
   /** True if backfill also seats players from the queue, who do not have the code. */
   readonly admitsStrangers: boolean
+  /** How often the settings have changed. */
+  readonly settingsVersion?: number
+  readonly profileChanges?: number
   /** Why the last start failed. */
   readonly startError?: StartError | undefined
 }

@@ -82,6 +82,7 @@ export interface AllocationRequest {
     data: unknown
     join_token: string
   }[])[]
+  readonly settings: unknown
   readonly server_token: string
   readonly state: unknown
   readonly state_version: number

@@ -12,6 +12,8 @@ import {
 
 /** Members who left stay listed, so that their claims stay decided. This limit bounds the size of the row. */
 export const MAX_MEMBERS = 400
+/** A join drops the profiles of those who left earlier than this many others, because every move rewrites the row. */
+const MAX_DEPARTED_PROFILES = 20
 /** After the last member has left, the game server has this long to send the result. */
 const RESULT_GRACE_MS = 30_000
 /** The first member who leaves a match this soon after its start is penalized. */
@@ -83,7 +85,20 @@ export function findTeam(match: Match, groupSize: number, requested?: number): n
 
 /** Seating a member keeps the roster version, so that concurrent joins do not void each other. */
 export function addMember(match: Match, member: Member): Match {
-  return { ...match, members: [...match.members, member] }
+  const oldestKept = match.members.length - currentMembers(match).length - MAX_DEPARTED_PROFILES
+  const { members } = dropProfiles(match, ({ departure }) => (departure?.order ?? Infinity) < oldestKept)
+  return { ...match, members: [...members, member] }
+}
+
+/** An ended match never changes, so it keeps its profiles until it is deleted. */
+export function eraseProfile(match: Match, userId: string): Match {
+  return isActive(match) ? dropProfiles(match, (member) => member.userId === userId) : match
+}
+
+function dropProfiles(match: Match, isDropped: (member: Member) => boolean): Match {
+  return match.members
+    .filter((member) => member.profileJson !== undefined && isDropped(member))
+    .reduce((next, member) => updateMember(next, member, { profileJson: undefined }), match)
 }
 
 export function updateMember<M extends Match>(match: M, member: Member, changes: Partial<Member>): M {
@@ -115,7 +130,15 @@ export function leaveMatch(match: Match, userId: string, nowMs: number, isRemove
       : !isEliminated && isEarlyLeave(match, member, nowMs) && { isEarly: true }),
     ...(isRemoved && { isRemoved }),
   }
-  const left = updateMember(match, member, { departure, ...(isFromLobby && { dataJson: undefined }) })
+  const left = updateMember(match, member, {
+    departure,
+    ...(isFromLobby && {
+      dataJson: undefined,
+      profileJson: undefined,
+      isProfileLocked: undefined,
+      isReady: undefined,
+    }),
+  })
   return left.status === 'placing' && !hasStarted(left) ? cancelStart(left, 'member_left') : left
 }
 

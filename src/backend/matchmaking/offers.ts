@@ -12,6 +12,8 @@ const BATCH_INTERVAL_MS = 100
 /** About half the maximum size of a mesh message. */
 const MAX_BATCH_BYTES = 16_000
 
+const jsonString = z.string().refine((json) => tryParseJson(json) !== undefined)
+
 const offerSchema = z.object({
   userId: z.string(),
   version: z.int(),
@@ -26,10 +28,8 @@ const offerSchema = z.object({
     party: z.object({ key: z.string(), size: z.int().min(1).max(MAX_MATCH_PLAYERS) }).optional(),
     latenciesMs: z.record(z.string(), z.number().min(0)),
     sessionRegion: z.string().optional(),
-    dataJson: z
-      .string()
-      .refine((json) => tryParseJson(json) !== undefined)
-      .optional(),
+    dataJson: jsonString.optional(),
+    profileJson: jsonString.optional(),
   }),
   trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
 })

@@ -6,7 +6,7 @@ import { voidMissingMatch } from '../matches/life-cycle.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { isActive, type Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
-import { leaveMatch, voidPendingClaims } from '../matches/roster.ts'
+import { eraseProfile, leaveMatch, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock, systemTicketLock, ticketLock } from '../matches/writes/row-locks.ts'
 import { TicketRejectedError } from './errors.ts'
@@ -142,7 +142,7 @@ export class TicketService {
       const { ticket, match, status } = current
       const nowMs = this.#deps.runtime.wallNowMs()
       if (match && status === 'matched')
-        await attempt.writeMatch(match, this.#deps.rules.leave(match, userId, nowMs))
+        await attempt.writeMatch(match, this.#deps.rules.leave(eraseProfile(match, userId), userId, nowMs))
       else await releaseClaim(attempt, current, nowMs)
       await attempt.deleteTicket(userId, ticket.version)
     }

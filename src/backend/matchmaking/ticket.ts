@@ -43,6 +43,8 @@ export interface TicketRequest {
   readonly sessionRegion?: string | undefined
   readonly dataJson?: string | undefined
   readonly profileJson?: string | undefined
+  /** True if `beforeTicket` or the studio's backend provided the profile. */
+  readonly isProfileLocked?: true | undefined
   /** `new`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
   readonly lobby?: string | undefined
   /** The requested team in the lobby. */
@@ -132,6 +134,7 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     skill: request.skill,
     dataJson: request.dataJson,
     profileJson: request.profileJson,
+    isProfileLocked: request.isProfileLocked,
     partyKey: request.party?.key,
     ticketVersion,
     queuedAtMs: createdAtMs,

@@ -2,7 +2,13 @@
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
 import { parseCode } from '../matches/lobbies/codes.ts'
-import { MAX_MOVE_BYTES, MAX_SERVER_BYTES, MAX_STATE_BYTES } from '../matches/match-config.ts'
+import {
+  MAX_MOVE_BYTES,
+  MAX_PROFILE_BYTES,
+  MAX_SERVER_BYTES,
+  MAX_SETTINGS_BYTES,
+  MAX_STATE_BYTES,
+} from '../matches/match-config.ts'
 import { MAX_MATCH_PLAYERS, MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
@@ -48,6 +54,14 @@ function rulesInput(maxBytes: number) {
   )
 }
 
+export const profileValue = rulesInput(MAX_PROFILE_BYTES).meta({
+  description: `Any JSON value of up to ${MAX_PROFILE_BYTES} bytes, without \`__proto__\` as a key or a string. Every member and spectator sees it. A profile from \`beforeTicket\`, or from a ticket that a backend created, cannot be changed in the lobby.`,
+})
+
+export const settingsValue = rulesInput(MAX_SETTINGS_BYTES).meta({
+  description: `Any JSON value of up to ${MAX_SETTINGS_BYTES} bytes, without \`__proto__\` as a key or a string. Only the host can change the settings, and a change clears every \`ready\`.`,
+})
+
 const NUMBER_DESCRIPTION =
   'Makes the request safe to retry. A player’s first ticket is number 1, and each new ticket takes the next number.'
 
@@ -86,6 +100,7 @@ export const ticketRequest = z
       .meta({
         description: `Any JSON value of up to ${MAX_TICKET_DATA_BYTES} bytes, without \`__proto__\` as a key or a string. The rules, the allocator and the webhook receive it, but other players do not.`,
       }),
+    profile: profileValue.optional(),
   })
   .meta({ id: 'TicketRequest' })
 
@@ -162,6 +177,23 @@ export const leaveRequest = z
     }),
   })
   .meta({ id: 'LeaveRequest' })
+
+export const lobbyRequest = z
+  .strictObject({
+    ready: z.boolean('must be true or false').optional(),
+    profile: profileValue.optional(),
+    settings: settingsValue.optional(),
+    settings_version: integer(0).default(0).meta({
+      description:
+        'The `settings_version` that the player is ready for. It is ignored if the request has `settings`.',
+    }),
+    version: integer(1).optional().meta({
+      description:
+        'The match’s `version` when the request was first sent. With it, a delayed request cannot undo a later one.',
+    }),
+    user_id: memberId,
+  })
+  .meta({ id: 'LobbyRequest' })
 
 export const startMatchRequest = z.strictObject({ user_id: memberId }).meta({ id: 'StartMatchRequest' })
 

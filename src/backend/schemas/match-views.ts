@@ -22,6 +22,7 @@ import {
 } from '../matches/roster.ts'
 import type { ViewState } from '../matches/rules/rules-engine.ts'
 import type { TicketState } from '../matchmaking/ticket.ts'
+import { lobbyView } from './lobby-view.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
@@ -32,7 +33,11 @@ export interface MatchViewer {
 }
 
 /** Returns a player's view of their ticket. The view includes the match once the player is in it. */
-export function ticketView({ ticket, match, status }: TicketState, viewer: MatchViewer, hasSecrets = true) {
+export function ticketView(
+  { ticket, match, status }: TicketState,
+  viewer: MatchViewer,
+  { hasSecrets = true, isRepeat = false } = {},
+) {
   return {
     number: ticket.number,
     version: ticket.version,
@@ -43,16 +48,22 @@ export function ticketView({ ticket, match, status }: TicketState, viewer: Match
     ...(ticket.isFromBackend && { from_backend: true }),
     ...(match &&
       status === 'matched' && {
-        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewer),
+        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewer, isRepeat),
       }),
   }
 }
 
 /** Returns a player's view of a match. Without a player, the view has neither a join token nor a state that rules hide. */
-export function memberMatchView(match: Match, userId: string | undefined, viewer: MatchViewer) {
+export function memberMatchView(
+  match: Match,
+  userId: string | undefined,
+  viewer: MatchViewer,
+  isRepeat = false,
+) {
   const canJoin = isRunningOnGameServer(match) && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
+    ...lobbyView(match, isRepeat),
     ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
     ...stateView(match, viewer.state(match, userId)),
     ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),

@@ -22,6 +22,8 @@ const member = z.object({
   data: z.unknown().meta({ description: 'The `data` of the member’s ticket, or `null`.' }),
 })
 
+const settings = z.unknown().meta({ description: 'What the host of the lobby chose, or `null`.' })
+
 export const matchResponse = z
   .strictObject({
     match_id: z.string().meta({ format: 'uuid' }),
@@ -37,6 +39,21 @@ export const matchResponse = z
     away: z.array(userId).meta({
       description:
         'The members who have had no WebSocket for the queue’s `away_seconds`. Empty once the match has ended or has started on a game server.',
+    }),
+    profiles: z
+      .array(z.strictObject({ user_id: userId, profile: z.unknown() }))
+      .optional()
+      .meta({
+        description:
+          'Lists the players in `teams` who have a profile. The live feed can omit `profiles`, `ready` and `settings` while they do not change.',
+      }),
+    ready: z
+      .array(userId)
+      .optional()
+      .meta({ description: 'The members of a private match who are ready, or were at the start.' }),
+    settings: settings.optional(),
+    settings_version: z.int().min(0).optional().meta({
+      description: 'The number of times that the settings have changed. Present until a lobby has started.',
     }),
     removed: z.literal(true).optional().meta({
       description:
@@ -112,7 +129,9 @@ export const matchResponse = z
 
 export const matchListResponse = z
   .strictObject({
-    matches: z.array(matchResponse).meta({ description: 'Newest first, without states or tokens.' }),
+    matches: z
+      .array(matchResponse)
+      .meta({ description: 'Newest first, without states, profiles, settings or tokens.' }),
   })
   .meta({ id: 'MatchList' })
 
@@ -121,6 +140,7 @@ const matchFields = {
   queue: z.string(),
   pool: z.string(),
   region: regionName,
+  settings,
 }
 
 export const allocationRequest = z

@@ -32,13 +32,15 @@ const PLAYTEST = {
       defaultDescription: 'the nearest queues.json in or above the folder of RULES',
     },
     data: { placeholder: 'JSON', parse: jsonOrString, description: "every player's ticket data" },
+    profile: { placeholder: 'JSON', parse: jsonOrString, description: "every player's profile" },
+    settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
   },
   notes:
     'The players choose from what the module\'s "moves(view, userId)" export returns. See docs/rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
-  return runCommand(PLAYTEST, argv, ({ flags: { queues, games, seed, data }, args: [path = ''] }) => {
+  return runCommand(PLAYTEST, argv, ({ flags: { queues, ...options }, args: [path = ''] }) => {
     if (!existsSync(path)) throw new CommandError(`the rules module ${path} does not exist`, EXIT_USAGE)
     const rules = loadTestRules(path)
     if (!rules.listMoves)
@@ -51,17 +53,15 @@ export function playtest(argv: readonly string[]): Promise<number> {
       process.stdout.write(`Playing ${title}.\n\n`)
       const progress = new Progress('playing')
       const report = runPlaytest(rules, {
+        ...options,
         queue,
-        games,
-        seed,
-        data,
         onProgress: (share) => progress.show(share),
       })
       progress.end()
 
       if (report.gameCount === 0)
         throw new CommandError(
-          `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues and --data`,
+          `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues, --data, --profile and --settings`,
         )
       if (rules.listMoves && report.findings.length === 0) checkSomeMoveAccepted(report.games)
 

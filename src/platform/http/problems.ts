@@ -72,6 +72,7 @@ export const PROBLEM_KINDS = {
   match_not_started: { status: 409, title: 'Match has not started' },
   lobby_full: { status: 409, title: 'Lobby is full' },
   lobby_closed: { status: 409, title: 'Lobby is closed' },
+  settings_changed: { status: 409, title: 'Lobby settings have changed' },
   not_enough_players: { status: 409, title: 'Not enough players' },
   superseded: { status: 409, title: 'Game server was superseded' },
   payload_too_large: { status: 413, title: 'Request body too large' },

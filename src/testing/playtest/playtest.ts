@@ -17,6 +17,8 @@ export interface PlaytestOptions {
   readonly games: number
   readonly seed: number
   readonly data: unknown
+  readonly profile?: unknown
+  readonly settings?: unknown
   readonly onProgress: (share: number) => void
 }
 
@@ -53,7 +55,7 @@ export function runPlaytest(rules: TestRules, options: PlaytestOptions): Playtes
 }
 
 function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
-  const { queue, seed, data } = options
+  const { queue, seed, data, profile } = options
   const random = seededStream(seed, `game ${index}`)
   const hasMoves = rules.listMoves !== undefined
   const isHostile = !hasMoves || index % 2 === 1
@@ -61,14 +63,17 @@ function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
 
   let game: PlayedGame | undefined
   const failure = record(rules, matchOptions, (act, match) => {
-    game = new RandomGame(match, act, { queue, data, hasMoves, isHostile, random }).play()
+    game = new RandomGame(match, act, { queue, data, profile, hasMoves, isHostile, random }).play()
     if (index % MODULE_STATE_INTERVAL === 0) act('assertNoModuleState')
   })
   return { failure, game }
 }
 
 /** Omits the defaults, because a report prints these options. */
-function drawMatchOptions({ queue, data }: PlaytestOptions, random: RandomStream): MatchOptions {
+function drawMatchOptions(
+  { queue, data, profile, settings }: PlaytestOptions,
+  random: RandomStream,
+): MatchOptions {
   const { teams, teamSize, minPlayers, backfill } = queue
   const seats = teams * teamSize
   const length = minPlayers + integerBelow(random, seats - minPlayers + 1)
@@ -76,10 +81,13 @@ function drawMatchOptions({ queue, data }: PlaytestOptions, random: RandomStream
   const seatTeams = Array.from({ length }, (_, seat) => seat % teams).sort((a, b) => a - b)
 
   const players = seatTeams.map((team, seat) =>
-    teamSize === 1 && data === undefined ? playerName(seat) : { userId: playerName(seat), team, data },
+    teamSize === 1 && data === undefined && profile === undefined
+      ? playerName(seat)
+      : { userId: playerName(seat), team, data, profile },
   )
   return {
     players,
+    ...(settings !== undefined && { settings }),
     seed: integerBelow(random, 1_000_000),
     ...(backfill && { backfill }),
     ...(length < seats && { seats }),

@@ -24,6 +24,7 @@ export interface GameSettings {
   readonly queue: PlaytestQueue
   /** Every player's ticket data. */
   readonly data: unknown
+  readonly profile: unknown
   readonly hasMoves: boolean
   /** A hostile game also has invalid moves, timeouts, disconnects, departures and joins. */
   readonly isHostile: boolean
@@ -143,7 +144,7 @@ export class RandomGame {
 
   /** Seats a new player, or one who has left. */
   #join(): void {
-    const { queue, data, random } = this.#settings
+    const { queue, data, profile, random } = this.#settings
     const { players } = this.#match
     const freeSeats = Array.from(
       { length: queue.teams },
@@ -152,7 +153,7 @@ export class RandomGame {
 
     const team = chooseTeam(freeSeats, 1)
     const userId = playerName(integerBelow(random, 2 * queue.teams * queue.teamSize))
-    if (team !== undefined) this.#act('join', { userId, team, data })
+    if (team !== undefined) this.#act('join', { userId, team, data, profile })
   }
 
   #waitForTimer(): void {

@@ -36,6 +36,7 @@ describe('GET /openapi.json', () => {
       '/game/matches/{match_id}/end',
       '/game/matches/{match_id}/heartbeat',
       '/game/matches/{match_id}/leave',
+      '/game/matches/{match_id}/lobby',
       '/game/matches/{match_id}/moves',
       '/game/matches/{match_id}/ready',
       '/game/matches/{match_id}/start',

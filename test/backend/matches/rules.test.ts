@@ -197,6 +197,8 @@ describe('the roster', () => {
       team: expect.any(Number),
       skill: 7,
       data: { hat: 1 },
+      profile: null,
+      ready: true,
     })
     await match.leave('cat')
     expect(await events()).toEqual(['start', 'move ann', 'join cat', 'leave cat'])

@@ -22,7 +22,13 @@ function load(body: string, topLevel = '') {
     lines,
     /** Returns the new state, or the failure. */
     reduce: (input: unknown = null, timeoutMs = NO_LIMIT_MS) => {
-      const call = { ...common, eventJson: JSON.stringify(input), playersJson: '[{}]', random: () => 0.25 }
+      const call = {
+        ...common,
+        eventJson: JSON.stringify(input),
+        playersJson: '[{}]',
+        settingsJson: 'null',
+        random: () => 0.25,
+      }
       const [result] = runner.run('match', [call], timeoutMs).results
       return result && 'json' in result ? JSON.parse(JSON.parse(result.json).state) : result
     },

@@ -20,6 +20,7 @@ const REQUEST: AllocationRequest = {
   pool: '',
   region: 'eu',
   teams: [[{ user_id: 'Алиса', skill: 1500, data: null, join_token: 'join-token' }]],
+  settings: null,
   server_token: 'gms_2_token',
   state: { laps: 3 },
   state_version: 7,

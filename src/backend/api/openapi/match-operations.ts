@@ -14,6 +14,7 @@ import {
   ticketQuery,
   endRequest,
   leaveRequest,
+  lobbyRequest,
   matchParams,
   matchQuery,
   moveRequest,
@@ -232,6 +233,26 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       ...RULES_ERRORS,
       429: retryableResponse(
         'The player exceeded the rate limit or five moves per second, has too many pending requests, or the rules are throttled.',
+      ),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'put',
+    path: '/game/matches/{match_id}/lobby',
+    roles: ['player', 'operator'],
+    operationId: 'updateLobby',
+    summary: 'Change a member’s readiness or profile, or a lobby’s settings',
+    description: 'An omitted field stays as it is, and a rejected request changes nothing. Safe to retry.',
+    requestBody: jsonBody(lobbyRequest),
+    responses: {
+      ...MATCH_RESPONSES,
+      ...BODY_ERRORS,
+      409: problemResponse(
+        'The match is not a lobby (`lobby_closed`), `ready` is for other settings (`settings_changed`), or the member has made a change since `version` (`version_conflict`).',
+      ),
+      429: retryableResponse(
+        'The player exceeded the rate limit, or one change per second after a burst of ten.',
       ),
     },
   },

@@ -3,6 +3,7 @@ import { stringifyJson } from '../../../base/serialized-json.ts'
 import { guardSocket } from '../../../platform/http/sockets.ts'
 import type { RulesMatch } from '../../matches/match.ts'
 import type { TicketState } from '../../matchmaking/ticket.ts'
+import { lobbyViewKey } from '../../schemas/lobby-view.ts'
 import { clockView, type MatchViewer, ticketView } from '../../schemas/match-views.ts'
 import type { Feed } from '../feed.ts'
 import { BUSY_MESSAGE } from '../protocol.ts'
@@ -11,8 +12,8 @@ import { BUSY_MESSAGE } from '../protocol.ts'
 export class TicketFeeds {
   readonly #viewer: MatchViewer
   readonly #runtime: Runtime
-  /** Maps each feed to the position that it last received. */
-  readonly #sent = new Map<Feed, string | undefined>()
+  /** Maps each feed to what it last received. */
+  readonly #sent = new Map<Feed, { position: string; lobbyKey: string } | undefined>()
   /** True if the last message had no state, which happens while the rules are throttled. */
   #lacksView = false
 
@@ -46,14 +47,20 @@ export class TicketFeeds {
   push(state: TicketState): void {
     const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`
     const lateView = this.#lacksView && state.match && this.#viewer.state(state.match, state.ticket.userId)
-    const outdated = [...this.#sent.keys()].filter((feed) => lateView || this.#sent.get(feed) !== position)
+    const outdated = [...this.#sent.keys()].filter(
+      (feed) => lateView || this.#sent.get(feed)?.position !== position,
+    )
     if (outdated.length === 0) return
 
-    const ticket = ticketView(state, this.#viewer)
+    const lobbyKey = `${state.ticket.version} ${state.match && lobbyViewKey(state.match)}`
+    // A slow feed keeps only its latest message, so that message must be complete.
+    const isRepeat = outdated.every((feed) => !feed.isSlow && this.#sent.get(feed)?.lobbyKey === lobbyKey)
+
+    const ticket = ticketView(state, this.#viewer, { isRepeat })
     this.#lacksView = ticket.match !== undefined && !state.match?.hosting && !('state' in ticket.match)
     const message = stringifyJson({ type: 'ticket', ...ticket })
     for (const feed of outdated) {
-      this.#sent.set(feed, position)
+      this.#sent.set(feed, { position, lobbyKey })
       guardSocket(this.#runtime, feed, () => feed.send('ticket', message))
     }
   }

@@ -205,6 +205,7 @@ function allocationRequest(match: PlacingMatch, tokenKey: string): AllocationReq
     queue: match.queue,
     pool: match.pool,
     region: currentRegion(match),
+    settings: parseWithEscapedKeys(match.settingsJson ?? 'null'),
     teams: groupByTeam(match, match.members).map((team) =>
       team
         .filter(({ departure }) => !departure)

@@ -41,8 +41,10 @@ export function fixedRandom(): () => number {
   return () => (stream ??= seededStream(0, 'rules')).next()
 }
 
-function callReduce(realm: Realm, { stateJson, eventJson, playersJson, nowMs, random }: ReduceCall): string {
+function callReduce(realm: Realm, call: ReduceCall): string {
+  const { stateJson, eventJson, playersJson, settingsJson, nowMs, random } = call
   const context: RulesContext = Object.assign(Object(realm.parse(`{"players":${playersJson}}`)), {
+    settings: realm.parse(settingsJson),
     nowMs,
     random: realm.enter(nowMs, random),
   })

@@ -35,6 +35,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, 
     stateJson: match.stateJson,
     eventJson: JSON.stringify(event),
     playersJson: playersJson(match),
+    settingsJson: match.settingsJson ?? 'null',
     nowMs: matchTimeMs(match),
     random: () => drawRandom(match, drawCount++, presenceStream),
   })
@@ -78,12 +79,16 @@ export function callerOf(match: Match, event: MatchEvent): string {
 }
 
 function playersJson(match: Match): string {
-  const players = currentMembers(match).map(({ userId, team, skill, dataJson = 'null' }) => ({
-    userId,
-    team,
-    skill,
-    data: new SerializedJson(dataJson),
-  }))
+  const players = currentMembers(match).map(
+    ({ userId, team, skill, dataJson = 'null', profileJson = 'null', isReady }) => ({
+      userId,
+      team,
+      skill,
+      data: new SerializedJson(dataJson),
+      profile: new SerializedJson(profileJson),
+      ready: isReady ?? !match.lobby,
+    }),
+  )
   return stringifyJson(players)
 }
 

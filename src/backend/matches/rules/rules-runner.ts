@@ -21,6 +21,7 @@ export interface ReduceCall {
   readonly stateJson: string
   readonly eventJson: string
   readonly playersJson: string
+  readonly settingsJson: string
   readonly nowMs: number
   readonly random: () => number
 }

@@ -24,6 +24,8 @@ export type MatchEvent<Move = unknown> =
 export interface RulesContext {
   /** The current members, in the order in which they joined. */
   readonly players: readonly RulesPlayer[]
+  /** What the lobby's host chose, or `null`. It can be any JSON value, so validate it at the `start`. */
+  readonly settings: unknown
   /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
   /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting. */
@@ -36,6 +38,10 @@ export interface RulesPlayer {
   readonly skill: number
   /** The `data` of the player's ticket, or `null`. */
   readonly data: unknown
+  /** The profile that every member sees, or `null`. It can be any JSON value. */
+  readonly profile: unknown
+  /** Whether the player was ready when the lobby started. Always true in a public match. */
+  readonly ready: boolean
 }
 
 export type RulesOutcome<State = unknown> =

@@ -112,6 +112,7 @@ function matchEndedJson(match: EndedMatch): string {
       pool: match.pool,
       private: match.lobby !== undefined,
       region: currentRegion(match),
+      settings: new SerializedJson(match.settingsJson ?? 'null'),
       started_at: new Date(startedAtMs).toISOString(),
       ended_at: endedAt,
       end_reason: match.endReason,

@@ -10,7 +10,7 @@ import { hasChange, type QueuedRequest } from './queued-request.ts'
 import type { WriteArbiter } from './write-arbiter.ts'
 import { tryWriteMatch, type WriteMatchDeps } from './write-match.ts'
 
-/** Applies to matches with rules. Other matches limit their updates in the row. */
+/** Applies to matches with rules, and to lobby updates. Other matches limit their updates in the row. */
 const WRITE_INTERVAL_MS = 100
 /** This many writes can follow each other at once, so that an ordinary move never waits. */
 const WRITE_BURST = 6
@@ -130,7 +130,7 @@ export class BatchWriter {
   async #write(row: Match, next: Match, batch: Batch, deadline: Deadline): Promise<void> {
     const { runtime } = this.#deps
     const changes = batch.accepted.filter(({ change }) => change)
-    if (hasRules(row))
+    if (hasRules(row) || changes.some(({ change }) => change?.isPaced))
       this.#refilledAtMs = Math.max(this.#refilledAtMs, runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
 
     let isUnknown = false

@@ -8,6 +8,8 @@ export interface MatchChange extends Queued {
   readonly decide: (match: Match, arrivedAtMs: number) => Match
   /** True if `decide` recognizes a match that already contains the change. */
   readonly isIdempotent?: boolean
+  /** True if the write counts toward the match's writes per second, as every write to a match with rules does. */
+  readonly isPaced?: boolean
   /** Returns the latest row that this server has seen, which saves the first attempt's read. */
   readonly knownRow?: () => Match | undefined
   /** Leaves a due timer pending. The match does not expire either, because the timer may still decide it. */

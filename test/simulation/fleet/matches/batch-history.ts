@@ -32,7 +32,12 @@ function replay(previous: RulesMatch, events: GameState['events']) {
 
     let draws = 0
     const random = () => drawRandom({ ...previous, stateVersion: previous.stateVersion + index }, draws++)
-    const outcome = SIM_RULES.reduce(JSON.parse(stateJson), event, { players: [], nowMs, random })
+    const outcome = SIM_RULES.reduce(JSON.parse(stateJson), event, {
+      players: [],
+      settings: null,
+      nowMs,
+      random,
+    })
     if (!('state' in outcome)) return undefined
 
     stateJson = JSON.stringify(outcome.state)

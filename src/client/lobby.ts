@@ -1,0 +1,60 @@
+import { check, checkJson } from './arguments.ts'
+
+const MAX_PROFILE_LENGTH = 256
+const MAX_SETTINGS_LENGTH = 1024
+const MAX_DEPTH = 31
+
+export interface MatchPlayer {
+  readonly userId: string
+  readonly team: number
+  /** Null by default. The player chose this value, so check its type and never insert it as HTML. */
+  readonly profile: unknown
+  /** Always true in a public match. */
+  readonly ready: boolean
+}
+
+/** An omitted field stays as it is. */
+export interface LobbyUpdate {
+  readonly ready?: boolean
+  /** Up to 256 bytes of JSON that replace this player's profile. */
+  readonly profile?: unknown
+  /** Up to 1 KiB of JSON. Only the host can change the settings, and a change clears everyone's `ready`. */
+  readonly settings?: unknown
+}
+
+/** The live feed can omit the optional fields while they do not change. */
+export interface LobbySnapshot {
+  readonly teams: readonly (readonly string[])[]
+  readonly profiles?: readonly { readonly user_id: string; readonly profile: unknown }[] | undefined
+  readonly ready?: readonly string[] | undefined
+  readonly settings?: unknown
+}
+
+export function toPlayers({ teams, profiles = [], ready }: LobbySnapshot): MatchPlayer[] {
+  const profileById = new Map(profiles.map(({ user_id, profile }) => [user_id, profile]))
+  return teams.flatMap((userIds, team) =>
+    userIds.map((userId) => ({
+      userId,
+      team,
+      profile: profileById.get(userId) ?? null,
+      ready: ready?.includes(userId) ?? true,
+    })),
+  )
+}
+
+export function checkProfile(profile: unknown): unknown {
+  return profile === undefined ? profile : checkJson(profile, 'profile', MAX_PROFILE_LENGTH, MAX_DEPTH)
+}
+
+/** Returns a copy, so that the caller cannot change the update while it waits. */
+export function checkLobbyUpdate(update: LobbyUpdate): object {
+  check(typeof update === 'object' && update !== null, 'update', 'be an object')
+  const { ready, profile, settings } = update
+  check(ready === undefined || typeof ready === 'boolean', 'ready', 'be a boolean')
+  return {
+    ready,
+    profile: checkProfile(profile),
+    settings:
+      settings === undefined ? settings : checkJson(settings, 'settings', MAX_SETTINGS_LENGTH, MAX_DEPTH),
+  }
+}
