@@ -27,6 +27,7 @@ import { queuesRouter } from './api/queues.ts'
 import { regionsRouter, type RegionsRouterDeps } from './api/regions.ts'
 import { serversRouter } from './api/servers.ts'
 import { sessionsRouter, type SessionsRouterDeps } from './api/sessions.ts'
+import { spectatorsRouter, type SpectatorsRouterDeps } from './api/spectators.ts'
 import { startsRouter, type StartsRouterDeps } from './api/starts.ts'
 import { ticketsRouter, type TicketsRouterDeps } from './api/tickets.ts'
 import { usersRouter, type UsersRouterDeps } from './api/users.ts'
@@ -40,6 +41,7 @@ export type AppDeps = MiddlewareDeps &
   PlayersRouterDeps &
   TicketsRouterDeps &
   MatchesRouterDeps &
+  SpectatorsRouterDeps &
   UsersRouterDeps &
   LiveRouterDeps &
   RegionsRouterDeps &
@@ -73,6 +75,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(playersRouter({ players, scoreWriters }, middleware))
   app.use(ticketsRouter({ queues, tickets, lobbies, viewer, guestLimiter }, middleware))
   app.use(matchesRouter({ matches, tickets, lobbies, viewer, tokenKey: deps.tokenKey, runtime }, middleware))
+  app.use(spectatorsRouter({ spectators: deps.spectators, access, loadShedder, runtime, log }))
   app.use(guestsRouter({ guestTokens, access, guestLimiter }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))

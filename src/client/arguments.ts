@@ -10,6 +10,7 @@ const MAX_METADATA_LENGTH = 4096
 const MAX_METADATA_DEPTH = 8
 
 const USER_ID = /^[^\p{Cc}\p{Cs}]{1,128}$/u
+const MATCH_ID = /^[\da-f-]{36}$/i
 const REGION = /^[a-z0-9-]{1,32}$/
 /** Matches a bearer token (RFC 6750). The allowed characters need no escaping in a header or in JSON. */
 const TOKEN = /^[\w.~+/=-]{1,8192}$/
@@ -65,6 +66,10 @@ export function checkToken(token: unknown): string {
 export function checkStart(userId: unknown, region: unknown): void {
   checkUserId(userId, 'userId')
   check(region === undefined || isRegion(region), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
+}
+
+export function checkMatchId(matchId: unknown): void {
+  check(matches(matchId, MATCH_ID), 'matchId', 'be the ID of a match')
 }
 
 /** Returns a copy, so that the caller cannot change the list after it is validated. */

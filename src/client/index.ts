@@ -1,9 +1,10 @@
 /// <reference lib="dom" />
-import { checkOptions, checkStart, checkToken, checkUrls } from './arguments.ts'
+import { checkMatchId, checkOptions, checkStart, checkToken, checkUrls } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { newIdempotencyKey, retry } from './http.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
+import { SpectatedMatch, type SpectatedSnapshot, spectatePath } from './spectated-match.ts'
 import { loadItem, saveItem } from './storage.ts'
 import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
@@ -15,6 +16,7 @@ export type { LobbyOptions, PlayOptions } from './tickets.ts'
 export { GameSession, type PlayerScore, type SessionEvents } from './session.ts'
 export type { GuestStorage } from './saved-guests.ts'
 export type { Region, TokenSource } from './servers.ts'
+export { SpectatedMatch, type SpectatedMatchEvents } from './spectated-match.ts'
 
 export interface ConnectOptions {
   /**
@@ -32,6 +34,11 @@ export interface StartOptions {
    */
   readonly region?: string
   /** Cancels the call when aborted. */
+  readonly signal?: AbortSignal
+}
+
+export interface SpectateOptions {
+  /** Cancels the call, or stops watching, when aborted. */
   readonly signal?: AbortSignal
 }
 
@@ -105,5 +112,22 @@ export class Gamemesh {
       : undefined
     signal?.throwIfAborted()
     return new GameSession(this.#servers, state, ticket)
+  }
+
+  /**
+   * Watches a match or a lobby until it ends or you call `stop()`. It needs no session. Rejects with the code
+   * `match_not_found` unless the match exists and its rules export `spectate`.
+   */
+  async spectate<View = unknown>(
+    matchId: string,
+    options: SpectateOptions = {},
+  ): Promise<SpectatedMatch<View>> {
+    checkMatchId(matchId)
+    checkOptions(options)
+
+    const { signal } = options
+    const snapshot = await this.#servers.request<SpectatedSnapshot>('GET', spectatePath(matchId), { signal })
+    signal?.throwIfAborted()
+    return new SpectatedMatch(this.#servers, snapshot, signal)
   }
 }

@@ -13,9 +13,10 @@ import {
 import { awayUserIds, changePresence, type PresenceChange } from '../backend/matches/presence.ts'
 import { currentMembers, findMember, findTeam, isCurrentMember } from '../backend/matches/roster.ts'
 import { MatchClock } from '../backend/matches/rules/match-clock.ts'
-import { RulesEngine } from '../backend/matches/rules/rules-engine.ts'
+import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rules-engine.ts'
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
+import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
 import { MAX_MATCH_PLAYERS } from '../backend/matchmaking/queue.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
@@ -155,6 +156,13 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
     return parseWithEscapedKeys(this.#viewJson(userId)) as View
   }
 
+  /** Returns what spectators see. */
+  spectate<SpectatorView = View>(): SpectatorView {
+    if (!this.#rules.hasSpectate)
+      throw new TypeError('the rules module must export a function named spectate')
+    return parseWithEscapedKeys(this.#spectateJson(this.#match)) as SpectatorView
+  }
+
   /** Calls the module's `moves` export with the player's view. */
   moves(userId: string): Move[] {
     if (!this.#rules.listMoves) throw new TypeError('the rules module must export a function named moves')
@@ -284,16 +292,25 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
     if (!isRunningWithRules(this.#match)) throw matchEnded()
 
     // An engine logs a repeated failure only once, so each change gets a new engine.
-    const engine = new RulesEngine({
+    const engine = new RulesEngine(this.#engineDeps())
+
+    const next = change(engine, this.#match)
+    this.#views = new Map(currentMembers(next).map(({ userId }) => [userId, engine.view(next, userId)]))
+    if (this.#rules.hasSpectate) this.#spectateJson(next)
+    this.#match = next
+  }
+
+  #spectateJson(match: Match): string {
+    return new SpectatorViews(this.#engineDeps()).compute(match) ?? 'null'
+  }
+
+  #engineDeps(): RulesEngineDeps {
+    return {
       queues: new Map([[QUEUE.name, this.#queue]]),
       clock: this.#clock,
       runtime: { monotonicNowMs: () => this.#nowMs },
       log: { ...silentLogger, error: throwFailure },
-    })
-
-    const next = change(engine, this.#match)
-    this.#views = new Map(currentMembers(next).map(({ userId }) => [userId, engine.view(next, userId)]))
-    this.#match = next
+    }
   }
 }
 
@@ -312,7 +329,7 @@ export function catchRejection(action: () => void): MatchRejectedError | undefin
 
 function throwFailure(_message: string, { step, error, stack }: LogFields = {}): never {
   throw new RulesBugError(
-    `${step === 'view' ? step : `the ${step} event`} failed: ${error}`,
+    `${step === 'view' || step === 'spectate' ? step : `the ${step} event`} failed: ${error}`,
     String(stack ?? ''),
   )
 }

@@ -122,10 +122,14 @@ function runWithCpuLimit(runner: RulesRunner, calls: readonly RepeatableCall[]):
   throw new Error('this machine is too busy to run the rules; try again later')
 }
 
+function describeCall(call: RulesCall): string {
+  if ('eventJson' in call) return `the ${JSON.parse(call.eventJson).type} event`
+  return call.userId === undefined ? 'spectate' : 'view'
+}
+
 function moduleStateBug(call: RulesCall, result: CallResult): RulesBugError {
-  const name = 'eventJson' in call ? `the ${JSON.parse(call.eventJson).type} event` : 'view'
   return new RulesBugError(
-    `the module has hidden state: ${name} had a different outcome when it was repeated; keep everything that changes in the match's state`,
+    `the module has hidden state: ${describeCall(call)} had a different outcome when it was repeated; keep everything that changes in the match's state`,
     'failure' in result ? result.stack : undefined,
   )
 }

@@ -15,6 +15,10 @@ export class ReloadableRules implements RulesModule {
     this.#current = initial
   }
 
+  get hasSpectate(): boolean | undefined {
+    return this.#current.hasSpectate
+  }
+
   createRunner(log: Logger): RulesRunner {
     return this.#current.createRunner(log)
   }

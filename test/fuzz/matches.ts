@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import type { ticketRequest } from '../../src/backend/schemas/match-requests.ts'
 import { matchResponse, ticketResponse } from '../../src/backend/schemas/match.ts'
+import { spectatedMatchResponse } from '../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../src/backend/matchmaking/ticket.ts'
 import { parseMatchMessage } from '../../src/backend/live/routing/match-message.ts'
 import { readRow } from '../../src/backend/matches/versioned-rows.ts'
@@ -149,6 +150,14 @@ const targets: Record<string, Target<Server>> = {
   async 'GET /game/matches/:match_id'(server, mutate, id) {
     const { userId, path } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
     return isAccepted(await server.request(`GET ${path}?${toQuery(mutate({ view: userId }))}`))
+  },
+  async 'GET /game/matches/:match_id/public'(server, mutate, id) {
+    const { view } = (server.unusedMatch ??= await server.newMatch(id, 'secrets'))
+    const input = toQuery(mutate({ id: view.match_id })).replace('id=', '')
+    const response = await server.request(`GET /game/matches/${input}/public`)
+    if (!isAccepted(response)) return false
+    assert.equal(spectatedMatchResponse.parse(bodyOf(response)).state, 'start')
+    return true
   },
   async 'a ticket for a lobby'(server, mutate, id) {
     const { path, view } = (server.unusedMatch ??= await server.newLobby(`${id}-host`, 0))

@@ -21,6 +21,7 @@ export function directRules(rules: Rules, cpu: VirtualCpu = { neededMs: 0, share
 
   return {
     digest: 'direct',
+    hasSpectate: rules.spectate !== undefined,
     createRunner: () => ({
       run(_matchId, calls, timeoutMs) {
         const availableMs = timeoutMs * cpu.share

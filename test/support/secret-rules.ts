@@ -31,3 +31,7 @@ export function reduce(
 export function view({ events, secrets }: State, userId: string): View {
   return { events, secret: secrets[userId] }
 }
+
+export function spectate({ events }: State): string | undefined {
+  return events.at(-1)
+}

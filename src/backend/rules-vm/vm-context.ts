@@ -96,8 +96,9 @@ export class VmContext implements Realm {
 }
 
 function checkExports(rules: unknown): void {
-  for (const name of ['reduce', 'view']) {
+  for (const name of ['reduce', 'view', 'spectate']) {
     const exported: unknown = Object(rules)[name]
+    if (name === 'spectate' && exported === undefined) continue
     if (typeof exported !== 'function' || types.isAsyncFunction(exported))
       throw new TypeError(`it must export a synchronous function named ${name}`)
   }

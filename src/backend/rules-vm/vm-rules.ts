@@ -22,7 +22,8 @@ export function compileRules(bundle: RulesBundle): RulesModule {
   const script = new Script(bundle.code, { filename: SCRIPT_NAME })
   const mapStack = createStackMapper(bundle)
 
-  const failed = new VmContext(new RulesConsole(silentLogger)).load(script)
+  const context = new VmContext(new RulesConsole(silentLogger))
+  const failed = context.load(script)
   if (failed) {
     const [frame] = mapStack(failed.stack ?? '').split('\n')
     throw new Error(frame ? `${failed.failure}, ${frame}` : failed.failure)
@@ -30,6 +31,7 @@ export function compileRules(bundle: RulesBundle): RulesModule {
 
   return {
     digest: createHash('sha256').update(bundle.code).digest('hex'),
+    hasSpectate: context.rules.spectate !== undefined,
     createRunner: (log) => new VmRunner(script, mapStack, log),
   }
 }

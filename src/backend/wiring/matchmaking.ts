@@ -18,6 +18,8 @@ import { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
 import type { Allocator, MatchListener, MatchStore, WebhookClient } from '../matches/ports.ts'
 import { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { SpectatorCache } from '../matches/spectators/spectator-cache.ts'
+import { SpectatorViews } from '../matches/spectators/spectator-views.ts'
 import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
 import { ResultSender } from '../matches/webhooks/result-sender.ts'
 import { WriteArbiter } from '../matches/writes/write-arbiter.ts'
@@ -39,6 +41,7 @@ import {
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { RegionHealth } from '../regions/failover/region-health.ts'
+import { serializeForSpectators } from '../schemas/spectator.ts'
 import type { StoreLimit } from '../storage/store-limit.ts'
 
 /** The parts of matchmaking that differ between production and the simulation. */
@@ -113,17 +116,22 @@ export function composeMatchmaking(
       for (const member of match.members) followedTickets.changed(...memberChange(match, member))
     },
   }
+  const spectatorViews = new SpectatorViews({ queues, metrics, runtime, log })
   const outageMonitor = new OutageMonitor({
     store,
     isPartitioned: () => discovery.isPartitioned(),
     canPeerUseStore: () => discovery.canPeerUseStore(),
-    rulesBusyMs: () => rules.busyMs,
+    rulesBusyMs: () => rules.busyMs + spectatorViews.busyMs,
     runtime,
     log,
   })
   const clock = new MatchClock(outageMonitor, peers, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
   const viewer = { state: rules.view, clock }
+  const spectators = new SpectatorCache(
+    { store, views: spectatorViews, serialize: serializeForSpectators, clock, outageMonitor, runtime },
+    queues,
+  )
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
   const rows = new MatchRows({ store, listener, rules, clock, writeArbiter, runtime })
   const ticketRows = new TicketRows(store, listener)
@@ -198,6 +206,7 @@ export function composeMatchmaking(
       tickets,
       matches,
       lobbies,
+      spectators,
       viewer,
       tokenKey: deps.tokenKey,
     },

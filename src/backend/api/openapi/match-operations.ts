@@ -34,6 +34,7 @@ import {
   ticketResponse,
 } from '../../schemas/match.ts'
 import { playerParams } from '../../schemas/player.ts'
+import { spectatedMatchResponse } from '../../schemas/spectator.ts'
 
 const TICKET_ROUTE = {
   path: '/game/players/{player_id}/ticket',
@@ -171,6 +172,22 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       ...MATCH_RESPONSES,
       400: problemResponse('The match ID or the query is invalid.'),
       409: SUPERSEDED,
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'get',
+    path: '/game/matches/{match_id}/public',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'spectateMatch',
+    summary: 'Get a match as a spectator',
+    description: 'Poll this about once per second, and ignore a response with an older `version`.',
+    responses: {
+      200: jsonResponse('The match, usually as of the last second.', spectatedMatchResponse),
+      400: problemResponse('The match ID is invalid, or the request has a query string.'),
+      404: problemResponse('The match does not exist, or its rules do not export `spectate`.'),
+      500: problemResponse('`spectate` failed for the current state (`rules_failed`).'),
+      503: UNAVAILABLE,
     },
   },
   {

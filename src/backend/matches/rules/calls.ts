@@ -66,7 +66,8 @@ function callReduce(realm: Realm, call: ReduceCall): string {
 
 function callView(realm: Realm, { stateJson, userId, nowMs }: ViewCall): string {
   realm.enter(nowMs, fixedRandom())
-  const view = realm.rules.view(realm.parse(stateJson), userId)
+  const state = realm.parse(stateJson)
+  const view = userId === undefined ? realm.rules.spectate?.(state) : realm.rules.view(state, userId)
   checkSynchronous(view)
   return toJson('view', view ?? null)
 }

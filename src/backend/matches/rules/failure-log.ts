@@ -24,7 +24,12 @@ export class FailureLog {
     this.#recorded.clear()
   }
 
-  record(match: Match, step: MatchEvent['type'] | 'view', error: unknown, userId?: string): void {
+  record(
+    match: Match,
+    step: MatchEvent['type'] | 'view' | 'spectate',
+    error: unknown,
+    userId?: string,
+  ): void {
     const { matchId, queue, stateVersion } = match
     const failure = error instanceof RulesFailedError ? error : undefined
     const reason = error instanceof RulesThrottledError ? 'throttled' : (failure?.reason ?? 'error')

@@ -22,9 +22,9 @@ export class QueueRules {
   readonly budget: TimeBudget
   readonly #runner: RulesRunner
 
-  constructor(runner: RulesRunner, clock: Pick<Runtime, 'monotonicNowMs'>) {
+  constructor(runner: RulesRunner, clock: Pick<Runtime, 'monotonicNowMs'>, timeShare?: number) {
     this.#runner = runner
-    this.budget = new TimeBudget(clock)
+    this.budget = new TimeBudget(clock, timeShare)
   }
 
   /** Returns the JSON that the rules returned. */

@@ -181,7 +181,7 @@ function failTimer(match: RulesMatch, nowMs: number): Match {
 }
 
 /** A view is computed once per state, so its `Date.now()` cannot be the current time. */
-function viewTimeMs(match: Match): number {
+export function viewTimeMs(match: Match): number {
   if (match.status === 'ended') return match.endedAtMs
   return isRunningWithRules(match) ? matchTimeMs(match) : 0
 }

@@ -4,6 +4,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 export interface RulesModule {
   /** A hash of the module's code, including its imports. */
   readonly digest: string
+  readonly hasSpectate?: boolean | undefined
   createRunner(log: Logger): RulesRunner
   /** In development, calls the listener when new runners would run different code. */
   onReplaced?(listener: () => void): void
@@ -28,7 +29,8 @@ export interface ReduceCall {
 
 export interface ViewCall {
   readonly stateJson: string
-  readonly userId: string
+  /** Undefined for the spectators' view. */
+  readonly userId: string | undefined
   readonly nowMs: number
 }
 

@@ -65,12 +65,13 @@ function isHeavy({ heavyDebt, interruptedCpuMs }: CallerHistory, nowMs: number):
 export class TimeBudget {
   busyMs = 0
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
-  readonly #debt = new Debt(QUEUE_SHARE)
+  readonly #debt: Debt
   readonly #callers = new Map<string, CallerHistory>()
   #overloadedAtMs = -Infinity
 
-  constructor(clock: Pick<Runtime, 'monotonicNowMs'>) {
+  constructor(clock: Pick<Runtime, 'monotonicNowMs'>, queueShare = QUEUE_SHARE) {
     this.#clock = clock
+    this.#debt = new Debt(queueShare)
   }
 
   /** The time limit of the next call. A short limit finds new offenders cheaply, while ordinary calls still succeed. */

@@ -23,6 +23,7 @@ const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
  * finish in time.
  */
 const MAX_WAIT_RATIO = 1 / 2
+const MAX_LOW_PRIORITY_WAIT_RATIO = 1 / 4
 const WARNING_INTERVAL_MS = 1_000
 
 /** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
@@ -46,6 +47,7 @@ export interface LoadShedderDeps {
 export class LoadShedder {
   readonly #deps: LoadShedderDeps
   readonly #queue: (() => void)[] = []
+  readonly #lowPriorityQueue: { readonly shedAtMs: number; readonly resume: () => void }[] = []
   #isDraining = false
   #hasNewConnection = false
   #warnedAtMs = -Infinity
@@ -59,6 +61,21 @@ export class LoadShedder {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
     if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
+    next()
+  }
+
+  /** For reads that start only when no other request is waiting, and that are shed first. */
+  readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
+    const { runtime, requestTimeoutMs } = this.#deps
+    if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(res.locals)
+
+    const shedAtMs = runtime.monotonicNowMs() + requestTimeoutMs * MAX_LOW_PRIORITY_WAIT_RATIO
+    await new Promise<void>((resume) => {
+      this.#lowPriorityQueue.push({ shedAtMs, resume })
+      if (!this.#isDraining) void this.#drainQueue()
+    })
+
+    if (runtime.monotonicNowMs() >= shedAtMs) this.#rejectRequest(res.locals)
     next()
   }
 
@@ -93,7 +110,7 @@ export class LoadShedder {
 
   async #drainQueue(): Promise<void> {
     this.#isDraining = true
-    while (this.#queue.length > 0) {
+    while (this.#queue.length + this.#lowPriorityQueue.length > 0) {
       await this.#nextTurn()
       // Accept new connections before starting queued requests. No deadline applies to a connection while it waits in
       // the kernel's backlog.
@@ -104,8 +121,19 @@ export class LoadShedder {
       const batch = this.#hasNewConnection ? 0 : Math.floor(this.#queue.length * QUEUE_RATIO_PER_TURN)
       this.#hasNewConnection = false
       for (const start of this.#queue.splice(0, Math.max(REQUESTS_PER_TURN, batch))) start()
+      this.#resumeLowPriority()
     }
     this.#isDraining = false
+  }
+
+  /** While other requests are waiting, resumes only the requests that will be rejected. */
+  #resumeLowPriority(): void {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    for (const { shedAtMs, resume } of this.#lowPriorityQueue.slice(0, REQUESTS_PER_TURN)) {
+      if (this.#queue.length > 0 && nowMs < shedAtMs) return
+      this.#lowPriorityQueue.shift()
+      resume()
+    }
   }
 
   #nextTurn(): Promise<void> {

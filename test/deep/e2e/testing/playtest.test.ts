@@ -49,6 +49,12 @@ describe('gamemesh playtest', () => {
       maxSteps: 1,
     },
     {
+      kind: 'a crash in spectate',
+      source: `${race('')}\nexport const spectate = ({ total }) => total && total.a.b`,
+      message: /spectate failed.*\n.*rules\.ts:14/,
+      maxSteps: 1,
+    },
+    {
       kind: 'a crash without moves',
       source: race(`if (type === 'leave') state.a.b`).replace('export const moves', '//'),
       message: /leave event failed/,

@@ -15,7 +15,8 @@ const SOURCE = `export function reduce(state: any, event: any, { players, nowMs,
   return { state: [...(state ?? []), { ...event, players, nowMs, roll: random() }], timerAtMs, ...event.move }
 }
 export const view = (state: any, userId: string) => state.filter((event: any) => event.userId === userId)
-export const moves = () => [{}]`
+export const moves = () => [{}]
+export const spectate = (state: any) => state.length`
 
 describe('gamemesh/testing', () => {
   const writeProject = useProjects()
@@ -42,6 +43,12 @@ describe('gamemesh/testing', () => {
     expect(match.view('dan')).toMatchObject([{ players: [{ team: 0, data: null }, bob, { team: 1 }] }])
     expect([match.result, match.endReason]).toEqual(['won', 'finished'])
     expect(() => match.move('ann', {})).toThrow('The match has ended.')
+  })
+
+  it('[MATCH-786] shows what spectators see', async () => {
+    const match = await start()
+    match.move('ann', { result: 'won' })
+    expect(match.spectate<number>()).toBe(2)
   })
 
   it('[RULES-680] fires each timer at its own time', async () => {

@@ -17,6 +17,7 @@ function createServer(turnMs = 1) {
   const started: { id: unknown; remainingMs: number }[] = []
   const { app } = testApp((routes) => {
     routes.get('/health', (_req, res) => void res.json({}))
+    routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
       next()
@@ -114,5 +115,27 @@ describe('the queue', () => {
     const { send, logLines } = createServer()
     expect(await Promise.all(send(MAX_QUEUE_LENGTH + 2).slice(-2))).toMatchObject([OVERLOADED, OVERLOADED])
     expect(logLines().filter(({ level }) => level !== 'debug')).toMatchObject([{ level: 'warn' }])
+  })
+})
+
+describe('a low-priority request', () => {
+  it('[MATCH-783] waits for the turn that empties the queue, even if it arrived first', async () => {
+    const { advance, get, send, started } = createServer()
+    const response = get('/low')
+    void send(40)
+    await advance(3)
+
+    expect(await response).toMatchObject({ status: 200, body: '32' })
+    expect(started).toHaveLength(40)
+  })
+
+  it('[MATCH-783] is shed under a load at which the other requests still start', async () => {
+    const { advance, get, send, started } = createServer(500)
+    const response = get('/low')
+    void send(64)
+    await advance(2_000)
+
+    expect(await response).toMatchObject(OVERLOADED)
+    expect(started).toHaveLength(64)
   })
 })

@@ -1,0 +1,163 @@
+import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
+import { MatchRejectedError } from '../errors.ts'
+import { expireMatch } from '../life-cycle.ts'
+import { isRunningWithRules, type Match } from '../match.ts'
+import type { MatchStore } from '../ports.ts'
+import type { ClockReading, MatchClock } from '../rules/match-clock.ts'
+import { readRow } from '../versioned-rows.ts'
+import { spectateFailed, type SpectatorViews } from './spectator-views.ts'
+
+const READ_INTERVAL_MS = 1_000
+const READ_TIMEOUT_MS = 3_000
+/** After this long, polls stop waiting for a read and get the previous snapshot. */
+const SLOW_READ_MS = 250
+/** Longer than it takes to detect an outage. */
+const MAX_STALE_MS = 5_000
+/** If anyone still follows an expired match, its real end is stored within this time. */
+const EXPIRY_GRACE_MS = 60_000
+
+export interface SpectatedMatchDeps {
+  readonly store: MatchStore
+  readonly views: SpectatorViews
+  /** Returns the response without its clock. */
+  readonly serialize: (match: Match, viewJson: string | undefined) => string
+  readonly clock: MatchClock
+  readonly outageMonitor: { readonly isCutOff: boolean }
+  readonly runtime: Runtime
+}
+
+export interface SpectatorResponse {
+  readonly json: string
+  readonly clock: ClockReading | undefined
+}
+
+interface Snapshot {
+  readonly match: Match
+  /** Undefined if `spectate` failed. */
+  readonly viewJson: string | undefined
+  readonly json: string
+}
+
+/** One match ID that spectators poll. They share each read and its outcome, even if that is a failure. */
+export class SpectatedMatch {
+  /** Approximates the memory of the snapshot. */
+  characters = 0
+  readonly #deps: SpectatedMatchDeps
+  readonly #matchId: string
+  /** Undefined if there is no match to show. */
+  #snapshot: Snapshot | undefined
+  #confirmedAtMs = -Infinity
+  #readAtMs = -Infinity
+  #pendingRead: { readonly finished: Promise<void>; readonly finishedOrSlow: Promise<void> } | undefined
+  /** Why the last refresh failed. */
+  #error: unknown
+
+  constructor(deps: SpectatedMatchDeps, matchId: string) {
+    this.#deps = deps
+    this.#matchId = matchId
+  }
+
+  get readAgeMs(): number {
+    return this.#deps.runtime.monotonicNowMs() - this.#readAtMs
+  }
+
+  get isReadDue(): boolean {
+    return !this.#pendingRead && this.readAgeMs >= READ_INTERVAL_MS
+  }
+
+  /** Never rejects. */
+  refresh(): Promise<void> {
+    const { runtime } = this.#deps
+    this.#readAtMs = runtime.monotonicNowMs()
+
+    const finished = this.#read()
+      .then((row) => this.#update(row))
+      .catch((error: unknown) => void (this.#error = error))
+      .finally(() => (this.#pendingRead = undefined))
+    this.#pendingRead = { finished, finishedOrSlow: Promise.race([finished, runtime.sleep(SLOW_READ_MS)]) }
+    return finished
+  }
+
+  async poll(): Promise<SpectatorResponse> {
+    await this.#pendingRead?.finishedOrSlow
+    if (!this.#isSnapshotUsable()) await this.#pendingRead?.finished
+
+    if (this.#error && !this.#isSnapshotUsable()) throw this.#error
+    if (!this.#snapshot)
+      throw new MatchRejectedError(
+        'match_not_found',
+        `Match ${this.#matchId} was not found, or its rules do not export spectate.`,
+      )
+
+    const { match, viewJson, json } = this.#snapshot
+    // An ended match has no next state, and its spectators still need the result.
+    if (viewJson === undefined && match.status !== 'ended') throw spectateFailed()
+    return { json, clock: this.#readClock() }
+  }
+
+  /** A paused match is served from memory, so that the spectators' countdowns stop too. */
+  #isSnapshotUsable(): boolean {
+    const { outageMonitor, runtime } = this.#deps
+    if (!this.#snapshot) return false
+    if (runtime.monotonicNowMs() - this.#confirmedAtMs < MAX_STALE_MS) return true
+    return (this.#readClock()?.resumesInMs ?? 0) > 0 && !outageMonitor.isCutOff
+  }
+
+  #readClock(): ClockReading | undefined {
+    const match = this.#snapshot?.match
+    return match && isRunningWithRules(match) ? this.#deps.clock.read(match) : undefined
+  }
+
+  /** Bypasses `MatchRows`, which would fire a due timer. Unlike a serial read, a local read contends with no write. */
+  #read(): Promise<Match | undefined> {
+    const { store, runtime } = this.#deps
+    return withDeadline(
+      runtime,
+      READ_TIMEOUT_MS,
+      (deadline) =>
+        within(
+          deadline,
+          'reading the match',
+          readRow<Match>(store, 'matches', this.#matchId, 'local', deadline),
+        ),
+      'low',
+    )
+  }
+
+  #update(row: Match | undefined): void {
+    const { views, runtime } = this.#deps
+    if (row && views.allowsSpectators(row)) this.#showIfNewer(this.#expire(row))
+    else this.#snapshot = undefined
+
+    this.#confirmedAtMs = runtime.monotonicNowMs()
+    this.#error = undefined
+  }
+
+  #showIfNewer(match: Match): void {
+    const { views, serialize } = this.#deps
+    const previous = this.#snapshot
+    if (previous && !isNewer(match, previous.match)) return
+
+    const viewJson =
+      previous?.match.stateVersion === match.stateVersion ? previous.viewJson : views.compute(match)
+    const json = serialize(match, viewJson)
+    this.#snapshot = { match, viewJson, json }
+    this.characters = JSON.stringify(match).length + json.length
+  }
+
+  /** Nobody may be left to store the end of a deserted match, and its spectators would then poll forever. */
+  #expire(match: Match): Match {
+    const { clock, runtime } = this.#deps
+    const nowMs = runtime.wallNowMs()
+    const expired = expireMatch(
+      clock.settleIfPaused(match, nowMs),
+      nowMs - runtime.clockUncertaintyMs() - EXPIRY_GRACE_MS,
+    )
+    return expired.status === 'ended' ? expired : match
+  }
+}
+
+/** An expiry that is not stored has no version of its own. */
+function isNewer(match: Match, shown: Match): boolean {
+  return match.version === shown.version ? match.status !== shown.status : match.version > shown.version
+}

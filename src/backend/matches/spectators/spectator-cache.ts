@@ -1,0 +1,66 @@
+import { OverloadedError } from '../../../base/errors.ts'
+import type { MatchConfigs } from '../match-config.ts'
+import { SpectatedMatch, type SpectatedMatchDeps, type SpectatorResponse } from './spectated-match.ts'
+
+/** This also limits the reads that all of a server's spectators can cause in one second. */
+export const MAX_SPECTATED_MATCHES = 2_000
+const MAX_CHARACTERS = 32_000_000
+/** A match that has a spectator is read more often than this, so polls of other IDs cannot evict it. */
+const MIN_IDLE_MS = 2_500
+const MAX_IDLE_MS = 30_000
+
+const FULL = new OverloadedError('spectators are watching too many matches on this server; retry later')
+
+/** The match IDs that this server's spectators poll, including the IDs that have no match. */
+export class SpectatorCache {
+  readonly #deps: SpectatedMatchDeps
+  /** In the order of their last reads. */
+  readonly #matches = new Map<string, SpectatedMatch>()
+  #characters = 0
+
+  constructor(deps: SpectatedMatchDeps, queues: MatchConfigs) {
+    this.#deps = deps
+    for (const { rules } of queues.values())
+      rules?.onReplaced?.(() => {
+        this.#matches.clear()
+        this.#characters = 0
+      })
+  }
+
+  /** Calls `chargeRead` if this poll would cause a read. It can throw to prevent that read. */
+  async poll(matchId: string, chargeRead: () => void): Promise<SpectatorResponse> {
+    const known = this.#matches.get(matchId)
+    if (known && !known.isReadDue) return known.poll()
+
+    chargeRead()
+    this.#evict(known)
+    if (!known && this.#isFull()) throw FULL
+
+    const match = known ?? new SpectatedMatch(this.#deps, matchId)
+    void this.#refresh(matchId, match)
+    return match.poll()
+  }
+
+  async #refresh(matchId: string, match: SpectatedMatch): Promise<void> {
+    this.#matches.delete(matchId)
+    this.#matches.set(matchId, match)
+
+    const charactersBefore = match.characters
+    await match.refresh()
+    if (this.#matches.get(matchId) === match) this.#characters += match.characters - charactersBefore
+  }
+
+  #evict(polled: SpectatedMatch | undefined): void {
+    const minIdleMs = () => (this.#isFull() ? MIN_IDLE_MS : MAX_IDLE_MS)
+
+    for (const [matchId, match] of this.#matches) {
+      if (match === polled || !match.isReadDue || match.readAgeMs < minIdleMs()) return
+      this.#matches.delete(matchId)
+      this.#characters -= match.characters
+    }
+  }
+
+  #isFull(): boolean {
+    return this.#matches.size >= MAX_SPECTATED_MATCHES || this.#characters >= MAX_CHARACTERS
+  }
+}
