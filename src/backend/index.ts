@@ -1,4 +1,5 @@
 // The backend's part of the public API. See docs/extending.md.
+export type { Logger } from '../base/logger-port.ts'
 export type { Caller, Role } from '../platform/http/callers.ts'
 export { ConfigError, loadConfig, type ServerConfig } from './config/server-config.ts'
 export type {
@@ -11,5 +12,11 @@ export type {
   TicketChanges,
 } from './hooks.ts'
 export type { MatchEvent, Rules, RulesContext, RulesOutcome, RulesPlayer } from './matches/rules/rules.ts'
-export { createServer, type RouteContext, type Server, type ServerOptions } from './server.ts'
+export {
+  createServer,
+  type RouteContext,
+  type RouteMiddleware,
+  type Server,
+  type ServerOptions,
+} from './server.ts'
 export type { Session } from './sessions/session.ts'

@@ -2,6 +2,7 @@
 import { loadTestRules } from './load-rules.ts'
 import { type MatchOptions, TestMatch } from './test-match.ts'
 
+export type { EndReason } from '../backend/matches/match.ts'
 export { RulesBugError } from './rules-bug.ts'
 export type { MatchOptions, TestMatch, TestPlayer } from './test-match.ts'
 
