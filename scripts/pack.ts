@@ -1,6 +1,7 @@
 // `npm run pack [-- FOLDER]` builds the npm packages and checks that Node, bundlers and TypeScript can load them.
 // `packages/NAME` has each package's own files. The version, license and engines come from the root package.json.
 // `gamemesh new` passes `--vendor`, which builds only the packages that a game needs, and skips the checks.
+// `--release` builds the packages for npm, where they refer to each other by version instead of by tarball.
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
@@ -9,6 +10,7 @@ import { npmPack } from '../src/cli/new/npm-pack.ts'
 import { shellQuote } from '../src/cli/terminal.ts'
 
 interface Manifest {
+  readonly name: string
   readonly engines?: { readonly node: string }
   readonly exports: Readonly<Record<string, { readonly types: string; readonly default: string }>>
 }
@@ -20,6 +22,7 @@ const WEB_DIST = 'dist/web'
 const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'overrides', 'allowScripts']
 /** Declares `Symbol.asyncDispose` for programs that compile to an older target. */
 const LIB_REFERENCE = '/// <reference lib="esnext.disposable" />\n'
+const TARBALL_INSTRUCTIONS = /^The package is not on npm\..*?\.tgz$/ms
 
 /** The `gamemesh` package uses the root manifest, minus the fields that are only for development. */
 function serverManifest(): Manifest {
@@ -34,13 +37,25 @@ function sdkManifest(name: string): Manifest {
   return { ...readJson(`packages/${name}/package.json`), version, license, files: [DIST] }
 }
 
+/** npm accepts provenance only if the package names the repository whose workflow built it. */
+function repository() {
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: path } = process.env
+  return flags.release && path ? { type: 'git', url: `git+${server}/${path}.git` } : undefined
+}
+
+function readme(name: string, manifest: Manifest): string {
+  const text = readFileSync(join(ROOT, 'packages', name, 'README.md'), 'utf8')
+  return flags.release ? text.replace(TARBALL_INSTRUCTIONS, `\`\`\`sh\nnpm install ${manifest.name}`) : text
+}
+
 /** Builds a package, and returns its folder. */
 function build(name: string, manifest: Manifest, files: readonly string[] = []): string {
   const folder = join(stagingFolder, name)
   mkdirSync(folder)
-  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
+  const manifestJson = JSON.stringify({ ...manifest, repository: repository() }, null, 2)
+  writeFileSync(join(folder, 'package.json'), `${manifestJson}\n`)
   for (const file of ['LICENSE', ...files]) cpSync(join(ROOT, file), join(folder, file), { recursive: true })
-  cpSync(join(ROOT, 'packages', name, 'README.md'), join(folder, 'README.md'))
+  writeFileSync(join(folder, 'README.md'), readme(name, manifest))
   const compile = [COMPILER, '-p', join(ROOT, 'packages', name), '--outDir', join(folder, DIST)]
   execFileSync(process.execPath, compile, { encoding: 'utf8' })
   for (const { types } of Object.values(manifest.exports)) {
@@ -55,7 +70,7 @@ function packServer(clientTarball: string): string {
   const folder = build('gamemesh', serverManifest(), files)
 
   // An installed package cannot build the client, which `gamemesh new` needs.
-  cpSync(clientTarball, join(folder, 'template/vendor', basename(clientTarball)))
+  if (!flags.release) cpSync(clientTarball, join(folder, 'template/vendor', basename(clientTarball)))
   return npmPack(folder, output)
 }
 
@@ -76,7 +91,7 @@ function readJson(path: string) {
 }
 
 const { values: flags, positionals } = parseArgs({
-  options: { vendor: { type: 'boolean' } },
+  options: { vendor: { type: 'boolean' }, release: { type: 'boolean' } },
   allowPositionals: true,
 })
 const output = resolve(positionals[0] ?? 'packages-out')

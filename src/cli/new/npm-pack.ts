@@ -15,3 +15,8 @@ export function npmPack(folder: string, destination: string): string {
   const [{ filename }] = JSON.parse(output)
   return join(destination, filename)
 }
+
+/** Returns the name of the file that `npm pack` writes. */
+export function tarballName(name: string, version: string): string {
+  return `${name.replace('@', '').replace('/', '-')}-${version}.tgz`
+}

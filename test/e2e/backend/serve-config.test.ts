@@ -120,7 +120,7 @@ describe('the gamemesh command', () => {
     const help = await callCli(['--help'], { folder })
     expect([help.status, help.stdout]).toEqual([0, expect.stringContaining('gamemesh <command>')])
     const version = await callCli(['--version'], { folder })
-    expect([version.status, version.stdout]).toEqual([0, expect.stringMatching(/^\d+\.\d+\.\d+\n$/)])
+    expect([version.status, version.stdout]).toEqual([0, expect.stringMatching(/^\d+\.\d+\.\d+(-\S+)?\n$/)])
   })
 })
 

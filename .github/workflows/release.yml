@@ -1,0 +1,96 @@
+# A version tag publishes a release. A manual run is a dry run, which skips the last two jobs. See CONTRIBUTING.md.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]*']
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+# Releases run one at a time, so that a slow one cannot move `latest` back.
+concurrency:
+  group: publish-${{ github.event_name }}
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  IMAGE: ghcr.io/${{ github.repository }}
+
+jobs:
+  dry-run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - run: node scripts/release/main.ts check "$TAG"
+        env:
+          TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
+      - run: npm run pack -- --release
+      - run: node scripts/release/main.ts packages packages-out
+      - run: node scripts/release/main.ts image "$IMAGE"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: packages
+          path: packages-out/*.tgz
+          if-no-files-found: error
+          overwrite: true
+
+  gate:
+    needs: dry-run
+    uses: ./.github/workflows/ci.yml
+
+  publish-packages:
+    if: github.event_name == 'push'
+    needs: gate
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: release
+    permissions:
+      contents: read
+      # For provenance and trusted publishing.
+      id-token: write
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+          registry-url: https://registry.npmjs.org
+      - uses: actions/download-artifact@v8
+        with:
+          name: packages
+          path: packages-out
+      - run: node scripts/release/main.ts packages packages-out --publish
+        env:
+          # Needed only until the packages exist and have a trusted publisher.
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+
+  publish-image:
+    if: github.event_name == 'push'
+    needs: publish-packages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: node scripts/release/main.ts image "$IMAGE" --publish

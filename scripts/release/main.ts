@@ -1,0 +1,33 @@
+// The steps of the release workflow. They need no dependencies, so no third-party package runs with the credentials.
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { errorMessage } from '../../src/base/errors.ts'
+import { releaseImage } from './image.ts'
+import { releasePackages } from './packages.ts'
+import { checkTag, readVersion } from './version.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+const USAGE = 'expected "check [TAG]", "packages FOLDER [--publish]" or "image NAME [--publish]"'
+
+function main(): void {
+  const { values, positionals } = parseArgs({
+    options: { publish: { type: 'boolean' } },
+    allowPositionals: true,
+  })
+  const [step, argument] = positionals
+  const release = { root: ROOT, version: readVersion(ROOT), isDryRun: !values.publish }
+
+  if (step === 'check') {
+    if (argument) checkTag(release, argument)
+    console.log(`All packages have version ${release.version}.`)
+  } else if (step === 'packages' && argument) releasePackages(release, argument)
+  else if (step === 'image' && argument) releaseImage(release, argument)
+  else throw new Error(USAGE)
+}
+
+try {
+  main()
+} catch (error) {
+  console.error(`release: ${errorMessage(error)}`)
+  process.exitCode = 1
+}
