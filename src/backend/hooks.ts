@@ -43,7 +43,7 @@ export interface TicketAttempt {
   readonly queue: string
   readonly pool: string
   readonly skill: number
-  /** `new` or a code if the ticket creates or joins a lobby, and undefined otherwise. */
+  /** `new` or a code if the ticket creates or joins a lobby, `rematch` for a rematch, and undefined otherwise. */
   readonly lobby: string | undefined
   /** Null if the caller sent no data. */
   readonly data: unknown

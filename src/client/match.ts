@@ -58,6 +58,11 @@ export interface MatchEvents<State = unknown, Server = unknown> {
     readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed'
     readonly result: unknown
   }
+  /**
+   * After the end, other players have offered a rematch or withdrawn. `userIds` lists those who are waiting, and is
+   * empty if all of them have withdrawn. Call `rematch()` to accept.
+   */
+  rematch: { readonly userIds: readonly string[] }
 }
 
 interface StateSnapshot {
@@ -78,6 +83,8 @@ export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, ClockReadin
   readonly code?: string
   readonly host?: string
   readonly start_error?: MatchEvents['roster']['startError']
+  readonly rematch_of?: string
+  readonly rematch_accepted?: readonly string[]
   readonly started_at?: string
   readonly epoch?: number
   readonly waiting_for?: MatchEvents['placing']['waitingFor']
@@ -95,10 +102,11 @@ export interface MatchDeps {
   readonly clock: MatchClock
   /** Aborts when the session's client stops. */
   readonly stopped: AbortSignal
-  /** Registers the function that receives subsequent snapshots of the match. */
+  /** Registers the function that receives subsequent snapshots of the match, and of its rematch's lobby. */
   subscribe(apply: (snapshot: MatchSnapshot) => void): void
   /** Clears `GameSession.match` once the game has been notified that the match ended. */
   readonly release: () => void
+  readonly rematch: (matchId: string) => Promise<Match>
 }
 
 const MAX_STATE_LENGTH = 16 * 1024
@@ -126,8 +134,10 @@ export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, 
 export class Match<State = unknown, Move = unknown, Server = unknown> {
   readonly id: string
   readonly queue: string
-  /** The code with which friends join a private match, such as `K7Q2-9XMA`. */
+  /** The code with which friends join a private match, such as `K7Q2-9XMA`. A rematch has none. */
   readonly code: string | undefined
+  /** In a rematch, the ID of the previous match. */
+  readonly rematchOf: string | undefined
   readonly #deps: MatchDeps
   readonly #events = new Emitter<MatchEvents<State, Server>>([
     'change',
@@ -136,6 +146,7 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     'server',
     'placing',
     'ended',
+    'rematch',
   ])
   /** The current value of each event. */
   readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<State, Server>[K] | undefined } = {}
@@ -149,6 +160,7 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   #rosterKey = ''
   #lastWrite: Promise<unknown> = Promise.resolve()
   #queuedWrites = 0
+  #pendingRematch: Promise<unknown> | undefined
   /** The calls to `server` listeners that are still pending. */
   readonly #joins = new Set<{ readonly epoch: number }>()
   /** The epoch for which a repeat of the `server` event is scheduled. */
@@ -160,10 +172,15 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     this.id = snapshot.match_id
     this.queue = snapshot.queue
     this.code = snapshot.code
+    this.rematchOf = snapshot.rematch_of
     this.#deps = deps
     this.#snapshot = snapshot
     this.#apply(snapshot)
-    deps.subscribe((next) => this.#apply(next))
+    this.#emitRematch(snapshot)
+    deps.subscribe((next) => {
+      if (next.match_id === this.id) this.#apply(next)
+      this.#emitRematch(next)
+    })
   }
 
   /** `placing` means that the match is waiting for a game server. */
@@ -335,6 +352,20 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /**
+   * Offers or accepts a rematch, and resolves to the new match without waiting for the others. That match starts when
+   * everyone who stayed until the end has accepted. To withdraw, leave it.
+   *
+   * Rejects with the code `ticket_open` if the player is in another match, `not_enough_players` if too many left, and
+   * `lobby_closed` 30 minutes after the end.
+   */
+  rematch(): Promise<Match<State, Move, Server>> {
+    // After a reload, a player who withdraws has only the lobby, so it stands in for the ended match.
+    const matchId = this.#snapshot.started_at ? this.id : (this.rematchOf ?? this.id)
+    this.#pendingRematch ??= this.#deps.rematch(matchId).finally(() => (this.#pendingRematch = undefined))
+    return this.#pendingRematch as Promise<Match<State, Move, Server>>
+  }
+
+  /**
    * Reports that a connection to the game server failed or was lost. The client repeats the report until the
    * match fails over or you call `reportConnected()`. The match fails over only if its game server has also stopped
    * sending heartbeats. If no failover happens within 2 s of this call, the `server` event fires once more, so the game
@@ -470,6 +501,12 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     else if (waitingFor && !current.placing) this.#events.emit('placing', (current.placing = { waitingFor }))
     else if (joinToken && !current.server)
       this.#events.emit('server', (current.server = { server: server as Server, joinToken, epoch }))
+  }
+
+  #emitRematch({ rematch_accepted: userIds = [] }: MatchSnapshot): void {
+    const isNew = String(userIds) !== String(this.#current.rematch?.userIds ?? [])
+    if (isNew && !userIds.includes(this.#deps.userId))
+      this.#events.emit('rematch', (this.#current.rematch = { userIds }))
   }
 
   #emitRoster(): void {

@@ -34,8 +34,11 @@ export interface LobbyOptions extends Omit<PlayOptions, 'party'> {
   readonly team?: number
 }
 
-/** A queue to wait in, a queue to create a lobby in, or the code of a lobby to join. */
-type Target = { readonly queue: string; readonly lobby?: 'new' } | { readonly code: string }
+/** A queue to wait in, a queue to create a lobby in, the code of a lobby to join, or a match to play again. */
+type Target =
+  | { readonly queue: string; readonly lobby?: 'new' }
+  | { readonly code: string }
+  | { readonly rematch_of: string }
 
 export interface Ticket {
   readonly number: number
@@ -49,7 +52,10 @@ export interface Ticket {
   readonly match?: MatchSnapshot
 }
 
-interface TicketsDeps extends Omit<MatchDeps, 'ticketVersion' | 'clock' | 'subscribe' | 'release'> {
+interface TicketsDeps extends Omit<
+  MatchDeps,
+  'ticketVersion' | 'clock' | 'subscribe' | 'release' | 'rematch'
+> {
   readonly budget: RetryBudget
   readonly servers: Pick<Servers, 'confirmLatencies' | 'latencies'>
   matched(match: Match): void
@@ -88,6 +94,10 @@ export class Tickets {
   #match: Match | undefined
   #clock: MatchClock | undefined
   #applyToMatch: ((snapshot: MatchSnapshot) => void) | undefined
+  /** The last match that started. If the player withdraws from its rematch, the lobby provides its later offers. */
+  #played: { readonly id: string; readonly apply: (snapshot: MatchSnapshot) => void } | undefined
+  /** True once the game has received any match from this client. */
+  #hasExposedMatch = false
   #pending: { readonly cancel: AbortController; readonly result: Promise<unknown> } | undefined
   #wake: (() => void) | undefined
   #pollTimer: ReturnType<typeof setTimeout> | undefined
@@ -105,7 +115,7 @@ export class Tickets {
   async play(target: Target, options: PlayOptions & LobbyOptions): Promise<Match> {
     if ('code' in target)
       check(typeof target.code === 'string' && target.code !== 'new', 'code', 'be a lobby code')
-    else check(typeof target.queue === 'string', 'queue', 'be a string')
+    else if ('queue' in target) check(typeof target.queue === 'string', 'queue', 'be a string')
     checkOptions(options)
     const { signal, data } = options
     if (data !== undefined) checkJson(data, 'data', MAX_DATA_LENGTH, MAX_DATA_DEPTH)
@@ -158,6 +168,7 @@ export class Tickets {
       this.#applyToMatch?.(ticket.match)
     else this.#replaceMatch(ticket)
     if (ticket.match) this.#clock?.apply(ticket.match, requestedAtMs)
+    if (ticket.match) this.#applyRematchOffer(ticket.match)
     if (this.#isOpen) this.#remember(ticket.number)
     else this.#forget(ticket.number)
     this.#schedulePoll()
@@ -230,7 +241,8 @@ export class Tickets {
     canceled: AbortSignal,
   ): Promise<number> {
     const { skill, pool, party, data, profile, team } = options
-    const { queue, lobby } = 'code' in target ? { queue: undefined, lobby: target.code } : target
+    const targetFields = 'code' in target ? { lobby: target.code } : target
+    const isLobby = 'lobby' in targetFields || 'rematch_of' in targetFields
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
     const measuring = this.#deps.servers.confirmLatencies()
     // Ignore permanent errors. A 404 means that the player has no ticket yet, and the PUT below reports any other
@@ -241,7 +253,7 @@ export class Tickets {
     for (let conflicts = 0; ; conflicts++) {
       const open = this.#isOpen && isFor(last, target) ? last : undefined
       const isSameRequest =
-        !lobby &&
+        !isLobby &&
         (open?.pool ?? '') === (pool ?? '') &&
         !party &&
         !open?.party_size &&
@@ -256,8 +268,7 @@ export class Tickets {
       const isRepeat = open && conflicts === 0
       const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
       const body = {
-        queue,
-        lobby,
+        ...targetFields,
         team,
         skill,
         pool,
@@ -271,12 +282,12 @@ export class Tickets {
       try {
         last = await this.#request('PUT', '', body, signal)
         // If a server crashed while it was seating the player, the ticket has been canceled. Try again with a new one.
-        if (!lobby || last.status !== 'canceled' || conflicts >= MAX_CONFLICTS) return number
+        if (!isLobby || last.status !== 'canceled' || conflicts >= MAX_CONFLICTS) return number
       } catch (thrown) {
         if (signal.aborted) return number
         const error = thrown as GamemeshError
         // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
-        if (open && !lobby && error.code === 'forbidden') return open.number
+        if (open && !isLobby && error.code === 'forbidden') return open.number
         if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
         const mustKeep = this.#isOpen && (this.#isPlaying || this.#ticket?.from_backend)
         if (mustKeep && !isFor(this.#ticket, target)) throw error
@@ -327,14 +338,30 @@ export class Tickets {
       this.#forget(number)
     }
     const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
+    const rematch = (matchId: string) => this.play({ rematch_of: matchId }, {})
     const clock = (this.#clock = new MatchClock(() => this.#poll()))
     const match = (this.#match =
-      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, clock, subscribe, release }))
+      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, clock, subscribe, release, rematch }))
     // Expose a finished match only if this tab has not yet seen it end, for example because the page was reloading.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
+    this.#expose(match)
+    if (this.#isPlaying) match.on('ended', release)
+  }
+
+  #applyRematchOffer(snapshot: MatchSnapshot): void {
+    const apply = this.#applyToMatch
+    if (snapshot.started_at && apply) this.#played = { id: snapshot.match_id, apply }
+    else if (snapshot.rematch_of === this.#played?.id) this.#played?.apply(snapshot)
+
+    // After a reload, the game has no match that could emit the offer.
+    const needsMatch = !this.#hasExposedMatch && !this.#pending
+    if (needsMatch && this.#match && snapshot.rematch_accepted?.length) this.#expose(this.#match)
+  }
+
+  #expose(match: Match): void {
+    this.#hasExposedMatch = true
     this.currentMatch = match
     this.#deps.matched(match)
-    if (this.#isPlaying) match.on('ended', release)
   }
 
   #schedulePoll(): void {
@@ -367,6 +394,8 @@ function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
     return match
       ? normalizeCode(match.code ?? '') === normalizeCode(target.code)
       : !!ticket && !ticket.from_backend
+  if ('rematch_of' in target)
+    return match ? match.rematch_of === target.rematch_of : !!ticket && !ticket.from_backend
   if (queue !== target.queue) return false
   if (target.lobby) return match ? match.code !== undefined : !ticket?.from_backend
   // The caller of `play` expects a match that has started.

@@ -127,7 +127,7 @@ function hostRequest(action: string, createSample: (match: Exact) => object): Ta
 
 const targets: Record<string, Target<Server>> = {
   async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
-    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'team'>> = {
+    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'team' | 'rematch_of'>> = {
       queue: 'trios',
       number: 1,
       skill: 1500,
@@ -179,6 +179,16 @@ const targets: Record<string, Target<Server>> = {
       server.unusedMatch = undefined
       assert.ok(matchResponse.parse(stored).teams[sent.team ?? 1]?.includes(id))
     }
+    return isCreated
+  },
+  async 'a ticket for a rematch'(server, mutate, id) {
+    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
+    await server.request(`POST ${path}/end`, '{}')
+
+    const body = toJson(mutate({ rematch_of: view.match_id, number: 2 }))
+    const isCreated = isAccepted(await server.request(`PUT ${ticketPath(userId)}`, body))
+    assert.equal((await server.readTicket(userId)).match?.rematch_of, isCreated ? view.match_id : undefined)
+    if (isCreated) server.unusedMatch = undefined
     return isCreated
   },
   async 'DELETE /game/players/:player_id/ticket'({ request, enter, readTicket }, mutate, id) {

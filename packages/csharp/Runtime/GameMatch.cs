@@ -37,16 +37,18 @@ namespace Gamemesh
         private readonly string _userId;
         private readonly long _ticketVersion;
         private readonly CancellationToken _stopped;
-        private readonly Event<GameMatch> _sessionMatch;
+        private readonly Tickets _tickets;
         private readonly Event<MatchChange> _changed;
         private readonly Event<Roster> _rosterChanged;
         private readonly Event<string> _started;
         private readonly Event<string> _placing;
         private readonly Event<GameServer> _serverAssigned;
         private readonly Event<MatchEnd> _ended;
+        private readonly Event<IReadOnlyList<string>> _rematchChanged;
         private readonly Alarm _rejoin = new();
         private readonly WriteQueue _writes;
         private MatchSnapshot _snapshot;
+        private Task<GameMatch>? _rematch;
         private string _rosterKey = "";
 
         /// <summary>
@@ -66,7 +68,7 @@ namespace Gamemesh
             MatchClock clock,
             Api api,
             string userId,
-            Event<GameMatch> sessionMatch,
+            Tickets tickets,
             CancellationToken stopped)
         {
             _snapshot = snapshot;
@@ -75,17 +77,18 @@ namespace Gamemesh
             _api = api;
             _platform = api.Servers.Platform;
             _userId = userId;
-            _sessionMatch = sessionMatch;
+            _tickets = tickets;
             _stopped = stopped;
             _writes = new WriteQueue(_platform.ClientContext);
 
-            var events = sessionMatch.Dispatcher;
+            var events = tickets.Joined.Dispatcher;
             _changed = new Event<MatchChange>(events);
             _rosterChanged = new Event<Roster>(events);
             _started = new Event<string>(events);
             _placing = new Event<string>(events);
             _serverAssigned = new Event<GameServer>(events);
             _ended = new Event<MatchEnd>(events);
+            _rematchChanged = new Event<IReadOnlyList<string>>(events);
 
             Apply(snapshot);
         }
@@ -145,6 +148,16 @@ namespace Gamemesh
             remove => _ended.Remove(value);
         }
 
+        /// <summary>
+        /// After the end, other players have offered a rematch or withdrawn. The value lists the
+        /// user IDs of those who are waiting, and is empty if all of them have withdrawn.
+        /// </summary>
+        public event Action<IReadOnlyList<string>> RematchChanged
+        {
+            add => _rematchChanged.Add(value);
+            remove => _rematchChanged.Remove(value);
+        }
+
         /// <summary>The match's ID.</summary>
         public string Id => _snapshot.Id;
 
@@ -158,6 +171,9 @@ namespace Gamemesh
         /// The code with which friends join a private match, such as <c>K7Q2-9XMA</c>.
         /// </summary>
         public string? Code => _snapshot.Code;
+
+        /// <summary>In a rematch, which has no code, the ID of the previous match.</summary>
+        public string? RematchOf => _snapshot.RematchOf;
 
         /// <summary>
         /// The user ID of a private match's longest-standing member who is not away.
@@ -281,6 +297,23 @@ namespace Gamemesh
         /// </summary>
         public void ReportConnected() => _platform.ClientContext.Post(StopReporting);
 
+        /// <summary>
+        /// Offers or accepts a rematch, and returns the new match without waiting for the others.
+        /// That match starts when everyone who stayed until the end has accepted. To withdraw,
+        /// leave it.
+        /// </summary>
+        public Task<GameMatch> RematchAsync(CancellationToken cancellationToken = default) =>
+            _platform.ClientContext.RunAsync(() => RequestRematchAsync(cancellationToken));
+
+        internal void ApplyRematchOffer(IReadOnlyList<string> userIds)
+        {
+            var isNew = !userIds.SequenceEqual(_rematchChanged.Value ?? Array.Empty<string>());
+            if (isNew && !userIds.Contains(_userId))
+            {
+                _rematchChanged.Set(userIds);
+            }
+        }
+
         internal Task RefreshAsync() => SendAsync(new Call("GET", $"/game/matches/{Id}"), _stopped);
 
         /// <summary>
@@ -396,9 +429,9 @@ namespace Gamemesh
             Clock.Stop();
             ForgetServer();
             _placing.Clear();
-            if (_sessionMatch.Value == this)
+            if (_tickets.Joined.Value == this)
             {
-                _sessionMatch.Clear();
+                _tickets.Joined.Clear();
             }
 
             _ended.Set(new MatchEnd(reason, _snapshot.ResultJson));
@@ -454,6 +487,20 @@ namespace Gamemesh
                 var delayMs = Time.BackoffMs(lateReports, ReportIntervalMs, MaxReportIntervalMs);
                 await Time.SleepAsync(delayMs, _stopped);
             }
+        }
+
+        private Task<GameMatch> RequestRematchAsync(CancellationToken cancellation)
+        {
+            if (_rematch == null || _rematch.IsCompleted)
+            {
+                // After a restart, a player who withdraws has only the lobby, so it stands in for
+                // the ended match.
+                var matchId = _snapshot.HasStarted ? Id : RematchOf ?? Id;
+                var spec = new TicketSpec(null, null, null) { RematchOf = matchId };
+                _rematch = _tickets.PlayAsync(spec, cancellation);
+            }
+
+            return _rematch;
         }
 
         private void StopReporting() => _reporting = null;

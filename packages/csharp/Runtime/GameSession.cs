@@ -117,7 +117,8 @@ namespace Gamemesh
 
         /// <summary>
         /// The player is in a match, possibly from before a restart. A new handler first receives
-        /// <see cref="Match"/>.
+        /// <see cref="Match"/>. After a restart, a rematch offer also raises this event, with the
+        /// match that has ended.
         /// </summary>
         public event Action<GameMatch> MatchJoined
         {

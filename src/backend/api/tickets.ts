@@ -9,6 +9,7 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { GuestRateLimiter } from '../auth/guest-rate-limiter.ts'
 import type { LobbyService } from '../matchmaking/lobby-service.ts'
 import { lobbyNotFound } from '../matches/lobbies/lobby.ts'
+import type { Invitation } from '../matches/lobbies/rematch.ts'
 import type { Queue, Queues } from '../matchmaking/queue.ts'
 import { ticketNotFound } from '../matchmaking/ticket-commands.ts'
 import { type TicketRequest, toParty } from '../matchmaking/ticket.ts'
@@ -32,7 +33,7 @@ export interface TicketsRouterDeps {
   /** Empty if matchmaking is off. */
   readonly queues: Queues
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'find' | 'cancel'>
-  readonly lobbies: Pick<LobbyService, 'find'>
+  readonly lobbies: Pick<LobbyService, 'find' | 'findInvitation'>
   readonly viewer: MatchViewer
   readonly guestLimiter: GuestRateLimiter
 }
@@ -50,19 +51,25 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       let body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
-      if (body.lobby !== undefined && body.lobby !== 'new' && queues.size > 0) {
+      const isFromBackend = actsForAnyUser(caller) || undefined
+      let isProfileLocked = body.profile === undefined ? undefined : isFromBackend
+
+      if (body.rematch_of !== undefined && queues.size > 0) {
+        const invitation = await lobbies.findInvitation(body.rematch_of, userId, context)
+        body = rematchBody(body, invitation)
+        isProfileLocked = invitation.member.isProfileLocked
+      } else if (body.lobby !== undefined && body.lobby !== 'new' && queues.size > 0) {
         middleware.charge(caller, JOIN_COST - 1)
         const { queue, pool } = await lobbies.find(body.lobby, context)
         if ((body.queue ?? queue) !== queue || (body.pool || pool) !== pool) throw lobbyNotFound()
         body = { ...body, queue, pool }
       }
+
       const queue = findQueue(queues, body.queue)
-      const isFromBackend = actsForAnyUser(caller) || undefined
       if (queue.ticketsBy === 'operator' && !isFromBackend)
         throw forbidden(
           `Only game servers and operators can create tickets in the queue "${queue.name}". Create the ticket from your backend.`,
         )
-      const isProfileLocked = body.profile === undefined ? undefined : isFromBackend
       const request = { ...toTicketRequest(body, userId, queue), isProfileLocked }
       const command = { userId, number: body.number, request, isFromBackend }
 
@@ -115,9 +122,26 @@ function findQueue(queues: Queues, name: string | undefined): Queue {
   return queue
 }
 
+/** Completes a request for a rematch from the player's seat in the ended match. */
+function rematchBody(body: TicketBody, { ended, member }: Invitation): TicketBody {
+  for (const field of ['queue', 'pool', 'lobby', 'team', 'party', 'profile'] as const)
+    if ((body[field] ?? '') !== '') throw invalidField(field, 'cannot be set together with rematch_of')
+
+  return {
+    ...body,
+    queue: ended.queue,
+    pool: ended.pool,
+    lobby: 'rematch',
+    team: member.team,
+    skill: body.skill ?? member.skill,
+    data: body.data ?? member.dataJson,
+    profile: member.profileJson,
+  }
+}
+
 /** Equivalent bodies must produce the same JSON, because a retry is recognized by comparing serialized requests. */
 function toTicketRequest(body: TicketBody, userId: string, queue: Queue): TicketRequest {
-  const { skill, pool, lobby, team, party = [userId], latencies_ms: latencies = {} } = body
+  const { skill = 0, pool, lobby, team, party = [userId], latencies_ms: latencies = {} } = body
   checkLobbyFields(body, queue)
   if (!party.includes(userId)) throw invalidField('party', 'must include the player')
   if (new Set(party).size < party.length) throw invalidField('party', 'must not list a player twice')
@@ -130,6 +154,7 @@ function toTicketRequest(body: TicketBody, userId: string, queue: Queue): Ticket
     dataJson: body.data,
     profileJson: body.profile,
     lobby,
+    rematchOf: body.rematch_of,
     team,
     ...(party.length > 1 && { party: toParty(party) }),
     latenciesMs: Object.fromEntries(Object.entries(latencies).sort(([a], [b]) => (a < b ? -1 : 1))),
@@ -141,7 +166,7 @@ function checkLobbyFields({ lobby, team, party = [] }: TicketBody, queue: Queue)
     if (team !== undefined) throw invalidField('team', 'can be set only together with lobby')
     return
   }
-  if (!queue.allowsLobbies) throw forbidden(`The queue "${queue.name}" does not allow lobbies.`)
+  if (!queue.allowsLobbies) throw forbidden(`The queue "${queue.name}" does not allow lobbies or rematches.`)
   if (party.length > 1) throw invalidField('party', 'cannot be set together with lobby; use team instead')
   if (team !== undefined && team >= queue.teams)
     throw invalidField('team', `must be from 0 to ${queue.teams - 1}`)

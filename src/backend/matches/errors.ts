@@ -18,6 +18,7 @@ export type MatchErrorCode =
   | 'cooldown'
   | 'match_not_running'
   | 'match_not_started'
+  | 'match_not_ended'
   | 'lobby_not_found'
   | 'lobby_full'
   | 'lobby_closed'

@@ -96,10 +96,11 @@ export class MatchRows {
     return tryWriteMatch(this.#deps, undefined, match, deadline)
   }
 
-  /** Records that an ended match's webhook was delivered. Only another delivery can conflict with this write. */
+  /** Records that an ended match's webhook was delivered. */
   async markDelivered(match: EndedMatch, deadline: Deadline): Promise<void> {
-    const next: EndedMatch = { ...match, webhook: 'delivered' }
-    await tryWriteRow(this.#deps.store, matchWrite(match, next), deadline)
+    const written = await tryWriteRow(this.#deps.store, matchWrite(match, asDelivered(match)), deadline)
+    // A rematch offer can change the row during the delivery.
+    if (!written) await this.changeMatch(match.matchId, { decide: asDelivered }, deadline)
   }
 
   #queueOf(matchId: string): MatchQueue {
@@ -108,6 +109,10 @@ export class MatchRows {
     this.#queues.set(matchId, queue)
     return queue
   }
+}
+
+function asDelivered(match: Match): Match {
+  return match.status === 'ended' && match.webhook === 'pending' ? { ...match, webhook: 'delivered' } : match
 }
 
 /** One attempt at an operation. A failed compare-and-set throws an error, and the operation then restarts. */

@@ -6,6 +6,7 @@ import type { GameServers } from './hosting/game-servers.ts'
 import type { Heartbeats } from './hosting/heartbeats.ts'
 import { runOnGameServer } from './life-cycle.ts'
 import { applyLobbyUpdate, type LobbyUpdate } from './lobbies/lobby-update.ts'
+import { checkNotRematch } from './lobbies/rematch.ts'
 import {
   type Actor,
   checkCurrentServer,
@@ -111,6 +112,7 @@ export class MatchService {
         checkHost(match, remover)
         if (hasStarted(match))
           throw new MatchRejectedError('forbidden', 'The host can remove members only before the start.')
+        checkNotRematch(match, 'remove a player')
       }
       if (ticketVersion !== undefined && ticketVersion !== findMember(match, userId)?.ticketVersion)
         return match

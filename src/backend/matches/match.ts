@@ -127,6 +127,14 @@ export interface EndedMatch extends MatchFields {
   readonly resultJson: string
   /** If true, players still receive only their view of the state. */
   readonly hasRules: boolean
+  readonly rematchOffer?: RematchOffer
+}
+
+/** A copy of the rematch lobby's roster, for the players whose tickets still lead to the ended match. */
+export interface RematchOffer {
+  readonly userIds: readonly string[]
+  /** Rises with every change to that roster, so that a delayed copy cannot replace a newer one. */
+  readonly revision: number
 }
 
 /** The match will never start. Its tickets return to the queue, unless they were rejected. */
@@ -193,7 +201,9 @@ export interface Departure {
 }
 
 export interface Lobby {
-  readonly code: string
+  /** Absent in a rematch, which only the players of the ended match can join. */
+  readonly code?: string
+  readonly rematch?: { readonly endedMatchId: string; readonly playerCount: number }
   /** When the lobby ends unless it has started. */
   readonly expiresAtMs: number
   /** True if backfill also seats players from the queue, who do not have the code. */

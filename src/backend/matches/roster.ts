@@ -84,13 +84,13 @@ export function findTeam(match: Match, groupSize: number, requested?: number): n
 }
 
 /** Seating a member keeps the roster version, so that concurrent joins do not void each other. */
-export function addMember(match: Match, member: Member): Match {
+export function addMember<M extends Match>(match: M, member: Member): M {
   const oldestKept = match.members.length - currentMembers(match).length - MAX_DEPARTED_PROFILES
   const { members } = dropProfiles(match, ({ departure }) => (departure?.order ?? Infinity) < oldestKept)
   return { ...match, members: [...members, member] }
 }
 
-/** An ended match never changes, so it keeps its profiles until it is deleted. */
+/** An ended match's players never change, so it keeps its profiles until it is deleted. */
 export function eraseProfile(match: Match, userId: string): Match {
   return isActive(match) ? dropProfiles(match, (member) => member.userId === userId) : match
 }
@@ -145,6 +145,8 @@ export function leaveMatch(match: Match, userId: string, nowMs: number, isRemove
 /** Ends a match that has no members left. A running game server first gets time to send the result. */
 export function closeIfEmpty(match: Match, nowMs: number): Match {
   if (!isEmpty(match)) return match
+  // A match has only one rematch lobby, which must stay open for the next offer.
+  if (match.status === 'lobby' && match.lobby.rematch) return match
   if (!isRunningOnGameServer(match)) return closeMatch(match, 'abandoned', nowMs)
   return { ...match, expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS) }
 }

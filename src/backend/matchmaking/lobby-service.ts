@@ -4,10 +4,17 @@ import { MatchRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
 import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
+import {
+  checkInvitation,
+  createRematchLobby,
+  hasEveryoneAccepted,
+  type Invitation,
+  rematchId,
+} from '../matches/lobbies/rematch.ts'
 import { type Actor, checkHost, checkReader, playerId } from '../matches/match-access.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
-import { hasStarted, isActive, type Match } from '../matches/match.ts'
-import { currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
+import { hasStarted, isActive, type LobbyMatch, type Match, type Member } from '../matches/match.ts'
+import { addMember, currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock } from '../matches/writes/row-locks.ts'
 import type { MatchStarter } from './match-starter.ts'
@@ -42,14 +49,24 @@ export class LobbyService {
     return checkLobby((await read('local')) ?? (await read('serial')))
   }
 
+  /** Returns the player's seat in an ended match, or throws the reason why the player cannot have a rematch. */
+  async findInvitation(matchId: string, userId: string, { deadline }: RequestContext): Promise<Invitation> {
+    const read = (level: 'local' | 'serial') => this.#deps.rows.readMatch(matchId, level, deadline, userId)
+    const local = await read('local')
+    return checkInvitation(local?.status === 'ended' ? local : await read('serial'), matchId, userId)
+  }
+
   /** Returns the ticket with a claim on its lobby. Throws if the lobby has no seat for the player. */
-  async claim(attempt: Attempt, ticket: Offer): Promise<Ticket> {
-    const { lobby = 'new' } = ticket.request
+  async claim(attempt: Attempt, ticket: Offer, queue: Queue): Promise<Ticket> {
+    const { lobby = 'new', rematchOf } = ticket.request
     if (lobby === 'new') {
       const code = createCode(this.#deps.runtime.newId())
       return { ...claimTicket(ticket, lobbyMatchId(code), 0), code }
     }
-    const match = checkLobby(await attempt.readMatch(lobbyMatchId(lobby)))
+    const match =
+      rematchOf === undefined
+        ? checkLobby(await attempt.readMatch(lobbyMatchId(lobby)))
+        : await this.#openRematch(attempt, rematchOf, ticket.userId, queue)
     admit(match, ticket.userId, ticket.request.team)
     return claimTicket(ticket, match.matchId, match.rosterVersion)
   }
@@ -61,7 +78,7 @@ export class LobbyService {
     if (state.status !== 'waiting' || !ticket.request) return state
     const offer = { ...ticket, request: ticket.request }
     if (claimStatus(state) === 'void') {
-      await ticketRows.writeClaim(attempt, ticket, await this.claim(attempt, offer))
+      await ticketRows.writeClaim(attempt, ticket, await this.claim(attempt, offer, queue))
       return attempt.restart()
     }
     const nowMs = runtime.wallNowMs()
@@ -75,6 +92,8 @@ export class LobbyService {
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
     const team = admit(match, ticket.userId, offer.request.team)
     const member = toMember(offer, ticket.version, team, nowMs)
+    if (match.status === 'lobby' && match.lobby.rematch)
+      return ticketState(ticket, await this.#acceptRematch(attempt, match, member, queue))
     try {
       return ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
     } catch (error) {
@@ -86,7 +105,7 @@ export class LobbyService {
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
   async start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
-    const { queues, rows, ticketRows, starter, gameServers, runtime } = this.#deps
+    const { queues, rows, gameServers } = this.#deps
     // Only the host may wait for the lock, or anyone could delay the match's joins and failovers.
     const row = await rows.readMatch(matchId, 'serial', deadline, playerId(actor))
     checkHost(checkReader(row, matchId, actor), actor)
@@ -103,19 +122,53 @@ export class LobbyService {
           'match_not_running',
           `The queue "${match.queue}" is not in this server's MATCH_QUEUES file.`,
         )
+      if (match.lobby.rematch && !hasEveryoneAccepted(match))
+        throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
       checkPlayerCount(match, queue)
       const host = actor.kind === 'player' ? findHost(match) : undefined
-      const charged = host
-        ? chargeHost(match, host, await ticketRows.readRow(attempt, host.userId), runtime.wallNowMs())
-        : match
-      const regions = await this.#rankRegions(attempt, match, queue)
-      const started = await attempt.writeMatch(match, starter.activate({ ...charged, regions }, queue))
+      const started = await attempt.writeMatch(match, await this.#activate(attempt, match, host, queue))
       gameServers.allocate(started)
       return started
     }
     return rows.withLock(matchLock(matchId, playerId(actor)), deadline, () =>
       rows.read('serial', deadline, start),
     )
+  }
+
+  /** Returns the lobby of an ended match's rematch, and creates it for the first caller. */
+  async #openRematch(attempt: Attempt, endedMatchId: string, userId: string, queue: Queue): Promise<Match> {
+    const { ended } = checkInvitation(await attempt.readMatch(endedMatchId), endedMatchId, userId)
+    const lobby = await attempt.readMatch(rematchId(endedMatchId))
+    return lobby ?? attempt.writeMatch(undefined, createRematchLobby(ended, queue, attempt.expiryNowMs()))
+  }
+
+  /** The write that seats the last player also starts the match, so a crash cannot leave a full lobby waiting. */
+  async #acceptRematch(attempt: Attempt, match: LobbyMatch, member: Member, queue: Queue): Promise<Match> {
+    const seated = addMember(match, member)
+    if (!hasEveryoneAccepted(seated)) return attempt.writeMatch(match, seated)
+
+    const next = await this.#activate(attempt, seated, member, queue).catch((error: unknown): Match => {
+      if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
+      return { ...seated, lobby: { ...seated.lobby, startError: 'rejected' } }
+    })
+    const written = await attempt.writeMatch(match, next)
+    this.#deps.gameServers.allocate(written)
+    return written
+  }
+
+  /** The start counts toward the cooldown of the member who caused it. */
+  async #activate(
+    attempt: Attempt,
+    match: LobbyMatch,
+    startedBy: Member | undefined,
+    queue: Queue,
+  ): Promise<Match> {
+    const { ticketRows, starter, runtime } = this.#deps
+    const charged = startedBy
+      ? chargeHost(match, startedBy, await ticketRows.readRow(attempt, startedBy.userId), runtime.wallNowMs())
+      : match
+    const regions = await this.#rankRegions(attempt, match, queue)
+    return starter.activate({ ...charged, regions }, queue)
   }
 
   /** The latencies come from the members' tickets, which keeps them out of the match row. */

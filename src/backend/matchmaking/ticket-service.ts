@@ -3,6 +3,7 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { voidMissingMatch } from '../matches/life-cycle.ts'
+import type { RematchNotifier } from '../matches/lobbies/rematch-notifier.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { isActive, type Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
@@ -53,6 +54,7 @@ export interface TicketServiceDeps {
   readonly ticketRows: TicketRows
   readonly gameServers: Pick<GameServers, 'stepMs' | 'advance'>
   readonly lobbies: Pick<LobbyService, 'claim' | 'seat'>
+  readonly rematches: Pick<RematchNotifier, 'notify'>
   readonly rules: Pick<RulesEngine, 'leave'>
   readonly guardTicket?: TicketGuard | undefined
   /** Returns the region of the player's active session, if there is one. */
@@ -94,7 +96,7 @@ export class TicketService {
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
         const created = createTicket(current, command, request, queue, runtime.wallNowMs())
-        const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created)
+        const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
         const server = runIdIfConnected(command.userId)
@@ -196,8 +198,10 @@ export class TicketService {
    * does not affect the decision.
    */
   async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
-    const { rows, ticketRows, gameServers } = this.#deps
+    const { rows, ticketRows, gameServers, rematches } = this.#deps
     const { ticket, match } = state
+    if (match?.status === 'lobby') await rematches.notify(match, deadline)
+
     const claim = claimStatus(state)
     if (claim === 'succeeded' && match?.status === 'placing') {
       if (unchangedMs - gameServers.stepMs(match) < ABANDONED_AFTER_MS) return false

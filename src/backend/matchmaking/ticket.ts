@@ -45,8 +45,10 @@ export interface TicketRequest {
   readonly profileJson?: string | undefined
   /** True if `beforeTicket` or the studio's backend provided the profile. */
   readonly isProfileLocked?: true | undefined
-  /** `new`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
+  /** `new`, `rematch`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
   readonly lobby?: string | undefined
+  /** The ID of the ended match, if `lobby` is `rematch`. */
+  readonly rematchOf?: string | undefined
   /** The requested team in the lobby. */
   readonly team?: number | undefined
 }
@@ -135,6 +137,7 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     dataJson: request.dataJson,
     profileJson: request.profileJson,
     isProfileLocked: request.isProfileLocked,
+    isReady: request.rematchOf !== undefined || undefined,
     partyKey: request.party?.key,
     ticketVersion,
     queuedAtMs: createdAtMs,

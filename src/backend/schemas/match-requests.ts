@@ -68,7 +68,8 @@ const NUMBER_DESCRIPTION =
 export const ticketRequest = z
   .strictObject({
     queue: name.optional().meta({
-      description: 'A queue in the MATCH_QUEUES file. It is required unless `lobby` is a code.',
+      description:
+        'A queue in the MATCH_QUEUES file. It is required unless `lobby` is a code or `rematch_of` is set.',
       example: 'duel',
     }),
     lobby: name
@@ -78,11 +79,15 @@ export const ticketRequest = z
       .meta({
         description: '`new` creates a lobby, and a code joins one. Case and hyphens are ignored in a code.',
       }),
+    rematch_of: sessionIdInput.optional().meta({
+      description:
+        'The ID of an ended match. The ticket offers or accepts its rematch, with the same queue, pool, team and profile. `skill` and `data` default to their values in that match.',
+    }),
     team: integer(0, MAX_MATCH_PLAYERS - 1)
       .optional()
       .meta({ description: 'The index of a team in the lobby. It defaults to the smallest team.' }),
     number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
-    skill: integer(0, MAX_SKILL).default(0).meta({ example: 1500 }),
+    skill: integer(0, MAX_SKILL).optional().meta({ description: 'It defaults to 0.', example: 1500 }),
     pool: name.default('').meta({ description: 'Tickets match only within the same pool.', example: '' }),
     party: boundedArray(userId, MAX_MATCH_PLAYERS)
       .optional()

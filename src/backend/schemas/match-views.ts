@@ -1,6 +1,8 @@
+import type { Runtime } from '../../base/runtime-port.ts'
 import { SerializedJson } from '../../base/serialized-json.ts'
 import type { ClockReading, MatchClock } from '../matches/rules/match-clock.ts'
 import { joinToken } from '../matches/hosting/tokens.ts'
+import { acceptedUserIds } from '../matches/lobbies/rematch.ts'
 import {
   currentEpoch,
   currentRegion,
@@ -30,6 +32,7 @@ import { lobbyView } from './lobby-view.ts'
 export interface MatchViewer {
   readonly state: ViewState
   readonly clock: MatchClock
+  readonly runtime: Pick<Runtime, 'wallNowMs'>
 }
 
 /** Returns a player's view of their ticket. The view includes the match once the player is in it. */
@@ -69,6 +72,7 @@ export function memberMatchView(
     ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
     ...(canJoin && { join_token: joinToken(match.hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
+    rematch_accepted: acceptedUserIds(match, userId, viewer.runtime.wallNowMs()),
   }
 }
 
@@ -85,8 +89,8 @@ export function serverMatchView(match: Match, viewer: MatchViewer) {
 }
 
 /** Returns the view for the studio's backend and for operators. The view has the state and the epochs, but no tokens. */
-export function fullMatchView(match: Match, { clock }: MatchViewer) {
-  return { ...publicMatchView(match, { clock, state: () => match.stateJson }), webhook: match.webhook }
+export function fullMatchView(match: Match, viewer: MatchViewer) {
+  return { ...publicMatchView(match, { ...viewer, state: () => match.stateJson }), webhook: match.webhook }
 }
 
 /** Returns the view for operators, and the state as one player receives it. */
@@ -143,6 +147,7 @@ export function matchSummary(match: Match) {
     away: awayUserIds(match),
     private: lobby !== undefined,
     ...(lobby && { code: lobby.code, host: findHost(match)?.userId, start_error: lobby.startError }),
+    ...(lobby?.rematch && { rematch_of: lobby.rematch.endedMatchId }),
     backfill: match.backfill,
     ...(startedAtMs !== undefined && { started_at: new Date(startedAtMs).toISOString() }),
     ...(match.status === 'ended' && {

@@ -60,12 +60,23 @@ export const matchResponse = z
         'Present if the host, the rules or the game server removed the player who receives this match.',
     }),
     private: z.boolean().meta({ description: 'True if the match began as a lobby.' }),
-    code: z.string().optional().meta({ description: 'The code of a private match.', example: 'K7Q2-9XMA' }),
+    code: z
+      .string()
+      .optional()
+      .meta({ description: 'The code of a private match. A rematch has none.', example: 'K7Q2-9XMA' }),
     host: userId
       .optional()
       .meta({ description: 'The longest-standing member of a private match who is not away.' }),
     start_error: z.enum(['no_capacity', 'rejected', 'allocation_failed', 'member_left']).optional().meta({
       description: 'Why the match became a lobby again after its last start.',
+    }),
+    rematch_of: z
+      .string()
+      .optional()
+      .meta({ format: 'uuid', description: 'In a rematch, the ID of the previous match.' }),
+    rematch_accepted: z.array(userId).optional().meta({
+      description:
+        'The players who have accepted a rematch. An ended match has this field from the first offer until 30 minutes after its end, and the rematch has it until it starts.',
     }),
     backfill: z
       .boolean()

@@ -13,6 +13,7 @@ import { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { FailedStarts } from '../matches/failed-starts.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
 import { Heartbeats } from '../matches/hosting/heartbeats.ts'
+import { RematchNotifier } from '../matches/lobbies/rematch-notifier.ts'
 import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
@@ -105,7 +106,10 @@ export function composeMatchmaking(
       publisher.ticketChanged(ticket.userId, [ticket.version, 0])
     },
     matchChanged(match, previous) {
+      // A rematch offer has its own notifications, and must not resend the webhook.
+      if (previous?.status === 'ended') return
       monitor.matchChanged(match, previous)
+      rematches.matchChanged(match, previous)
       sender.matchChanged(match)
       if (isSave(match, previous)) return
       router.publish(match, previous)
@@ -127,7 +131,7 @@ export function composeMatchmaking(
   })
   const clock = new MatchClock(outageMonitor, peers, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
-  const viewer = { state: rules.view, clock }
+  const viewer = { state: rules.view, clock, runtime }
   const spectators = new SpectatorCache(
     { store, views: spectatorViews, serialize: serializeForSpectators, clock, outageMonitor, runtime },
     queues,
@@ -151,6 +155,14 @@ export function composeMatchmaking(
   })
   const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, failedStarts, regions })
   const lobbies = new LobbyService({ queues, rows, ticketRows, starter, gameServers, rules, runtime })
+  const rematches: RematchNotifier = new RematchNotifier({
+    rows,
+    tasks,
+    broadcast(match, member) {
+      followedTickets.changed(...memberChange(match, member))
+      publisher.ticketChanged(...memberChange(match, member))
+    },
+  })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
   const leases: TicketLeases = {
     checkCapacity: (userId) => followedTickets.checkCapacity(userId),
@@ -164,6 +176,7 @@ export function composeMatchmaking(
     ticketRows,
     gameServers,
     lobbies,
+    rematches,
     rules,
     leases,
     runIdIfConnected,

@@ -70,6 +70,7 @@ export const PROBLEM_KINDS = {
   version_too_old: { status: 409, title: 'State version is too old' },
   match_ended: { status: 409, title: 'Match has ended' },
   match_not_started: { status: 409, title: 'Match has not started' },
+  match_not_ended: { status: 409, title: 'Match has not ended' },
   lobby_full: { status: 409, title: 'Lobby is full' },
   lobby_closed: { status: 409, title: 'Lobby is closed' },
   settings_changed: { status: 409, title: 'Lobby settings have changed' },

@@ -362,3 +362,60 @@ scenario(
     await expectRoster({ away: [friend.userId] })
   },
 )
+
+scenario('[LOBBY-766] Rematch: offers survive withdrawals and restarts', async (context) => {
+  const { player, opponent } = await startMatch(context)
+  const restart = async (driver: DriverProcess) => {
+    await driver.kill()
+    return context.join(cluster.url, { user_id: player.userId })
+  }
+  const offers: (readonly string[])[] = []
+  opponent.on('rematch', ({ userIds }) => offers.push(userIds))
+  await expectFailure(player.call('rematch'), 'match_not_ended')
+  await player.call('end')
+
+  await Promise.all([player.call('rematch'), player.call('rematch')])
+  await eventually('the offer arrives', () => offers.length > 0)
+  await player.call('leave')
+  await eventually('the withdrawal arrives', () => offers.length > 1)
+  expect(offers).toEqual([[player.userId], []])
+
+  const second = await opponent.rematch()
+  expect(second.rematchOf).toBe(opponent.id)
+  const offer = await player.event('rematch', ({ match_id }) => match_id === opponent.id)
+  expect(offer).toMatchObject({ user_ids: [second.host] })
+  expect(await player.call('rematch')).toMatchObject({ match_id: second.id, teams: opponent.teams })
+  await player.call('end')
+
+  const afterEnd = await restart(player)
+  const third = await second.rematch()
+  expect(await afterEnd.event('rematch')).toMatchObject({ match_id: second.id })
+  await third.leave()
+  await afterEnd.call('rematch')
+
+  const inLobby = await restart(afterEnd)
+  expect(await inLobby.event('match')).toEqual({ match_id: third.id })
+  await second.rematch()
+  await inLobby.event('started')
+})
+
+scenario('[LOBBY-760] Rematch: both players request it, and a server is killed', async (context) => {
+  const { cleanup, join, together, unique: pool } = context
+  const player = await join(cluster.url, { region: 'eu' })
+  const session = await cluster.startOpponent(cleanup)
+  const [opponent] = await Promise.all([
+    session.play('duel', { pool }),
+    player.call('play', { queue: 'duel', pool }),
+  ])
+  await player.call('end')
+
+  await together(() => cleanup.defer(() => cluster.restart('eu')))
+  const requests = [player.call('rematch'), opponent.rematch()] as const
+  // The first response from either server shows that the requests are in flight.
+  await Promise.race(requests)
+  cluster.kill('eu')
+
+  const [accepted, next] = await Promise.all(requests)
+  expect(accepted).toMatchObject({ match_id: next.id })
+  await player.waitFor('the start', () => player.events('started').length === 2 && next.status === 'running')
+})

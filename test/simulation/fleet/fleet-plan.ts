@@ -89,6 +89,8 @@ export interface FleetPlan {
 }
 
 export interface MatchPlan {
+  /** True if players often request a rematch. */
+  readonly hasRematches?: boolean
   readonly allocatorFailureShare: number
   /** The fraction of game servers that call `ready` after the allocator has responded with 202. */
   readonly slowStartShare: number

@@ -142,6 +142,8 @@ type MatchRule =
   | 'a player was seated again without being allowed to rejoin'
   | 'a player changed teams during a match'
   | 'a stranger was seated in a private match'
+  | 'a rematch has other players or teams'
+  | 'a full rematch did not start'
   | 'a valid ticket was rejected'
   | 'a player is in two matches'
   | 'a match mixes queues or pools'

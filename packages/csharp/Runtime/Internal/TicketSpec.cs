@@ -6,8 +6,8 @@ using System.Text.RegularExpressions;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), or the code of a
-    /// lobby to join.
+    /// A queue to wait in, a queue to create a lobby in (<c>Lobby</c> is "new"), the code of a
+    /// lobby to join, or a match to play again.
     /// </summary>
     internal sealed class TicketSpec
     {
@@ -37,6 +37,8 @@ namespace Gamemesh.Internal
 
         public string? Queue { get; }
         public string? Lobby { get; }
+        public string? RematchOf { get; init; }
+        public bool IsForLobby => Lobby != null || RematchOf != null;
         public int? Skill { get; }
         public string? Pool { get; }
         public int? Team { get; }
@@ -54,7 +56,7 @@ namespace Gamemesh.Internal
                 return false;
             }
 
-            if (Lobby == null)
+            if (!IsForLobby)
             {
                 // The caller of PlayAsync expects a match that has started.
                 return ticket.Match == null || ticket.Match.HasStarted;
@@ -63,6 +65,11 @@ namespace Gamemesh.Internal
             if (ticket.Match == null)
             {
                 return !ticket.IsFromBackend;
+            }
+
+            if (RematchOf != null)
+            {
+                return ticket.Match.RematchOf == RematchOf;
             }
 
             if (Lobby == NewLobby)
@@ -75,7 +82,7 @@ namespace Gamemesh.Internal
 
         public bool IsIdenticalTo(TicketSnapshot ticket)
         {
-            var isPlain = Lobby == null && Party == null && Data == null;
+            var isPlain = !IsForLobby && Party == null && Data == null;
             return isPlain && ticket.PartySize == 0 && ticket.Pool == (Pool ?? "");
         }
 

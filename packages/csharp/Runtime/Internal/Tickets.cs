@@ -33,6 +33,13 @@ namespace Gamemesh.Internal
         /// <summary>The latest ticket's match, even if that match has ended.</summary>
         private GameMatch? _match;
 
+        /// <summary>
+        /// The last match that started. If the player withdraws from its rematch, the lobby
+        /// provides its later offers.
+        /// </summary>
+        private GameMatch? _played;
+
+        private bool _hasExposedMatch;
         private Task _play = Task.CompletedTask;
         private CancellationTokenSource? _cancelPlay;
         private bool _isFeedTrusted;
@@ -137,6 +144,11 @@ namespace Gamemesh.Internal
             else
             {
                 ReplaceMatch();
+            }
+
+            if (_match != null && ticket.Match != null)
+            {
+                ApplyRematchOffer(_match, ticket.Match);
             }
 
             SchedulePoll();
@@ -247,7 +259,7 @@ namespace Gamemesh.Internal
                     // If a server crashed while it was seating the player, the ticket has been
                     // canceled. Try a new one.
                     var isCanceled = _ticket.Status == TicketStatus.Canceled;
-                    if (spec.Lobby == null || !isCanceled || !mayRetry)
+                    if (!spec.IsForLobby || !isCanceled || !mayRetry)
                     {
                         return number;
                     }
@@ -260,7 +272,7 @@ namespace Gamemesh.Internal
                 {
                     // If only operators can create tickets in this queue, the player can only keep
                     // the existing ticket.
-                    if (isResumable && spec.Lobby == null && error.Code == "forbidden")
+                    if (isResumable && !spec.IsForLobby && error.Code == "forbidden")
                     {
                         return last.Number;
                     }
@@ -326,14 +338,39 @@ namespace Gamemesh.Internal
             _match = _ticket.Match == null ? null : CreateMatch(_ticket.Match);
             if (IsPlaying)
             {
-                Joined.Set(_match!);
+                Expose(_match!);
             }
+        }
+
+        private void ApplyRematchOffer(GameMatch match, MatchSnapshot snapshot)
+        {
+            match.ApplyRematchOffer(snapshot.RematchAccepted);
+            if (snapshot.HasStarted)
+            {
+                _played = match;
+            }
+            else if (snapshot.RematchOf == _played?.Id)
+            {
+                _played?.ApplyRematchOffer(snapshot.RematchAccepted);
+            }
+
+            // After a restart, the game has no match that could raise the offer.
+            if (!_hasExposedMatch && _cancelPlay == null && snapshot.RematchAccepted.Count > 0)
+            {
+                Expose(match);
+            }
+        }
+
+        private void Expose(GameMatch match)
+        {
+            _hasExposedMatch = true;
+            Joined.Set(match);
         }
 
         private GameMatch CreateMatch(MatchSnapshot snapshot)
         {
             var clock = new MatchClock(() => _api.Servers.Platform.ClientContext.Post(Poll));
-            return new GameMatch(snapshot, _ticket.Version, clock, _api, _userId, Joined, _stopped);
+            return new GameMatch(snapshot, _ticket.Version, clock, _api, _userId, this, _stopped);
         }
 
         private void SchedulePoll()

@@ -75,7 +75,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     ...TICKET_ROUTE,
     method: 'put',
     operationId: 'createTicket',
-    summary: 'Enter a matchmaking queue, or create or join a lobby',
+    summary: 'Enter a matchmaking queue, a lobby or a rematch',
     description:
       'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. An attempt to join a lobby counts as ten requests against the rate limit.',
     requestBody: jsonBody(ticketRequest),
@@ -83,9 +83,11 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       201: jsonResponse('The ticket. A retry returns its current state.', ticketResponse),
       ...BODY_ERRORS,
       400: INVALID_TICKET,
-      404: problemResponse('No lobby has this code in this queue and pool (`lobby_not_found`).'),
+      404: problemResponse(
+        'No lobby has this code in this queue and pool (`lobby_not_found`), or the player was never in the match in `rematch_of` (`match_not_found`).',
+      ),
       409: problemResponse(
-        'The player is already waiting or playing (`ticket_open`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`).',
+        'The player is already waiting or playing (`ticket_open`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`). A rematch needs a match that was played to its end (`match_not_started`, `match_not_ended`) by enough players (`not_enough_players`).',
         ticketProblem,
       ),
       429: retryableResponse(

@@ -42,7 +42,12 @@ const clock = z.object({
   failoverPausedMs: z.record(z.string(), z.number()).optional(),
 } satisfies Shape<ClockState>)
 
-const lobby = z.object({ code: z.string(), expiresAtMs: time, admitsStrangers: z.boolean() })
+const lobby = z.object({
+  code: z.string().optional(),
+  rematch: z.object({ endedMatchId: z.string(), playerCount: seats }).optional(),
+  expiresAtMs: time,
+  admitsStrangers: z.boolean(),
+})
 
 const fields = z.object({
   matchId: z.string(),
@@ -89,6 +94,7 @@ const match = z.discriminatedUnion('status', [
     endReason: z.string(),
     resultJson: z.string(),
     hasRules: z.boolean(),
+    rematchOffer: z.object({ userIds: z.array(z.string()), revision: z.int() }).optional(),
   }),
 ])
 

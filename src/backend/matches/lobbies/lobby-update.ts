@@ -3,6 +3,7 @@ import { checkHost } from '../match-access.ts'
 import type { LobbyMatch, Match, Member } from '../match.ts'
 import { findMember, updateMember } from '../roster.ts'
 import { nextVersion } from '../versioned-rows.ts'
+import { checkNotRematch } from './rematch.ts'
 
 /** A member can make this many changes at once, and then one per interval. The limit is in the row, so it holds across servers. */
 const UPDATE_BURST = 10
@@ -34,6 +35,7 @@ export function applyLobbyUpdate(match: Match, update: LobbyUpdate, nowMs: numbe
 
   if (match.status !== 'lobby')
     throw new MatchRejectedError('lobby_closed', 'The match is starting, has started or has ended.')
+  if (changesSettings || changesReady) checkNotRematch(match, 'change the settings or your readiness')
   if (changesSettings) checkHost(match, { kind: 'player', userId: member.userId })
   if (changesProfile && member.isProfileLocked)
     throw new MatchRejectedError('forbidden', 'The game’s backend set this profile, so it cannot be changed.')

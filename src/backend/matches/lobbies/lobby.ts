@@ -67,7 +67,7 @@ export function checkPlayerCount(match: Match, { minPlayers }: MatchConfig): voi
   if (members.length < minPlayers)
     throw new MatchRejectedError(
       'not_enough_players',
-      `The match needs at least ${minPlayers} players, but the lobby has ${members.length}.`,
+      `The match needs at least ${minPlayers} players, but ${match.status === 'ended' ? 'it ended with' : 'the lobby has'} ${members.length}.`,
     )
   if (match.teams > 1 && members.every(({ team }) => team === members[0]?.team))
     throw new MatchRejectedError('not_enough_players', 'The match needs players on at least two teams.')

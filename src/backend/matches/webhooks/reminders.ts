@@ -47,7 +47,7 @@ export function addReminder(
 
 /** Returns the time of the reminder that must be stored before `next` is written, if any. */
 export function reminderBefore(previous: Match | undefined, next: Match): number | undefined {
-  if (next.webhook !== 'pending') return undefined
+  if (next.webhook !== 'pending' || previous?.status === 'ended') return undefined
   const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs === next.expiresAtMs
   if (isActive(next)) return hasReminder ? undefined : next.expiresAtMs
   const hasEndedEarly = next.status === 'ended' && next.endedAtMs < next.expiresAtMs

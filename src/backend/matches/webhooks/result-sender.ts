@@ -99,7 +99,7 @@ function webhookId(matchId: string, body: string): string {
   return `${matchId}_${createHash('sha256').update(body).digest('hex').slice(0, ID_HASH_LENGTH)}`
 }
 
-/** An ended match never changes, so every delivery has the same body. */
+/** These fields never change after the end, so every delivery has the same body. */
 function matchEndedJson(match: EndedMatch): string {
   const { startedAtMs = 0, endedAtMs, resultJson } = match
   const endedAt = new Date(endedAtMs).toISOString()

@@ -128,6 +128,8 @@ internal static class Driver
                 return Adopt(lobby);
             case "join_lobby":
                 return Adopt(await _session.JoinLobbyAsync(command.Code, command.Lobby, canceled));
+            case "rematch":
+                return Adopt(await _match.RematchAsync(canceled));
             case "saved":
                 return await _session.WaitForSaveAsync(canceled);
             case "now":
@@ -290,6 +292,8 @@ internal static class Driver
             epoch = server.Epoch,
         });
         match.Placing += waitingFor => Print(new { @event = "placing", waiting_for = waitingFor });
+        match.RematchChanged += userIds =>
+            Print(new { @event = "rematch", match_id = match.Id, user_ids = userIds });
         match.Ended += end => Print(new
         {
             @event = "match_ended",

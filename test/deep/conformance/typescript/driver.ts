@@ -40,6 +40,7 @@ function follow(next: Match) {
     match.on('change', forward('change'))
     match.on('started', forward('started'))
     match.on('ended', forward('match_ended'))
+    match.on('rematch', ({ userIds }) => print({ event: 'rematch', match_id: next.id, user_ids: userIds }))
     match.on('placing', ({ waitingFor }) => print({ event: 'placing', waiting_for: waitingFor }))
     match.on('roster', ({ teams, away, host, startError }) =>
       print({ event: 'roster', teams, away, host, start_error: startError }),
@@ -87,6 +88,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   },
   create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options as object)),
   join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options as object)),
+  rematch: async () => follow(await match.rematch()),
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move),

@@ -81,6 +81,18 @@ describe('the fleet simulation', () => {
     expect(missing).toEqual([])
   })
 
+  it('[LOBBY-760] starts rematches with the same players under faults', async () => {
+    const shares = { allocatorFailureShare: 0.15, slowStartShare: 0.3, receiverFailureShare: 0.3 }
+    const plan = { worldFaults: [], matches: { ...shares, maxDurationMs: 7_200_000, hasRematches: true } }
+    let started = 0
+    for (let seed = 15; started === 0 && seed < 200; seed += 4) {
+      const { violations, report } = await checkFleetSeed(seed, { seconds: SECONDS, twice: false, plan })
+      expect(violations).toEqual([])
+      started = report?.matchmaking['rematch started'] ?? 0
+    }
+    expect(started).toBeGreaterThan(0)
+  })
+
   it('[SIM-12] starts, fails over and finishes matches deterministically under faults', async () => {
     const shares = { allocatorFailureShare: 0.15, slowStartShare: 0.3, receiverFailureShare: 0.3 }
     const plan = { worldFaults: [], matches: { ...shares, maxDurationMs: 7_200_000 } }

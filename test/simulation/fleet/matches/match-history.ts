@@ -76,6 +76,7 @@ export const SITUATIONS = [
   'lobby reopened after a failed allocation',
   'host left during the start',
   'member removed by the host',
+  'rematch started',
   'player rejoined',
   'running match joined by code',
   'player backfilled',
@@ -111,6 +112,8 @@ export interface MatchView {
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
   readonly code?: string
+  readonly rematch_of?: string
+  readonly started_at?: string
   readonly host?: string
   readonly backfill: boolean
   readonly members?: readonly { readonly user_id: string; readonly join_token: string }[]
@@ -234,10 +237,19 @@ export class MatchHistory {
       else this.fail("a player received another player's secret", `${recipient}: ${message}`)
   }
 
-  sawMatch({ match_id: id, version, teams, state, epoch, server, result }: MatchView): void {
+  sawMatch({
+    match_id: id,
+    version,
+    teams,
+    state,
+    epoch,
+    server,
+    result,
+    rematch_of: rematchOf,
+  }: MatchView): void {
     this.checkConstant(
       'a roster changed',
-      this.#world.plan.matches?.openSeats ? `${id} ${version}` : id,
+      this.#world.plan.matches?.openSeats || rematchOf ? `${id} ${version}` : id,
       teams,
     )
     if (server !== undefined) this.checkConstant('an epoch has two game servers', `${id} ${epoch}`, server)

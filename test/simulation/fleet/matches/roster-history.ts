@@ -51,6 +51,7 @@ export class RosterHistory {
     const added = members.slice(previous && isVisible(previous) ? previous.members.length : 0)
     for (const member of added) this.#checkNewMember(match, member, added)
     if (hasRules(match)) this.#checkEvents(match)
+    if (match.lobby?.rematch) this.#checkRematch(match, previous, match.lobby.rematch.endedMatchId)
     if (previous?.lobby) this.#countLobbyChange(match, previous)
     if (previous && match.rosterVersion > previous.rosterVersion) history.count('pending claims voided')
     if (previous && hasStarted(previous))
@@ -123,6 +124,20 @@ export class RosterHistory {
     if (together.length !== party.size) history.fail('a party was split', detail)
   }
 
+  #checkRematch(match: Match, previous: Match | undefined, endedMatchId: string): void {
+    const history = this.#history
+    const ended = history.matches.get(endedMatchId)
+    if (!ended || (previous && hasStarted(previous))) return
+
+    const isComplete = seatsOf(match) === seatsOf(ended)
+    if (match.status === 'lobby' && isComplete && !match.lobby.startError)
+      history.fail('a full rematch did not start', match.matchId)
+    if (!hasStarted(match)) return
+
+    history.count('rematch started')
+    if (!isComplete) history.fail('a rematch has other players or teams', match.matchId)
+  }
+
   /** The simulated rules give a secret to each player who joins, and take it from each player who leaves. */
   #checkEvents(match: Match): void {
     const history = this.#history
@@ -142,7 +157,8 @@ export class RosterHistory {
     const history = this.#history
     const host = findHost(previous)?.userId
     if (previous.status === 'lobby' && (match.status === 'placing' || match.status === 'running'))
-      this.#starters.push(host)
+      // The last player to accept a rematch starts it.
+      this.#starters.push(match.members[previous.members.length]?.userId ?? host)
     if (hasStarted(match) && !hasStarted(previous))
       history.count(
         `lobby started in ${match.hosting ? 'game_server' : hasRules(match) ? 'rules' : 'shared_state'} mode`,
@@ -151,4 +167,11 @@ export class RosterHistory {
     if (match.lobby?.startError !== 'member_left') history.count('lobby reopened after a failed allocation')
     else if (findHost(match)?.userId !== host) history.count('host left during the start')
   }
+}
+
+function seatsOf(match: Match): string {
+  return currentMembers(match)
+    .map(({ userId, team }) => `${userId} ${team}`)
+    .sort()
+    .join()
 }

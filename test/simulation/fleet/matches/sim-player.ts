@@ -21,6 +21,7 @@ const SESSION_GONE = [1000, 404]
 const LONGEST_JOIN_MS = 200
 /** A join fails with `ticket_not_found` if its ticket is erased or replaced before it is seated. */
 const JOIN_CODES = ['lobby_full', 'lobby_closed', 'ticket_not_found']
+const REMATCH_CODES = [...JOIN_CODES, 'not_enough_players', 'match_not_ended', 'forbidden']
 
 /** The probability of each action per turn, while faults are being injected. */
 const ACTION_PROBABILITIES = {
@@ -39,6 +40,8 @@ const ACTION_PROBABILITIES = {
   cancelWhileJoining: 0.25,
   illegalMove: 0.1,
   readMatches: 0.05,
+  rematch: 0.8,
+  withdraw: 0.15,
 }
 
 export interface PlayerProfile {
@@ -155,7 +158,7 @@ export class SimPlayer {
     if (this.isIdle) {
       if ((!isHealed || !ticket) && history.nowMs >= this.#cooldownEndsAtMs) await this.#createTicket()
     } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
-    else if (ticket?.match?.status === 'lobby') await this.#friend?.waitInLobby(ticket.match)
+    else if (ticket?.match?.status === 'lobby') await this.#waitInLobby(ticket.match)
     else if (ticket?.match) await this.#playTurn(ticket.match)
     else if (ticket) {
       // Cancel the ticket if a server with a fast clock created it. Such a ticket would not time out before the run
@@ -170,6 +173,9 @@ export class SimPlayer {
     const client = this.#client
     const { queue, pool, party } = this.#profile
     const number = (this.ticket?.number ?? 0) + 1
+    const rematchOf = this.#chooseRematch()
+    if (rematchOf) return this.#requestRematch(rematchOf, number)
+
     const choice = this.#friend ? this.#friend.chooseLobby() : {}
     if (!choice) return
     const { lobby } = choice
@@ -198,6 +204,29 @@ export class SimPlayer {
       this.#cooldownEndsAtMs = this.#run.history.nowMs + (response.retryAfterMs ?? 0)
     if (response.code === 'unknown' && client.misbehaves(ACTION_PROBABILITIES.cancelAfterUnknownPut))
       await this.#cancel(number)
+  }
+
+  async #waitInLobby(lobby: MatchView): Promise<void> {
+    if (!lobby.rematch_of) return this.#friend?.waitInLobby(lobby)
+    if (this.#run.isHealed || this.#client.misbehaves(ACTION_PROBABILITIES.withdraw))
+      await this.#leave(lobby.match_id)
+  }
+
+  /** Returns the ID of the match to play again, if any. A player who has withdrawn can offer again. */
+  #chooseRematch(): string | undefined {
+    const last = this.ticket?.match
+    if (!last || !this.#run.world.plan.matches?.hasRematches) return undefined
+    if (!this.#client.misbehaves(ACTION_PROBABILITIES.rematch)) return undefined
+    return last.started_at ? last.match_id : last.rematch_of
+  }
+
+  async #requestRematch(matchId: string, number: number): Promise<void> {
+    const client = this.#client
+    if (client.misbehaves(ACTION_PROBABILITIES.cancelWhileJoining))
+      void client.pause(0, LONGEST_JOIN_MS).then(() => this.#cancel(number))
+
+    const body = { rematch_of: matchId, number, latencies_ms: this.#latenciesMs }
+    await this.#sendNumbered({ method: 'PUT', path: this.#path, body }, number, REMATCH_CODES)
   }
 
   #cancel(number: number): Promise<MatchResponse> {

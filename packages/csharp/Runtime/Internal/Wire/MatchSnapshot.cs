@@ -33,6 +33,8 @@ namespace Gamemesh.Internal
             Status = ParseStatus(json["status"].AsString());
             EndReason = ParseEndReason(json["end_reason"].AsString());
             ResultJson = json["result"].Text;
+            RematchOf = json["rematch_of"].AsString();
+            RematchAccepted = json["rematch_accepted"].AsStrings().ToList().AsReadOnly();
         }
 
         public string Id { get; }
@@ -56,6 +58,8 @@ namespace Gamemesh.Internal
         public MatchStatus Status { get; }
         public MatchEndReason? EndReason { get; }
         public string? ResultJson { get; }
+        public string? RematchOf { get; }
+        public IReadOnlyList<string> RematchAccepted { get; }
 
         private static MatchStatus ParseStatus(string? status) => status switch
         {

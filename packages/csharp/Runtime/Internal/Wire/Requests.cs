@@ -36,6 +36,7 @@ namespace Gamemesh.Internal
         {
             writer.Write("queue", Spec.Queue);
             writer.Write("lobby", Spec.Lobby);
+            writer.Write("rematch_of", Spec.RematchOf);
             writer.Write("team", Spec.Team);
             writer.Write("skill", Spec.Skill);
             writer.Write("pool", Spec.Pool);

@@ -1,0 +1,104 @@
+import { v5 } from 'uuid'
+import { MatchRejectedError } from '../errors.ts'
+import { draftMatch, openLobby } from '../life-cycle.ts'
+import { checkReader, checkStarted } from '../match-access.ts'
+import type { MatchConfig } from '../match-config.ts'
+import {
+  type EndedMatch,
+  hasStarted,
+  isActive,
+  type LobbyMatch,
+  type Match,
+  type Member,
+  type RematchOffer,
+} from '../match.ts'
+import { currentMembers, findMember, isCurrentMember } from '../roster.ts'
+import { checkPlayerCount } from './lobby.ts'
+
+/** Also limits how long offers can extend the retention of an ended match. */
+const REMATCH_WINDOW_MS = 30 * 60_000
+/** Differs from the namespace of codes, so that no code leads to a rematch. */
+const MATCH_ID_NAMESPACE = 'b3a9e6d4-51c7-4f28-8e0a-7d46c1f92b85'
+
+/** An ended match, and the seat that a player had in it. */
+export interface Invitation {
+  readonly ended: EndedMatch
+  readonly member: Member
+}
+
+/** A match has only one rematch lobby, so concurrent callers meet without coordination. */
+export function rematchId(endedMatchId: string): string {
+  return v5(endedMatchId, MATCH_ID_NAMESPACE)
+}
+
+/** Throws unless the player was in the match when it ended. */
+export function checkInvitation(row: Match | undefined, matchId: string, userId: string): Invitation {
+  const match = checkReader(row, matchId, { kind: 'player', userId })
+  checkStarted(match)
+
+  const member = findMember(match, userId)
+  if (!member || member.departure)
+    throw new MatchRejectedError('forbidden', 'A player who left or was removed cannot join the rematch.')
+  if (match.status !== 'ended')
+    throw new MatchRejectedError('match_not_ended', 'Request the rematch after the match has ended.')
+  return { ended: match, member }
+}
+
+/** The lobby is stored empty before any ticket claims it. Otherwise, a canceled claim would void its only ID. */
+export function createRematchLobby(ended: EndedMatch, config: MatchConfig, nowMs: number): LobbyMatch {
+  if (!isInRematchWindow(ended, nowMs))
+    throw new MatchRejectedError('lobby_closed', 'A rematch must start within 30 minutes of the end.')
+  checkPlayerCount(ended, config)
+
+  const { matchId, queue, teams, teamSize, pool, regions, settingsJson } = ended
+  const draft = draftMatch(rematchId(matchId), { name: queue, teams, teamSize }, pool, regions, [])
+  return openLobby(
+    { ...draft, settingsJson },
+    {
+      rematch: { endedMatchId: matchId, playerCount: currentMembers(ended).length },
+      expiresAtMs: ended.endedAtMs + REMATCH_WINDOW_MS,
+      admitsStrangers: config.backfillsPrivate,
+    },
+  )
+}
+
+export function hasEveryoneAccepted(match: Match): boolean {
+  return currentMembers(match).length === match.lobby?.rematch?.playerCount
+}
+
+/** Players accept the terms of the ended match, so the host must not be able to change them. */
+export function checkNotRematch(match: Match, action: string): void {
+  if (match.lobby?.rematch) throw new MatchRejectedError('forbidden', `You cannot ${action} in a rematch.`)
+}
+
+/** Returns the offer that a rematch lobby's roster amounts to. */
+export function offerOf(lobby: Match): RematchOffer {
+  const accepted = currentMembers(lobby)
+  const departures = lobby.members.length - accepted.length
+  const revision = lobby.members.length + departures
+
+  if (!isActive(lobby)) return { userIds: [], revision: revision + 1 }
+  return { userIds: accepted.map(({ userId }) => userId), revision }
+}
+
+export function recordOffer(match: Match, offer: RematchOffer, nowMs: number): Match {
+  if (match.status !== 'ended' || !isInRematchWindow(match, nowMs)) return match
+  return offer.revision > (match.rematchOffer?.revision ?? 0) ? { ...match, rematchOffer: offer } : match
+}
+
+/** Returns who has accepted the rematch, from either the ended match or the rematch's lobby. */
+export function acceptedUserIds(
+  match: Match,
+  userId: string | undefined,
+  nowMs: number,
+): readonly string[] | undefined {
+  if (match.lobby?.rematch && !hasStarted(match)) return offerOf(match).userIds
+
+  // A player who left is not invited, and must not be shown an offer.
+  if (userId !== undefined && !isCurrentMember(match, userId)) return undefined
+  return match.status === 'ended' && isInRematchWindow(match, nowMs) ? match.rematchOffer?.userIds : undefined
+}
+
+function isInRematchWindow({ endedAtMs }: EndedMatch, nowMs: number): boolean {
+  return nowMs < endedAtMs + REMATCH_WINDOW_MS
+}
