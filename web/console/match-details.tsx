@@ -40,7 +40,17 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
   const { data: match, error } = usePolling(path, load, DEFAULT_INTERVAL_MS, query + token.value)
   if (!match) return <LoadError error={error} />
 
-  const { status, teams, left, webhook, code, host, start_error: startError } = match
+  const {
+    status,
+    teams,
+    left,
+    webhook,
+    code,
+    host,
+    start_error: startError,
+    settings = null,
+    profiles = [],
+  } = match
   const hasEnded = status === 'ended'
   const isActive = !hasEnded && status !== 'void'
   return (
@@ -65,7 +75,10 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
                   <bdi>{userId}</bdi>
                 </a>{' '}
                 {left.includes(userId) && <span class="quiet">{labels.left}</span>}
-                {userId === host && <span class="quiet">{labels.host}</span>}
+                {userId === host && <span class="quiet">{labels.host}</span>}{' '}
+                {status === 'lobby' && match.ready?.includes(userId) && (
+                  <span class="good">{labels.ready}</span>
+                )}
               </dd>
             ))}
           </div>
@@ -90,6 +103,8 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
         </div>
       )}
       {status !== 'lobby' && status !== 'void' && <MatchState match={match} viewerId={viewerId} />}
+      {settings !== null && <JsonField name={labels.settings} value={settings} />}
+      {profiles.length > 0 && <JsonField name={labels.profiles} value={profiles} />}
       {isActive && !isReadOnly.value && <Actions path={path} match={match} />}
     </section>
   )
@@ -100,6 +115,15 @@ function Field({ name, value }: { readonly name: string; readonly value: string 
     <div>
       <dt class="quiet">{name}</dt>
       <dd>{value}</dd>
+    </div>
+  )
+}
+
+function JsonField({ name, value }: { readonly name: string; readonly value: unknown }) {
+  return (
+    <div>
+      <h2>{name}</h2>
+      <JsonBlock value={value} label={name} />
     </div>
   )
 }

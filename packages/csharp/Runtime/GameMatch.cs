@@ -17,6 +17,7 @@ namespace Gamemesh
     {
         private const int MaxStateLength = 16 * 1024;
         private const int MaxMoveLength = 2 * 1024;
+        private const int MaxSettingsLength = 1024;
         private const int RejoinDelayMs = 2_000;
 
         /// <summary>
@@ -48,6 +49,7 @@ namespace Gamemesh
         private readonly Alarm _rejoin = new();
         private readonly WriteQueue _writes;
         private MatchSnapshot _snapshot;
+        private LobbySnapshot _lobby;
         private Task<GameMatch>? _rematch;
         private string _rosterKey = "";
 
@@ -72,6 +74,7 @@ namespace Gamemesh
             CancellationToken stopped)
         {
             _snapshot = snapshot;
+            _lobby = snapshot.Lobby;
             _ticketVersion = ticketVersion;
             Clock = clock;
             _api = api;
@@ -104,7 +107,8 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// A player joined, left, went away or came back, or the lobby's start failed.
+        /// A player joined, left, went away, came back or updated the lobby, or the lobby's start
+        /// failed.
         /// </summary>
         public event Action<Roster> RosterChanged
         {
@@ -183,6 +187,12 @@ namespace Gamemesh
         /// <summary>The user IDs on each team, including those who left after the start.</summary>
         public IReadOnlyList<IReadOnlyList<string>> Teams => _snapshot.Teams;
 
+        /// <summary>Everyone in <see cref="Teams"/>, with their profiles.</summary>
+        public IReadOnlyList<MatchPlayer> Players => _lobby.ToPlayers(Teams);
+
+        /// <summary>What the lobby's host chose, or null. It can be any JSON value.</summary>
+        public string? SettingsJson => _lobby.SettingsJson;
+
         /// <summary>The user IDs of the members who left after the start.</summary>
         public IReadOnlyList<string> Left => _snapshot.Left;
 
@@ -238,6 +248,35 @@ namespace Gamemesh
         {
             var move = Check.Json(moveJson, nameof(moveJson), MaxMoveLength);
             return _writes.RunAsync(() => RunMoveAsync(move, cancellationToken), cancellationToken);
+        }
+
+        /// <summary>Changes this player's readiness or profile, or the lobby's settings.</summary>
+        /// <exception cref="GamemeshException">
+        /// The code is <c>settings_changed</c> if the settings changed before <c>IsReady</c>
+        /// arrived, and <c>lobby_closed</c> once the host has started the match.
+        /// </exception>
+        public Task UpdateLobbyAsync(
+            LobbyUpdate update,
+            CancellationToken cancellationToken = default)
+        {
+            Check.NotNull(update, nameof(update));
+            var profile = Check.OptionalJson(
+                update.ProfileJson,
+                nameof(update.ProfileJson),
+                TicketSpec.MaxProfileLength);
+            var settings = Check.OptionalJson(
+                update.SettingsJson,
+                nameof(update.SettingsJson),
+                MaxSettingsLength);
+
+            // The player agreed to the settings as they are now, not after the queued writes.
+            var agreed = _snapshot.SettingsVersion;
+            var body = new LobbyRequest(_userId, update.IsReady, profile, settings, agreed);
+            return _writes.RunAsync(
+                () => SendAsync(
+                    CallTo("PUT", "lobby", body with { Version = _snapshot.Version }),
+                    cancellationToken),
+                cancellationToken);
         }
 
         /// <summary>Starts a lobby's match. Only the host can call this method.</summary>
@@ -335,6 +374,7 @@ namespace Gamemesh
 
             if (snapshot.Version >= _snapshot.Version)
             {
+                _lobby = _lobby.Merge(snapshot.Lobby);
                 _snapshot = snapshot;
             }
 
@@ -374,17 +414,19 @@ namespace Gamemesh
             var teams = Teams.Select(team => team.Except(Left).ToArray()).ToArray();
             var members = string.Join("\n", teams.Select(team => string.Join("\t", team)));
             var away = string.Join("\t", Away);
-            var key = $"{members}\n{away}\n{Host}\n";
+            var key = $"{members}\n{away}\n{Host}\n{SettingsJson}\n";
             if (_snapshot.StartError != null)
             {
                 // The epoch distinguishes two starts that failed for the same reason.
                 key += $"{_snapshot.StartError}\t{_snapshot.Epoch}";
             }
 
-            if (key != _rosterKey)
+            var players = Players;
+            if (key != _rosterKey || _rosterChanged.Value?.Players.SequenceEqual(players) != true)
             {
                 _rosterKey = key;
-                _rosterChanged.Set(new Roster(teams, Away, Host, _snapshot.StartError));
+                _rosterChanged.Set(
+                    new Roster(teams, Away, Host, _snapshot.StartError, players, SettingsJson));
             }
         }
 

@@ -35,7 +35,15 @@ namespace Gamemesh
         IReadOnlyList<IReadOnlyList<string>> Teams,
         IReadOnlyList<string> Away,
         string? Host,
-        string? StartError);
+        string? StartError,
+        IReadOnlyList<MatchPlayer> Players,
+        string? SettingsJson);
+
+    /// <summary>
+    /// A player of a match. Players choose their own <c>ProfileJson</c>, so validate it and never
+    /// show it as rich text. <c>IsReady</c> is always true in a public match.
+    /// </summary>
+    public sealed record MatchPlayer(string UserId, int Team, string? ProfileJson, bool IsReady);
 
     /// <summary>
     /// A game server. <c>ServerJson</c> comes from your allocator, and each failover raises

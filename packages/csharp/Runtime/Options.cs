@@ -38,6 +38,11 @@ namespace Gamemesh
         /// see it.
         /// </summary>
         public string? DataJson { get; set; }
+
+        /// <summary>
+        /// Up to 256 bytes of JSON that every member and spectator sees, such as the player's name.
+        /// </summary>
+        public string? ProfileJson { get; set; }
     }
 
     /// <summary>Options for <see cref="GameSession.PlayAsync"/>.</summary>
@@ -55,5 +60,21 @@ namespace Gamemesh
     {
         /// <summary>The index of the team to join. The default is the smallest team.</summary>
         public int? Team { get; set; }
+    }
+
+    /// <summary>A change to a lobby. A property that is null changes nothing.</summary>
+    public sealed class LobbyUpdate
+    {
+        /// <summary>Whether this player is ready to play with the current settings.</summary>
+        public bool? IsReady { get; set; }
+
+        /// <summary>Up to 256 bytes of JSON that replace this player's profile.</summary>
+        public string? ProfileJson { get; set; }
+
+        /// <summary>
+        /// Up to 1 KiB of JSON. Only the host can change the settings, and everyone must then
+        /// confirm again that they are ready.
+        /// </summary>
+        public string? SettingsJson { get; set; }
     }
 }

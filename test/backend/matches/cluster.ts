@@ -1,5 +1,6 @@
 import { Feed } from '../../../src/backend/live/feed.ts'
 import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
+import type { LobbyUpdate } from '../../../src/backend/matches/lobbies/lobby-update.ts'
 import type { Actor } from '../../../src/backend/matches/match-access.ts'
 import type { StateUpdate } from '../../../src/backend/matches/match-state.ts'
 import type {
@@ -178,6 +179,8 @@ export function createCluster(
       matches.leave(matchId, { userId, ticketVersion }, context()),
     remove: (hostId: string, userId: string) =>
       matches.leave(matchId, { userId, remover: player(hostId) }, context()),
+    updateLobby: (userId: string, update: Omit<LobbyUpdate, 'userId'>) =>
+      matches.updateLobby(matchId, { userId, ...update }, context()),
     start: (userId: string) => lobbies.start(matchId, player(userId), context()),
     backfill: (actor: Actor, isOpen = true) => matches.setBackfill(matchId, actor, isOpen, context()),
     move: (userId: string, move: unknown, updateId?: string, stateVersion = 0) =>
@@ -205,6 +208,14 @@ export function createCluster(
       latest: () => client.messages.at(-1),
       messages: client.messages,
       closed: () => client.closed,
+      /** Stops reading, and returns a function that resumes. */
+      stall: () => {
+        client.unsentBytes = Infinity
+        return () => {
+          client.unsentBytes = 0
+          feed.tick(runtime.monotonicNowMs())
+        }
+      },
       /** Drops the connection without closing it. */
       drop: () => void (client.respondsToPings = false),
       close: () => followedTickets?.remove(feed),

@@ -124,9 +124,19 @@ it('[MATCH-113] a shared-state match can be ended but not failed over, also in R
 
 it("[MATCH-112, MATCH-113] shows a lobby's code, host and failed start, and an operator ends the lobby", async () => {
   const { id, code } = await cluster.openLobby('full', 'kim', 'lea')
+  const update = { ready: true, profile: '<b>Kim</b>', settings: '<i>blitz</i>' }
+  await cluster.send('PUT', `matches/${id}/lobby`, { user_id: 'kim', ...update })
   await cluster.send('POST', `matches/${id}/start`, { user_id: 'kim' })
   const page = await open('#players/lea', await createToken())
-  for (const text of ['no game server was free', 'In a lobby', 'private · lobby', 'kim (host)', code])
+  for (const text of [
+    'no game server was free',
+    'In a lobby',
+    'private · lobby',
+    'kim (host) (ready)',
+    code,
+    update.profile,
+    update.settings,
+  ])
     await page.getByText(text).waitFor()
   expect(await pageWidth(page)).toBeLessThanOrEqual(375)
 

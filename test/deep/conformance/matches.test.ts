@@ -242,6 +242,37 @@ scenario(
   },
 )
 
+scenario('[LOBBY-749] Lobby: friends share names and settings, and get ready', async ({ join }) => {
+  const [host, guest] = await Promise.all([join(cluster.url), join(cluster.url)])
+  const { code } = await host.call('create_lobby', { queue: 'party', profile: { name: '<b>Zoë</b>' } })
+  await guest.call('join_lobby', { code, profile: 'Rob' })
+  await expectFailure(guest.call('update_lobby', { settings: 'blitz' }), 'forbidden')
+  await expectFailure(guest.call('update_lobby', { profile: 'x'.repeat(300) }), 'invalid_argument')
+
+  await guest.call('update_lobby', { ready: true })
+  await host.call('update_lobby', { settings: 'blitz' })
+  expect(await guest.event('roster', ({ settings }) => settings === 'blitz')).toMatchObject({
+    players: [{ ready: false }, { profile: 'Rob', ready: false }],
+  })
+  await Promise.all([
+    guest.call('update_lobby', { profile: 'Bob' }),
+    guest.call('update_lobby', { ready: true }),
+  ])
+
+  // The message with the new state omits the profiles, the settings and who is ready.
+  await host.call('start_match')
+  await host.call('append', { item: 'a' })
+  await waitForState(guest, ['a'])
+  expect(guest.events('roster').at(-1)).toMatchObject({
+    settings: 'blitz',
+    players: [
+      { user_id: host.userId, team: 0, profile: { name: '<b>Zoë</b>' }, ready: false },
+      { user_id: guest.userId, team: 1, profile: 'Bob', ready: true },
+    ],
+  })
+  await expectFailure(guest.call('update_lobby', { ready: false }), 'lobby_closed')
+})
+
 scenario('[LOBBY-10, RULES-10] Lobby: two friends restart, and then play with rules', async ({ join }) => {
   const before = await Promise.all([join(cluster.url), join(cluster.url)])
   const { code = '', match_id } = await before[0].call('create_lobby', { queue: 'secrets' })

@@ -94,6 +94,9 @@ namespace Gamemesh.Internal
             return json!;
         }
 
+        public static Json? OptionalJson(string? text, string name, int maxLength) =>
+            text == null ? null : Json(text, name, maxLength);
+
         public static Json Metadata(string text, string name)
         {
             var scalars = new List<Json>();

@@ -12,6 +12,7 @@ namespace Gamemesh.Internal
     internal sealed class TicketSpec
     {
         public const string NewLobby = "new";
+        public const int MaxProfileLength = 256;
         private const int MaxDataLength = 256;
 
         /// <summary>Validates and copies the options, which the game may change later.</summary>
@@ -29,10 +30,11 @@ namespace Gamemesh.Internal
                 Check.UserId(id, nameof(PlayOptions.Party));
             }
 
-            if (options?.DataJson != null)
-            {
-                Data = Check.Json(options.DataJson, nameof(options.DataJson), MaxDataLength);
-            }
+            Data = Check.OptionalJson(options?.DataJson, nameof(options.DataJson), MaxDataLength);
+            Profile = Check.OptionalJson(
+                options?.ProfileJson,
+                nameof(options.ProfileJson),
+                MaxProfileLength);
         }
 
         public string? Queue { get; }
@@ -44,6 +46,7 @@ namespace Gamemesh.Internal
         public int? Team { get; }
         public string[]? Party { get; }
         public Json? Data { get; }
+        public Json? Profile { get; }
 
         /// <summary>
         /// True if the ticket may fulfill this request. Only the server knows which lobby a waiting
@@ -82,7 +85,7 @@ namespace Gamemesh.Internal
 
         public bool IsIdenticalTo(TicketSnapshot ticket)
         {
-            var isPlain = !IsForLobby && Party == null && Data == null;
+            var isPlain = !IsForLobby && Party == null && Data == null && Profile == null;
             return isPlain && ticket.PartySize == 0 && ticket.Pool == (Pool ?? "");
         }
 

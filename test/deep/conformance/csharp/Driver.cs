@@ -55,12 +55,21 @@ internal sealed class Command
         Pool = (string?)_json["pool"],
         Party = _json["party"]?.Deserialize<string[]>(),
         DataJson = JsonOf("data"),
+        ProfileJson = JsonOf("profile"),
     };
 
     public LobbyOptions Lobby => new()
     {
         Pool = (string?)_json["pool"],
         Team = (int?)_json["team"],
+        ProfileJson = JsonOf("profile"),
+    };
+
+    public LobbyUpdate LobbyUpdate => new()
+    {
+        IsReady = (bool?)_json["ready"],
+        ProfileJson = JsonOf("profile"),
+        SettingsJson = JsonOf("settings"),
     };
 
     private string? JsonOf(string name) => _json[name]?.ToJsonString(Unescaped);
@@ -173,6 +182,9 @@ internal static class Driver
             case "leave":
                 await _match.LeaveAsync(canceled);
                 break;
+            case "update_lobby":
+                await _match.UpdateLobbyAsync(command.LobbyUpdate, canceled);
+                break;
             case "remove":
                 await _match.RemoveAsync(command.UserId, canceled);
                 break;
@@ -282,6 +294,14 @@ internal static class Driver
             away = roster.Away,
             host = roster.Host,
             start_error = roster.StartError,
+            settings = Parse(roster.SettingsJson),
+            players = roster.Players.Select(player => new
+            {
+                user_id = player.UserId,
+                team = player.Team,
+                profile = Parse(player.ProfileJson),
+                ready = player.IsReady,
+            }),
         });
         match.Started += region => Print(new { @event = "started", region });
         match.ServerAssigned += server => Print(new

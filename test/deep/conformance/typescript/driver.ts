@@ -19,6 +19,9 @@ interface Command {
   readonly item: unknown
   readonly move: unknown
   readonly open: boolean
+  readonly ready: boolean
+  readonly profile: unknown
+  readonly settings: unknown
   readonly result?: unknown
   readonly epoch: number
 }
@@ -42,8 +45,16 @@ function follow(next: Match) {
     match.on('ended', forward('match_ended'))
     match.on('rematch', ({ userIds }) => print({ event: 'rematch', match_id: next.id, user_ids: userIds }))
     match.on('placing', ({ waitingFor }) => print({ event: 'placing', waiting_for: waitingFor }))
-    match.on('roster', ({ teams, away, host, startError }) =>
-      print({ event: 'roster', teams, away, host, start_error: startError }),
+    match.on('roster', ({ teams, away, host, startError, settings, players }) =>
+      print({
+        event: 'roster',
+        teams,
+        away,
+        host,
+        start_error: startError,
+        settings,
+        players: players.map(({ userId, ...player }) => ({ user_id: userId, ...player })),
+      }),
     )
     match.on('server', ({ server, joinToken, epoch }) =>
       print({ event: 'server', server, join_token: joinToken, epoch }),
@@ -93,6 +104,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move),
   now: () => match.nowMs(),
+  update_lobby: ({ ready, profile, settings }) => match.updateLobby({ ready, profile, settings }),
   start_match: () => match.start(),
   leave: () => match.leave(),
   remove: ({ user_id: userId }) => match.remove(userId),

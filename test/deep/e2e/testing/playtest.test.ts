@@ -194,6 +194,13 @@ describe('gamemesh playtest', () => {
     )
   })
 
+  it('[LOBBY-750] uses the given settings and profile', async () => {
+    const path = writeProject(`export const view = () => null
+      export function reduce(state, event, { settings, players }) { throw new Error(settings + players[1].profile) }`)
+    const { stdout } = await playtest(path, '--games', '1', '--settings', '40', '--profile', '2')
+    expect(stdout).toContain('start event failed: 42')
+  })
+
   it('[RULES-682] finds no bug in the card game with two to four players', async () => {
     const { status, stdout } = await playtest(CARDS)
     expect(stdout).toMatch(/^2 .*%\n3 .*%\n4 .*%\n\n.+\n.+\n\nFound 0 bugs in 20 games/m)

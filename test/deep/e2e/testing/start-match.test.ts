@@ -8,11 +8,11 @@ import { useProjects } from './project.ts'
 type Log = (MatchEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]
 
 /** Logs every event. A move is the outcome to return. */
-const SOURCE = `export function reduce(state: any, event: any, { players, nowMs, random }: any) {
+const SOURCE = `export function reduce(state: any, event: any, { players, settings, nowMs, random }: any) {
   if (event.move?.error) return event.move
   if (event.userId === 'crasher') throw new Error('oops')
   const timerAtMs = event.type === 'timer' ? nowMs + 1_000 : undefined
-  return { state: [...(state ?? []), { ...event, players, nowMs, roll: random() }], timerAtMs, ...event.move }
+  return { state: [...(state ?? []), { ...event, players, settings, nowMs, roll: random() }], timerAtMs, ...event.move }
 }
 export const view = (state: any, userId: string) => state.filter((event: any) => event.userId === userId)
 export const moves = () => [{}]
@@ -26,6 +26,14 @@ describe('gamemesh/testing', () => {
   })
   const start = (options?: Partial<MatchOptions>) =>
     startMatch<Log, object, Log>(path, { players: ['ann', 'bob'], ...options })
+
+  it('[LOBBY-750] passes settings, profiles and readiness', async () => {
+    const bob = { userId: 'bob', profile: { name: 'Bob' }, ready: false }
+    const { state } = await start({ players: ['ann', bob], settings: { minutes: 3 } })
+    expect(state).toMatchObject([
+      { settings: { minutes: 3 }, players: [{ profile: null, ready: true }, bob] },
+    ])
+  })
 
   it('[RULES-680] sends every kind of event, with teams and ticket data', async () => {
     const bob = { userId: 'bob', team: 0, skill: 7, data: ['deck'] }

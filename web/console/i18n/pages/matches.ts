@@ -28,6 +28,9 @@ export interface MatchesMessages {
   readonly private: string
   readonly code: string
   readonly host: string
+  readonly ready: string
+  readonly settings: string
+  readonly profiles: string
   readonly emptyTeam: string
   readonly backfill: string
   readonly backfillOpen: string
@@ -112,6 +115,9 @@ export const MATCHES_EN: MatchesMessages = {
   private: 'private',
   code: 'Code',
   host: '(host)',
+  ready: '(ready)',
+  settings: 'Settings',
+  profiles: 'Profiles',
   emptyTeam: 'No players',
   backfill: 'Backfill',
   backfillOpen: 'open',
@@ -199,6 +205,9 @@ export const MATCHES_RU: MatchesMessages = {
   private: 'приватный',
   code: 'Код',
   host: '(хост)',
+  ready: '(готов)',
+  settings: 'Настройки',
+  profiles: 'Профили',
   emptyTeam: 'Нет игроков',
   backfill: 'Добор игроков',
   backfillOpen: 'открыт',

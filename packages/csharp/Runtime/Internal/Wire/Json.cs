@@ -60,6 +60,9 @@ namespace Gamemesh.Internal
         public Json this[string name] =>
             _fields != null && _fields.TryGetValue(name, out var value) ? value : Null;
 
+        /// <summary>True if the field is present, even if it is null.</summary>
+        public bool Has(string name) => _fields?.ContainsKey(name) ?? false;
+
         public string? AsString()
         {
             if (Kind != JsonKind.String)

@@ -28,6 +28,8 @@ namespace Gamemesh.Internal
                 .Select(team => team.AsStrings().ToList().AsReadOnly())
                 .ToList()
                 .AsReadOnly();
+            Lobby = new LobbySnapshot(json);
+            SettingsVersion = json["settings_version"].AsLong();
             State = new MatchState(json);
             Clock = ClockReading.Read(json);
             Status = ParseStatus(json["status"].AsString());
@@ -53,6 +55,8 @@ namespace Gamemesh.Internal
         public IReadOnlyList<string> Left { get; }
         public IReadOnlyList<string> Away { get; }
         public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
+        public LobbySnapshot Lobby { get; }
+        public long SettingsVersion { get; }
         public MatchState State { get; }
         public ClockReading? Clock { get; }
         public MatchStatus Status { get; }

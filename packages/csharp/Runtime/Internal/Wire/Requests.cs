@@ -42,8 +42,31 @@ namespace Gamemesh.Internal
             writer.Write("pool", Spec.Pool);
             writer.Write("party", Spec.Party);
             writer.Write("data", Spec.Data);
+            writer.Write("profile", Spec.Profile);
             writer.Write("latencies_ms", LatenciesMs);
             writer.Write("number", Number);
+        }
+    }
+
+    internal sealed record LobbyRequest(
+        string UserId,
+        bool? IsReady,
+        Json? Profile,
+        Json? Settings,
+        long SettingsVersion,
+        long? Version = null) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("user_id", UserId);
+            writer.Write("profile", Profile);
+            writer.Write("settings", Settings);
+            writer.Write("settings_version", SettingsVersion);
+            writer.Write("version", Version);
+            if (IsReady != null)
+            {
+                writer.Write("ready", IsReady.Value);
+            }
         }
     }
 
