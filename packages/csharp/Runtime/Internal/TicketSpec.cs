@@ -80,7 +80,7 @@ namespace Gamemesh.Internal
                 return ticket.Match.Code != null;
             }
 
-            return Normalize(ticket.Match.Code ?? "") == Normalize(Lobby);
+            return Normalize(ticket.Match.Code ?? "") == Normalize(Lobby!);
         }
 
         public bool IsIdenticalTo(TicketSnapshot ticket)
