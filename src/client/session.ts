@@ -44,7 +44,7 @@ export interface SessionEvents<State = unknown, Move = unknown, Server = unknown
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
   /**
    * The client connected, or lost its connection. The game can keep running while the client reconnects, because the client sends the
-   * latest score once it is connected again.
+   * latest score once it is connected again. A new listener first receives the current status.
    */
   connection: { readonly status: 'live' | 'reconnecting' }
   /**
@@ -133,7 +133,7 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
   readonly #recoveries = new Emitter<{ recovered: Recovery }>(['recovered'])
   readonly #tickets: Tickets
   #state: SessionState
-  #isLive = false
+  #connectionEvent: SessionEvents['connection'] | undefined
   #endReason: SessionEvents['ended']['reason'] | undefined
   readonly #stop = new AbortController()
   #watch: WatchMessage | undefined
@@ -181,10 +181,9 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),
       dropped: (atMs) => {
-        this.#isLive = false
         this.#disconnectedAtMs = atMs
         this.#tickets.distrustFeed()
-        this.#events.emit('connection', { status: 'reconnecting' })
+        this.#events.emit('connection', (this.#connectionEvent = { status: 'reconnecting' }))
       },
       failing: () => void this.#checkSessionExists(),
       ended: (code) => this.#markEnded(END_REASONS[code] ?? 'rejected'),
@@ -249,8 +248,11 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
     kind: K,
     listener: (event: SessionEvents<State, Move, Server>[K]) => void,
   ): () => void {
-    const current = kind === 'match' ? (this.match as SessionEvents[K] | undefined) : undefined
-    const remove = this.#events.on(kind, listener as (event: SessionEvents[K]) => void, current)
+    const current: { [Kind in keyof SessionEvents]?: SessionEvents[Kind] | undefined } = {
+      match: this.#tickets.currentMatch,
+      connection: this.#isStopped ? undefined : this.#connectionEvent,
+    }
+    const remove = this.#events.on(kind, listener as (event: SessionEvents[K]) => void, current[kind])
     if (kind === 'player' && !this.#watch) this.watch('top')
     return remove
   }
@@ -337,10 +339,9 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
     this.#tickets.distrustFeed()
     this.#sendWatch()
     this.#sendScore()
-    if (this.#isLive) return
-    this.#isLive = true
+    if (this.#connectionEvent?.status === 'live') return
     this.#reconnectedAtMs = Date.now()
-    this.#events.emit('connection', { status: 'live' })
+    this.#events.emit('connection', (this.#connectionEvent = { status: 'live' }))
     // Reconnects are already spread out, so more jitter would only delay the move.
     this.#handleRecovery(0)
   }

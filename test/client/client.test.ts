@@ -52,6 +52,17 @@ function tokenExpiringIn(ms: number): string {
   return `header.${btoa(JSON.stringify({ exp: ms / 1000 }))}.signature`
 }
 
+it('[CLIENT-2] a late connection listener first receives the current status', async () => {
+  const received = await play()
+  await eventually('the connection', () => received.includes('live'))
+
+  const listener = jest.fn()
+  session?.on('connection', listener)
+  await Promise.resolve()
+
+  expect(listener.mock.calls).toEqual([[{ status: 'live' }]])
+})
+
 describe('a token', () => {
   it('[CLIENT-5] is renewed on the same connection before it expires, even if the login service fails at first', async () => {
     enableMockTimers({ apis: ['setInterval'] })

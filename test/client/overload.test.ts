@@ -50,6 +50,9 @@ beforeEach(async () => {
   await pass(5_000)
   states = []
   session.on('connection', ({ status }) => states.push(status))
+  // Only later changes count, so discard the current status.
+  await Promise.resolve()
+  states = []
 })
 
 afterEach(() => {

@@ -16,7 +16,7 @@ let session: GameSession
 let home: FakeSocket
 let states: string[]
 
-beforeEach(() => {
+beforeEach(async () => {
   enableMockTimers({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   servers = new Servers([], undefined)
@@ -27,6 +27,9 @@ beforeEach(() => {
   home.receive()
   states = []
   session.on('connection', ({ status }) => states.push(status))
+  // Only later changes count, so discard the current status.
+  await Promise.resolve()
+  states = []
 })
 
 afterEach(() => {

@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type MatchOptions, startMatch } from 'gamemesh/testing'
+import { MAX_HALF_MOVES, type State, type View } from './rules.ts'
+import type { Game } from './shared/game.ts'
+
+const RULES = new URL('./rules.ts', import.meta.url)
+
+async function newGame(options: Partial<MatchOptions> = {}) {
+  const match = await startMatch<State, unknown, View>(RULES, { players: ['alice', 'bob'], ...options })
+  const { userIds } = match.state
+
+  function play(moves: string) {
+    for (const san of moves.split(' ')) match.move(userIds[match.state.game.turn], { san })
+  }
+
+  function setUp(game: Partial<Game>) {
+    match.state = { ...match.state, game: { ...match.state.game, ...game } }
+  }
+
+  return { match, white: userIds.w, black: userIds.b, play, setUp }
+}
+
+test('checkmate wins, and a move needs no check sign', async () => {
+  const { match, black, play } = await newGame()
+
+  play('f3 e5 g4 Qh4')
+
+  assert.deepEqual(match.result, { winner: black, reason: 'checkmate' })
+  assert.deepEqual(match.view(black).history, ['f3', 'e5', 'g4', 'Qh4#'])
+})
+
+test('players can capture en passant, promote and castle', async () => {
+  const { match, white, play } = await newGame()
+
+  play('e4 a6 e5 d5 exd6 a5 dxc7 a4 cxb8=N h6 Nf3 h5 Be2 h4 O-O')
+
+  assert.equal(match.view(white).fen, 'rNbqkbnr/1p2ppp1/8/8/p6p/5N2/PPPPBPPP/RNBQ1RK1 b kq - 1 8')
+})
+
+test('illegal and malformed moves are rejected', async () => {
+  const { match, white, black } = await newGame()
+
+  assert.throws(() => match.move(black, { san: 'e4' }), /not your turn/)
+  for (const move of [{ san: 'e5' }, { san: '--' }, { san: ['e4'] }, { action: 'win' }, 'e4', null])
+    assert.throws(() => match.move(white, move), /not legal/)
+})
+
+const DRAWS = [
+  { reason: 'stalemate', fen: '7k/8/8/6Q1/8/8/8/K7 w - - 0 1', san: 'Qg6' },
+  { reason: 'insufficientMaterial', fen: '7k/8/8/8/8/8/r7/KN6 w - - 0 1', san: 'Kxa2' },
+  { reason: 'fiftyMoves', fen: '7k/8/8/8/8/8/8/KR6 w - - 99 80', san: 'Rb2' },
+]
+
+for (const { reason, fen, san } of DRAWS) {
+  test(`${reason} is a draw`, async () => {
+    const { match, play, setUp } = await newGame()
+
+    setUp({ fen })
+    play(san)
+
+    assert.deepEqual(match.result, { winner: null, reason })
+  })
+}
+
+for (const opening of ['', 'e4 e5 ']) {
+  test(`the third occurrence of ${opening ? 'a later' : 'the first'} position is a draw`, async () => {
+    const { match, play } = await newGame()
+
+    play(`${opening}Nf3 Nf6 Ng1 Ng8 Nc3 Nc6 Nb1 Nb8`)
+
+    assert.deepEqual(match.result, { winner: null, reason: 'repetition' })
+  })
+}
+
+test('a position with other castling rights is not a repetition', async () => {
+  const { match, play } = await newGame()
+
+  play('e4 e5 Ke2 Ke7 Ke1 Ke8 Ke2 Ke7 Ke1 Ke8')
+
+  assert.equal(match.result, undefined)
+})
+
+test('the longest game fits in the state, and is a draw', async () => {
+  const players = ['a', 'b'].map((id) => ({ userId: id.repeat(128), profile: { name: '象'.repeat(50) } }))
+  const { match, play, setUp } = await newGame({ players })
+
+  setUp({ history: Array(MAX_HALF_MOVES - 1).fill('Qa1xb2+') })
+  match.state = { ...match.state, positions: Array(100).fill('f'.repeat(16)) }
+  play('Nf3')
+
+  assert.deepEqual(match.result, { winner: null, reason: 'moveLimit' })
+})
+
+test('a move costs the time that it took, and earns the increment', async () => {
+  const { match, white, play } = await newGame({ settings: { timeControl: '2+1' } })
+
+  match.advance(5000)
+  play('e4')
+  assert.deepEqual(match.view(white).clocksMs, { w: 116_000, b: 120_000 })
+
+  match.advance(119_999)
+  assert.equal(match.result, undefined)
+  match.advance(1)
+  assert.deepEqual(match.result, { winner: white, reason: 'timeout' })
+  assert.deepEqual(match.view(white).clocksMs, { w: 116_000, b: 0 })
+})
+
+test('running out of time against insufficient material is a draw', async () => {
+  const { match, setUp } = await newGame()
+
+  setUp({ fen: '6nk/8/8/8/8/8/8/KQ6 w - - 0 1' })
+  match.advance(180_000)
+
+  assert.deepEqual(match.result, { winner: null, reason: 'timeoutVsInsufficientMaterial' })
+})
+
+test('a draw offer stands until the opponent moves, and only the opponent can accept it', async () => {
+  const { match, white, black, play } = await newGame()
+
+  match.move(white, { action: 'offerDraw' })
+  assert.throws(() => match.move(white, { action: 'acceptDraw' }), /has not offered/)
+  play('e4 e5')
+  assert.throws(() => match.move(black, { action: 'acceptDraw' }), /has not offered/)
+
+  play('d4')
+  match.move(black, { action: 'offerDraw' })
+  play('d5')
+  match.move(white, { action: 'acceptDraw' })
+  assert.deepEqual(match.result, { winner: null, reason: 'agreement' })
+})
+
+test('a player must move before offering another draw, and two offers agree', async () => {
+  const { match, white, black, play } = await newGame()
+
+  match.move(white, { action: 'offerDraw' })
+  match.move(black, { action: 'declineDraw' })
+  assert.throws(() => match.move(white, { action: 'offerDraw' }), /Make a move/)
+
+  play('e4')
+  for (const player of [white, black]) match.move(player, { action: 'offerDraw' })
+  assert.deepEqual(match.result, { winner: null, reason: 'agreement' })
+})
+
+test('a player who leaves has resigned', async () => {
+  const { match, white, black } = await newGame()
+
+  match.leave(black)
+
+  assert.deepEqual(match.result, { winner: white, reason: 'resignation' })
+})
+
+test('a player who is away for a minute forfeits', async () => {
+  const { match, white, black } = await newGame()
+
+  match.away(black)
+  match.advance(60_000)
+
+  assert.deepEqual(match.result, { winner: white, reason: 'disconnect' })
+})
+
+test('coming back cancels the forfeit, but gains no time', async () => {
+  const { match, white, black } = await newGame()
+
+  match.away(white)
+  match.advance(59_000)
+  match.back(white)
+  match.advance(121_000)
+
+  assert.deepEqual(match.result, { winner: black, reason: 'timeout' })
+})
+
+test('a game needs a listed time control and two ready players', async () => {
+  for (const settings of [{ timeControl: '0+0' }, '3+2', []])
+    await assert.rejects(newGame({ settings }), /time controls/)
+
+  await assert.rejects(newGame({ players: ['alice', { userId: 'bob', ready: false }] }), /must be ready/)
+})
+
+test('any profile gives a short name on one line', async () => {
+  const players = [
+    { userId: 'alice', profile: { name: `Al\n\u202e${'x'.repeat(100)}` } },
+    { userId: 'bob', profile: { name: {} } },
+  ]
+  const { match } = await newGame({ players })
+
+  assert.deepEqual(Object.values(match.state.game.names).sort(), [`Al ${'x'.repeat(16)}`, 'Anonymous'])
+})

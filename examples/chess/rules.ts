@@ -1,0 +1,225 @@
+// The rules of chess. They run on the server, so a modified page cannot cheat.
+import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
+import type { MatchEvent, RulesContext, RulesOutcome } from 'gamemesh'
+import { type Game, isToMove, type Move, opposite, type Outcome, timeLeftMs } from './shared/game.ts'
+import { readString } from './shared/json.ts'
+import { readName } from './shared/profile.ts'
+import { readTimeControl } from './shared/time-controls.ts'
+
+const FORFEIT_MS = 60_000
+/** Keeps the state within 16 KiB. The longest tournament games are less than half as long. */
+export const MAX_HALF_MOVES = 1200
+
+export interface State {
+  game: Game
+  userIds: Record<Color, string>
+  /** The hashes of the positions that can still repeat. They save replaying the game on every move. */
+  positions: string[]
+  /** A player must move before offering another draw, so that offers cannot be used to distract. */
+  hasOfferedDraw: Record<Color, boolean>
+}
+
+export type View = ReturnType<typeof view>
+
+export function reduce(state: State | null, event: MatchEvent, context: RulesContext): RulesOutcome<State> {
+  if (state === null) return start(context)
+  const { nowMs } = context
+
+  switch (event.type) {
+    case 'move':
+      return handleMove(state, colorOf(state, event.userId), event.move, nowMs)
+    case 'away':
+      state.game.forfeitAtMs[colorOf(state, event.userId)] = nowMs + FORFEIT_MS
+      return playOn(state)
+    case 'back':
+      delete state.game.forfeitAtMs[colorOf(state, event.userId)]
+      return playOn(state)
+    case 'leave':
+      return resign(state, colorOf(state, event.userId), nowMs)
+    case 'timer':
+      return finish(state, missedDeadline(state.game), nowMs)
+    default:
+      return { state }
+  }
+}
+
+export function view(state: State, userId: string) {
+  const myColor = colorOf(state, userId)
+  return { ...state.game, myColor, canOfferDraw: !state.hasOfferedDraw[myColor] }
+}
+
+/** Exporting this function lets anyone who has the match's ID watch. */
+export function spectate({ game }: State): Game {
+  return game
+}
+
+/** Lists a player's legal moves, from which `gamemesh playtest` chooses. */
+export function moves(game: View): Move[] {
+  return isToMove(game, game.myColor) ? new Chess(game.fen).moves().map((san) => ({ san })) : []
+}
+
+function start({ players, settings, nowMs, random }: RulesContext): RulesOutcome<State> {
+  const timeControl = readTimeControl(settings)
+  if (!timeControl) return { error: 'Choose one of the listed time controls.' }
+  if (!players.every(({ ready }) => ready)) return { error: 'Both players must be ready.' }
+
+  const [white, black] = random() < 0.5 ? players : players.toReversed()
+  return playOn({
+    game: {
+      names: { w: readName(white.profile), b: readName(black.profile) },
+      timeControl,
+      startedAtMs: nowMs,
+      fen: DEFAULT_POSITION,
+      turn: 'w',
+      history: [],
+      lastMove: null,
+      clocksMs: { w: timeControl.initialMs, b: timeControl.initialMs },
+      turnStartedAtMs: nowMs,
+      drawOfferBy: null,
+      forfeitAtMs: {},
+      outcome: null,
+    },
+    userIds: { w: white.userId, b: black.userId },
+    positions: [hashPosition(DEFAULT_POSITION)],
+    hasOfferedDraw: { w: false, b: false },
+  })
+}
+
+function handleMove(state: State, color: Color, move: unknown, nowMs: number): RulesOutcome<State> {
+  const action = readString(move, 'action')
+
+  switch (action) {
+    case 'resign':
+      return resign(state, color, nowMs)
+    case 'offerDraw':
+      return offerDraw(state, color, nowMs)
+    case 'acceptDraw':
+    case 'declineDraw':
+      return respondToDraw(state, color, action === 'acceptDraw', nowMs)
+    default:
+      return movePiece(state, color, readString(move, 'san') ?? '', nowMs)
+  }
+}
+
+function movePiece(state: State, color: Color, san: string, nowMs: number): RulesOutcome<State> {
+  const { game } = state
+  if (color !== game.turn) return { error: 'It is not your turn.' }
+
+  // `chess.move()` alone is no check, because it accepts "--", which passes the turn.
+  const chess = new Chess(game.fen)
+  const legalSan = chess.moves().find((legal) => withoutCheckSign(legal) === withoutCheckSign(san))
+  if (!legalSan) return { error: 'That move is not legal.' }
+
+  const { from, to, piece, captured, after } = chess.move(legalSan)
+  game.fen = after
+  game.history.push(legalSan)
+  game.lastMove = { from, to }
+
+  // After a pawn move or a capture, no earlier position can occur again.
+  if (piece === 'p' || captured) state.positions = []
+  state.positions.push(hashPosition(after))
+
+  // Moving declines the opponent's offer.
+  if (game.drawOfferBy !== color) game.drawOfferBy = null
+  state.hasOfferedDraw[color] = game.drawOfferBy === color
+
+  pressClock(game, nowMs)
+  const outcome = judgePosition(chess, state)
+  return outcome ? finish(state, outcome, nowMs) : playOn(state)
+}
+
+function pressClock(game: Game, nowMs: number) {
+  game.clocksMs[game.turn] = timeLeftMs(game, game.turn, nowMs) + game.timeControl.incrementMs
+  game.turn = opposite(game.turn)
+  game.turnStartedAtMs = nowMs
+}
+
+function judgePosition(chess: Chess, { game, positions }: State): Outcome | undefined {
+  const occurrences = positions.filter((position) => position === positions.at(-1)).length
+
+  if (chess.isCheckmate()) return { winner: opposite(game.turn), reason: 'checkmate' }
+  if (chess.isStalemate()) return draw('stalemate')
+  if (chess.isInsufficientMaterial()) return draw('insufficientMaterial')
+  if (chess.isDrawByFiftyMoves()) return draw('fiftyMoves')
+  if (occurrences >= 3) return draw('repetition')
+  if (game.history.length >= MAX_HALF_MOVES) return draw('moveLimit')
+  return undefined
+}
+
+function offerDraw(state: State, color: Color, nowMs: number): RulesOutcome<State> {
+  if (state.game.drawOfferBy === opposite(color)) return finish(state, draw('agreement'), nowMs)
+  if (state.hasOfferedDraw[color]) return { error: 'Make a move before you offer another draw.' }
+
+  state.game.drawOfferBy = color
+  state.hasOfferedDraw[color] = true
+  return { state }
+}
+
+function respondToDraw(state: State, color: Color, accepts: boolean, nowMs: number): RulesOutcome<State> {
+  if (state.game.drawOfferBy !== opposite(color)) return { error: 'Your opponent has not offered a draw.' }
+
+  state.game.drawOfferBy = null
+  return accepts ? finish(state, draw('agreement'), nowMs) : { state }
+}
+
+function resign(state: State, color: Color, nowMs: number): RulesOutcome<State> {
+  return finish(state, { winner: opposite(color), reason: 'resignation' }, nowMs)
+}
+
+/** A match has one timer, so it is set to the earliest deadline. */
+function nextDeadline({ turn, turnStartedAtMs, clocksMs, forfeitAtMs }: Game) {
+  const deadlines = [
+    { loser: turn, reason: 'timeout', atMs: turnStartedAtMs + clocksMs[turn] },
+    { loser: 'w', reason: 'disconnect', atMs: forfeitAtMs.w ?? Infinity },
+    { loser: 'b', reason: 'disconnect', atMs: forfeitAtMs.b ?? Infinity },
+  ] as const
+
+  return deadlines.reduce((earliest, deadline) => (deadline.atMs < earliest.atMs ? deadline : earliest))
+}
+
+function missedDeadline(game: Game): Outcome {
+  const { loser, reason } = nextDeadline(game)
+  const winner = opposite(loser)
+
+  return canCheckmate(game.fen, winner) ? { winner, reason } : draw('timeoutVsInsufficientMaterial')
+}
+
+/** As on many chess sites, only the player's own pieces count, although the opponent's could block their king. */
+function canCheckmate(fen: string, color: Color): boolean {
+  const chess = new Chess(fen)
+  for (const piece of chess.board().flat()) {
+    if (piece && piece.color !== color && piece.type !== 'k') chess.remove(piece.square)
+  }
+  return !chess.isInsufficientMaterial()
+}
+
+function playOn(state: State): RulesOutcome<State> {
+  return { state, timerAtMs: nextDeadline(state.game).atMs }
+}
+
+function finish(state: State, outcome: Outcome, nowMs: number): RulesOutcome<State> {
+  const { game, userIds } = state
+  game.clocksMs[game.turn] = timeLeftMs(game, game.turn, nowMs)
+  game.drawOfferBy = null
+  game.forfeitAtMs = {}
+  game.outcome = outcome
+
+  return { state, result: { winner: outcome.winner && userIds[outcome.winner], reason: outcome.reason } }
+}
+
+function draw(reason: Outcome['reason']): Outcome {
+  return { winner: null, reason }
+}
+
+function colorOf({ userIds }: State, userId: string): Color {
+  return userIds.w === userId ? 'w' : 'b'
+}
+
+/** Hashing the FEN ignores an en passant capture that is illegal, as the repetition rule requires. */
+function hashPosition(fen: string): string {
+  return new Chess(fen).hash()
+}
+
+function withoutCheckSign(san: string): string {
+  return san.replace(/[+#]$/, '')
+}

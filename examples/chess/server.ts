@@ -1,0 +1,19 @@
+import { serve } from 'gamemesh'
+
+// To add routes and hooks, see node_modules/gamemesh/docs/extending.md.
+await serve({
+  // The environment and .env override these values.
+  defaults: {
+    STORAGE: 'embedded',
+    AUTH: 'required',
+    GUESTS: 'true',
+    // Anyone can become a guest, so keep players from storing scores. Remove this line to use session.score().
+    SCORE_WRITERS: 'servers',
+    MATCH_QUEUES: 'queues.json',
+    GAME_DIR: 'dist',
+    // An estimate for a machine with 1 GB of memory.
+    MAX_WEBSOCKETS: '3000',
+    SESSION_TTL_SECONDS: '300',
+    SESSION_RETENTION_DAYS: '30',
+  },
+})

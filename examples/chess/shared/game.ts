@@ -1,0 +1,56 @@
+// What the rules and the page both know about a game.
+import type { Color, Square } from 'chess.js'
+import type { TimeControl } from './time-controls.ts'
+
+export type Action = 'resign' | 'offerDraw' | 'acceptDraw' | 'declineDraw'
+export type Move = { san: string } | { action: Action }
+
+export interface Outcome {
+  winner: Color | null
+  reason:
+    | 'checkmate'
+    | 'resignation'
+    | 'timeout'
+    | 'disconnect'
+    | 'agreement'
+    | 'stalemate'
+    | 'repetition'
+    | 'fiftyMoves'
+    | 'insufficientMaterial'
+    | 'timeoutVsInsufficientMaterial'
+    | 'moveLimit'
+}
+
+/** What players and spectators see. All times are match time, which stands still during an outage. */
+export interface Game {
+  names: Record<Color, string>
+  timeControl: TimeControl
+  startedAtMs: number
+  fen: string
+  turn: Color
+  /** Every move so far, in standard algebraic notation (SAN). */
+  history: string[]
+  lastMove: { from: Square; to: Square } | null
+  /** The clocks as they stood at the start of this turn, or at the end of the game. */
+  clocksMs: Record<Color, number>
+  turnStartedAtMs: number
+  drawOfferBy: Color | null
+  /** When each disconnected player loses. */
+  forfeitAtMs: Partial<Record<Color, number>>
+  outcome: Outcome | null
+}
+
+export const COLOR_NAMES = { w: 'White', b: 'Black' }
+
+export function opposite(color: Color): Color {
+  return color === 'w' ? 'b' : 'w'
+}
+
+export function isToMove(game: Game, color: Color): boolean {
+  return game.turn === color && !game.outcome
+}
+
+export function timeLeftMs(game: Game, color: Color, nowMs: number): number {
+  const spentMs = isToMove(game, color) ? Math.max(0, nowMs - game.turnStartedAtMs) : 0
+  return Math.max(0, game.clocksMs[color] - spentMs)
+}

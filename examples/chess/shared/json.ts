@@ -1,0 +1,5 @@
+/** Reads a field of a move, a profile or the settings. A modified page can send any JSON for those. */
+export function readString(json: unknown, key: string): string | undefined {
+  const value = typeof json === 'object' && json !== null ? Reflect.get(json, key) : undefined
+  return typeof value === 'string' ? value : undefined
+}

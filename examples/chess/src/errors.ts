@@ -1,0 +1,15 @@
+import { GamemeshError } from '@gamemesh/client'
+
+const MESSAGES: Record<string, string> = {
+  lobby_not_found: 'This invitation has expired, or the link is incomplete. Ask your friend for a new one.',
+  lobby_full: 'Someone else has already accepted this invitation.',
+  lobby_closed: 'This invitation is no longer open. Ask your friend for a new one.',
+  match_not_found: 'This game no longer exists, or the link is incomplete.',
+  ticket_timed_out: 'Nobody else is looking for a game. Try again, or invite a friend.',
+  unreachable: 'The server cannot be reached. Check your connection, and try again.',
+}
+
+/** Other errors keep their own message, such as the one with which the rules rejected a move. */
+export function describeError(error: unknown): string {
+  return error instanceof GamemeshError ? (MESSAGES[error.code] ?? error.message) : String(error)
+}

@@ -1,0 +1,49 @@
+import type { Match } from '@gamemesh/client'
+import type { Color, Move } from 'chess.js'
+import type { ReactNode } from 'react'
+import { type Game, opposite } from '../../shared/game.ts'
+import { Board } from '../board/board.tsx'
+import { spectatorLink } from '../links.ts'
+import { ShareLink } from '../ui/share-link.tsx'
+import { MoveList } from './move-list.tsx'
+import { downloadPgn } from './pgn.ts'
+import { PlayerBar } from './player-bar.tsx'
+import { Status } from './status.tsx'
+import './game.css'
+
+interface Props {
+  match: Pick<Match, 'id' | 'nowMs'>
+  game: Game
+  hasEnded: boolean
+  myColor?: Color
+  onMove?: (move: Move) => void
+  children: ReactNode
+}
+
+/** Shows a game to a player or a spectator. */
+export function Table({ match, game, hasEnded, myColor, onMove, children }: Props) {
+  const side = myColor ?? 'w'
+
+  return (
+    <div className="game">
+      <div>
+        <PlayerBar game={game} color={opposite(side)} clock={match} />
+        <Board fen={game.fen} lastMove={game.lastMove} side={side} onMove={onMove} />
+        <PlayerBar game={game} color={side} clock={match} />
+      </div>
+
+      <div className="panel">
+        <Status game={game} myColor={myColor} hasEnded={hasEnded} />
+        {children}
+        <MoveList history={game.history} />
+        {hasEnded ? (
+          <button className="button" onClick={() => downloadPgn(game)}>
+            Download PGN
+          </button>
+        ) : (
+          <ShareLink label="Spectator link" url={spectatorLink(match.id)} />
+        )}
+      </div>
+    </div>
+  )
+}

@@ -1,0 +1,21 @@
+import { useState } from 'react'
+import { describeError } from '../errors.ts'
+
+/** Tracks a request that the player has made. The client retries it, so an error here is final. */
+export function useAction() {
+  const [isPending, setIsPending] = useState(false)
+  const [error, setError] = useState<string>()
+
+  function run(request: Promise<unknown>) {
+    setIsPending(true)
+    setError(undefined)
+
+    request
+      .catch((thrown) => {
+        if (thrown.name !== 'AbortError') setError(describeError(thrown))
+      })
+      .finally(() => setIsPending(false))
+  }
+
+  return { run, isPending, error }
+}

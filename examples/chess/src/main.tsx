@@ -1,0 +1,29 @@
+import { connect, loginAsGuest } from '@gamemesh/client'
+import { StrictMode } from 'react'
+import { createRoot } from 'react-dom/client'
+import type { View } from '../rules.ts'
+import type { Game, Move } from '../shared/game.ts'
+import { describeError } from './errors.ts'
+import { seat, watchedId } from './links.ts'
+import { PlayerApp } from './player-app.tsx'
+import { Failure } from './screens/failure.tsx'
+import { SpectatorApp } from './spectator-app.tsx'
+import { Page } from './ui/page.tsx'
+
+async function connectApp() {
+  const guest = await loginAsGuest(location.origin, { key: String(seat) })
+  const mesh = await connect(location.origin, { token: guest.token })
+
+  if (watchedId) return <SpectatorApp match={await mesh.spectate<Game>(watchedId)} />
+  return <PlayerApp session={await mesh.start<View, Move>(guest.userId)} />
+}
+
+const root = createRoot(document.body)
+root.render(
+  <Page connection="connecting">
+    <div className="spinner" />
+  </Page>,
+)
+
+const app = await connectApp().catch((error) => <Failure message={describeError(error)} />)
+root.render(<StrictMode>{app}</StrictMode>)

@@ -1,0 +1,89 @@
+import { readName } from '../../shared/profile.ts'
+import { readTimeControl } from '../../shared/time-controls.ts'
+import { useAction } from '../hooks/use-action.ts'
+import { useMatchEvent } from '../hooks/use-match-event.ts'
+import { inviteLink } from '../links.ts'
+import type { ChessMatch } from '../types.ts'
+import { Alert } from '../ui/alert.tsx'
+import { ShareLink } from '../ui/share-link.tsx'
+import { Closed } from './closed.tsx'
+import { TimeControlPicker } from './time-control-picker.tsx'
+import './lobby.css'
+
+interface Props {
+  match: ChessMatch
+  code: string
+  userId: string
+  onClose: () => void
+}
+
+export function Lobby({ match, code, userId, onClose }: Props) {
+  const roster = useMatchEvent(match, 'roster') ?? match
+  const ended = useMatchEvent(match, 'ended')
+  const { run, isPending, error } = useAction()
+  if (ended) return <Closed title="This invitation has expired" onClose={onClose} />
+
+  const isHost = roster.host === userId
+  const me = roster.players.find((player) => player.userId === userId)
+  const friend = roster.players.find((player) => player.userId !== userId)
+  const canStart = friend?.ready && roster.away.length === 0 && !isPending
+
+  async function start() {
+    await match.updateLobby({ ready: true })
+    await match.start()
+  }
+
+  return (
+    <div className="card">
+      <h2>Play with a friend</h2>
+      <ShareLink label="Invite link" url={inviteLink(code)} />
+      <TimeControlPicker
+        value={readTimeControl(roster.settings)}
+        disabled={!isHost}
+        onChange={(timeControl) => run(match.updateLobby({ settings: { timeControl } }))}
+      />
+      <Roster players={roster.players} host={roster.host} away={roster.away} />
+      <Alert message={error} />
+
+      <div className="buttons">
+        <button className="button" onClick={() => run(match.leave())}>
+          Leave
+        </button>
+        {isHost ? (
+          <button className="button primary" disabled={!canStart} onClick={() => run(start())}>
+            Start the game
+          </button>
+        ) : (
+          <button
+            className={me?.ready ? 'button' : 'button primary'}
+            onClick={() => run(match.updateLobby({ ready: !me?.ready }))}
+          >
+            {me?.ready ? 'I’m not ready' : 'I’m ready'}
+          </button>
+        )}
+      </div>
+    </div>
+  )
+}
+
+function Roster({ players, host, away }: Pick<ChessMatch, 'players' | 'host' | 'away'>) {
+  function describe(userId: string, ready: boolean) {
+    if (away.includes(userId)) return 'Away'
+    if (userId === host) return 'Host'
+    return ready ? 'Ready' : 'Not ready'
+  }
+
+  return (
+    <ul className="roster" aria-label="Players" aria-live="polite">
+      {players.map(({ userId, profile, ready }) => (
+        <li key={userId}>
+          <strong>{readName(profile)}</strong>
+          <span className="hint" data-ready={ready && !away.includes(userId)}>
+            {describe(userId, ready)}
+          </span>
+        </li>
+      ))}
+      {players.length < 2 && <li className="hint">Waiting for your friend to open the link…</li>}
+    </ul>
+  )
+}

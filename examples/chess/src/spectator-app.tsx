@@ -1,0 +1,40 @@
+import type { SpectatedMatch } from '@gamemesh/client'
+import { useEffect, useState } from 'react'
+import type { Game } from '../shared/game.ts'
+import { Table } from './game/table.tsx'
+import { Page } from './ui/page.tsx'
+
+export function SpectatorApp({ match }: { match: SpectatedMatch<Game> }) {
+  const { game, isLive, hasEnded } = useSpectatedGame(match)
+
+  return (
+    <Page connection={isLive ? 'live' : 'reconnecting'}>
+      {game ? (
+        <Table match={match} game={game} hasEnded={hasEnded}>
+          <a className="button" href="/">
+            Play a game
+          </a>
+        </Table>
+      ) : (
+        <h2 className="card">{hasEnded ? 'This game was canceled' : 'This game has not started yet'}</h2>
+      )}
+    </Page>
+  )
+}
+
+function useSpectatedGame(match: SpectatedMatch<Game>) {
+  const [game, setGame] = useState(match.state)
+  const [isLive, setIsLive] = useState(true)
+  const [hasEnded, setHasEnded] = useState(false)
+
+  useEffect(() => {
+    return match.on('change', ({ state }) => {
+      setGame(state)
+      setIsLive(true)
+    })
+  }, [match])
+  useEffect(() => match.on('error', () => setIsLive(false)), [match])
+  useEffect(() => match.on('ended', () => setHasEnded(true)), [match])
+
+  return { game, isLive, hasEnded }
+}

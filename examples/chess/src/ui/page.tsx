@@ -1,0 +1,24 @@
+import type { ReactNode } from 'react'
+import { Piece } from '../board/piece.tsx'
+
+const CONNECTION_LABELS = { connecting: 'Connecting…', live: 'Online', reconnecting: 'Reconnecting…' }
+
+export type Connection = keyof typeof CONNECTION_LABELS
+
+export function Page({ connection, children }: { connection?: Connection; children: ReactNode }) {
+  return (
+    <>
+      <header>
+        <h1>
+          <Piece color="w" type="n" /> Chess
+        </h1>
+        {connection && (
+          <p className="connection" aria-live="polite" data-live={connection === 'live'}>
+            {CONNECTION_LABELS[connection]}
+          </p>
+        )}
+      </header>
+      <main>{children}</main>
+    </>
+  )
+}

@@ -1,0 +1,20 @@
+import { execSync } from 'node:child_process'
+import { cpSync, mkdtempDisposableSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { writeProject } from '../src/cli/new/write-project.ts'
+import { version } from '../src/platform/version.ts'
+
+/** Installs an example that `gamemesh new` created. Git has neither its key nor its packages, so a new project supplies them. */
+export function installProject(folder: string): void {
+  using fresh = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-example-'))
+  writeProject(fresh.path, 'example')
+
+  cpSync(join(fresh.path, '.env'), join(folder, '.env'), { force: false })
+  for (const tarball of readdirSync(join(fresh.path, 'vendor')))
+    cpSync(join(fresh.path, 'vendor', tarball), join(folder, 'vendor', tarball.replace(`-${version()}`, '')))
+
+  // An earlier lock file has the checksums of earlier packages.
+  rmSync(join(folder, 'package-lock.json'), { force: true })
+  execSync('npm install --prefer-offline --no-audit --no-fund', { cwd: folder })
+}

@@ -1,0 +1,208 @@
+import { readFileSync, rmSync } from 'node:fs'
+import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
+import type { Browser, BrowserContextOptions } from 'playwright-core'
+import { expectAccessible } from '../../browser/accessibility.ts'
+import { openBrowser } from '../../browser/browser.ts'
+import {
+  ChessPage,
+  type Players,
+  playMoves,
+  quickPlay,
+  rematch,
+  SCHOLARS_MATE,
+  startLobby,
+} from '../../browser/chess-page.ts'
+import { buildChess, serveChess } from '../../browser/chess-project.ts'
+import { shell } from '../../browser/generated-game.ts'
+import { eventually } from '../../support/eventually.ts'
+
+const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
+const HTML_NAME = '<img src="x">Eve'
+
+const cleanup = new AsyncDisposableStack()
+const pageErrors: Error[] = []
+let folder: string
+let url: string
+let browser: Browser
+
+beforeAll(async () => {
+  folder = await buildChess()
+  cleanup.defer(() => rmSync(folder, { recursive: true }))
+  url = cleanup.use(await serveChess(folder)).url
+  browser = cleanup.use(await openBrowser())
+})
+
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close()
+  expect(pageErrors.splice(0)).toEqual([])
+})
+
+afterAll(() => cleanup.disposeAsync())
+
+async function open(link: string, name?: string, options: BrowserContextOptions = {}): Promise<ChessPage> {
+  const page = await browser.newPage({ ...options, reducedMotion: 'reduce' })
+  page.on('pageerror', (error) => pageErrors.push(error))
+  return ChessPage.open(page, link, name)
+}
+
+async function join(link: string, name: string): Promise<ChessPage> {
+  const player = await open(link, name)
+  await player.click('Join the game')
+  return player
+}
+
+async function startGame(timeControl = '10+0'): Promise<Players> {
+  const host = await open(url, 'Alice')
+  const link = await host.invite()
+  await host.chooseTimeControl(timeControl)
+
+  return startLobby(host, await join(link, 'Bob'))
+}
+
+async function downloadPgn(viewer: ChessPage): Promise<string> {
+  const [download] = await Promise.all([viewer.page.waitForEvent('download'), viewer.click('Download PGN')])
+  await download.saveAs(`${folder}/game.pgn`)
+  return readFileSync(`${folder}/game.pgn`, 'utf8')
+}
+
+it('[GAME-820] the rules pass their tests and a playtest', async () => {
+  expect(await shell('npm test', folder)).toMatch(/pass [1-9]/)
+  await shell('npx gamemesh playtest rules.ts --games 6', folder)
+})
+
+it('[GAME-820] strangers play to checkmate in front of a spectator, and start a rematch', async () => {
+  const eve = await open(url, HTML_NAME, SMALL_PHONE)
+  await expectAccessible(eve.page)
+  await eve.click('Quick play')
+  await eve.click('Cancel')
+
+  const [white, black] = await quickPlay(eve, await open(url, 'Bob'))
+  const spectator = await open(await white.spectatorLink())
+  await spectator.sees('White to move')
+  await expectAccessible(eve.page)
+
+  await playMoves([white, black], SCHOLARS_MATE)
+  await Promise.all([white.sees('You win'), black.sees('You lose'), spectator.sees('White wins')])
+  for (const viewer of [white, black, spectator]) {
+    await viewer.sees(HTML_NAME)
+    await viewer.button('e8, Black king, in check').waitFor()
+    await expectAccessible(viewer.page)
+  }
+
+  const pgn = await downloadPgn(spectator)
+  expect(pgn).toContain(`[${eve === white ? 'White' : 'Black'} "<img src='x'>Eve"]`)
+  expect(pgn).toContain('1. e4 e5 2. Bc4 Nc6 3. Qh5 Nf6 4. Qxf7# 1-0')
+
+  await playMoves(await rematch(black, white), 'd2d4 d7d5')
+  await eve.sees(HTML_NAME)
+})
+
+it('[GAME-820] an invited friend must be ready for the time control that the host starts', async () => {
+  const host = await open(url, 'Alice', SMALL_PHONE)
+  const friend = await join(await host.invite(), HTML_NAME)
+  await host.sees(HTML_NAME)
+
+  await friend.click('I’m ready')
+  await host.sees(/^Ready$/)
+  await host.chooseTimeControl('15+10')
+  await host.sees('Not ready')
+  expect(await host.button('Start the game').isDisabled()).toBe(true)
+
+  await friend.page.reload()
+  await friend.page.getByRole('radio', { name: '15+10', checked: true, disabled: true }).waitFor()
+  for (const { page } of [host, friend]) await expectAccessible(page)
+
+  const [white] = await startLobby(host, friend)
+  await eventually('White’s clock runs', async () => (await white.clockMs('White')) < 899_000)
+  expect(await white.clockMs('Black')).toBe(900_000)
+})
+
+it('[GAME-820] a player can move by keyboard or by dragging, resume after a reload, and underpromote', async () => {
+  const [white, black] = await startGame()
+
+  for (const key of ['Tab', 'Enter']) await white.page.keyboard.press(key)
+  await white.button('e4, legal move').waitFor()
+  expect(await white.button('legal move').count()).toBe(2)
+  for (const key of ['ArrowUp', 'ArrowUp', 'Enter']) await white.page.keyboard.press(key)
+
+  await black.sees('Your turn')
+  expect(await black.square('e4').getAttribute('data-last-move')).toBe('true')
+  await black.square('d7').dragTo(black.square('d5'), { steps: 5 })
+
+  await white.page.reload()
+  await playMoves([white, black], 'e4d5 c7c6 d5c6 g8f6 c6b7 e7e6')
+  await white.sendMove('b7a8')
+  await expectAccessible(white.page)
+  await white.page.keyboard.press('Escape')
+
+  await white.sendMove('b7a8')
+  await white.page.getByRole('dialog').getByRole('button', { name: 'knight' }).click()
+  await black.button('a8, White knight').waitFor()
+  expect(await black.moves.last().innerText()).toBe('bxa8=N')
+})
+
+it('[GAME-820] players agree to a draw, withdraw and accept a rematch, and resign', async () => {
+  const [white, black] = await startGame()
+
+  await white.click('Offer a draw')
+  await black.click('Decline')
+  await black.click('Offer a draw')
+  await white.click('Accept draw')
+  await black.sees('By agreement')
+
+  await white.click('Rematch')
+  await black.sees('wants a rematch')
+  await white.click('Cancel')
+  await black.button('Rematch').waitFor()
+
+  await white.click('Rematch')
+  await black.sees('wants a rematch')
+  await white.page.reload()
+  await white.sees('Rematch offered')
+  await black.click('Accept')
+  await white.sees('Rapid 10+0')
+
+  await white.click('Resign')
+  await white.click('Yes, resign')
+  await Promise.all([white.sees('By resignation'), black.sees('You win')])
+
+  await white.click('New game')
+  expect(await white.page.getByLabel('Your name').inputValue()).toMatch(/Alice|Bob/)
+})
+
+it('[GAME-820] a link that leads nowhere says why', async () => {
+  const host = await open(url, 'Alice')
+  const link = await host.invite()
+  const friend = await join(link, 'Bob')
+  await host.sees('Bob')
+  await (await join(link, 'Carol')).sees('Someone else has already accepted')
+
+  for (const player of [friend, host]) {
+    await player.click('Leave')
+    await player.sees('Play chess online')
+  }
+
+  for (const deadLink of [link, link.slice(0, -2)]) {
+    const late = await join(deadLink, 'Dave')
+    await late.sees('Ask your friend for a new one')
+    await late.button('Quick play').waitFor()
+  }
+
+  for (const id of [crypto.randomUUID(), '1a2'])
+    await (await open(`${url}/?watch=${id}`)).sees('the link is incomplete')
+})
+
+// Both games take a minute, so they run at the same time.
+it('[GAME-820] a player loses on time, or after a long disconnect', async () => {
+  const [slow, patient] = await startGame('1+0')
+  const [white, black] = await startGame()
+
+  await black.page.context().setOffline(true)
+  await black.sees('Reconnecting…')
+  await black.page.close()
+  await white.sees(/Away, forfeits in 0:\d\d/)
+
+  await white.page.getByText('By forfeit').waitFor({ timeout: 120_000 })
+  await Promise.all([white.sees('You win'), patient.sees('You win'), slow.sees('On time')])
+  expect(await patient.clockMs('White')).toBe(0)
+})
