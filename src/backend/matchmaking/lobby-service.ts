@@ -14,7 +14,7 @@ import {
 import { type Actor, checkHost, checkReader, playerId } from '../matches/match-access.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type LobbyMatch, type Match, type Member } from '../matches/match.ts'
-import { addMember, currentMembers, findHost, voidPendingClaims } from '../matches/roster.ts'
+import { addMember, currentMembers, findMember, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock } from '../matches/writes/row-locks.ts'
 import type { MatchStarter } from './match-starter.ts'
@@ -105,34 +105,49 @@ export class LobbyService {
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
   async start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
-    const { queues, rows, gameServers } = this.#deps
+    const { rows, gameServers } = this.#deps
+    const userId = playerId(actor)
     // Only the host may wait for the lock, or anyone could delay the match's joins and failovers.
-    const row = await rows.readMatch(matchId, 'serial', deadline, playerId(actor))
+    const row = await rows.readMatch(matchId, 'serial', deadline, userId)
     checkHost(checkReader(row, matchId, actor), actor)
 
     const start = async (attempt: Attempt) => {
       const match = checkReader(await attempt.readMatch(matchId), matchId, actor)
-      checkHost(match, actor)
-      if (!isActive(match) && !hasStarted(match))
-        throw new MatchRejectedError('lobby_closed', 'The lobby has ended.')
-      if (match.status !== 'lobby') return match
-      const queue = queues.get(match.queue)
-      if (!queue)
-        throw new MatchRejectedError(
-          'match_not_running',
-          `The queue "${match.queue}" is not in this server's MATCH_QUEUES file.`,
-        )
-      if (match.lobby.rematch && !hasEveryoneAccepted(match))
-        throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
-      checkPlayerCount(match, queue)
-      const host = actor.kind === 'player' ? findHost(match) : undefined
-      const started = await attempt.writeMatch(match, await this.#activate(attempt, match, host, queue))
-      gameServers.allocate(started)
-      return started
+      const queue = this.#checkStart(match, actor)
+      if (!queue) return match
+      const activate = await this.#prepareStart(attempt, match, userId, queue)
+
+      let isStartedHere = false
+      const decide = (current: Match) => {
+        isStartedHere = this.#checkStart(current, actor) !== undefined
+        return current.status === 'lobby' ? activate(current) : current
+      }
+
+      // Outside the match's queue, the write would lose to every lobby update that arrives while the tickets are read.
+      const started = await deadline.shield(() => rows.changeMatch(matchId, { userId, decide }, deadline))
+      if (started && isStartedHere) gameServers.allocate(started)
+      return checkReader(started, matchId, actor)
     }
-    return rows.withLock(matchLock(matchId, playerId(actor)), deadline, () =>
-      rows.read('serial', deadline, start),
-    )
+    return rows.withLock(matchLock(matchId, userId), deadline, () => rows.read('serial', deadline, start))
+  }
+
+  /** Returns the lobby's queue, or undefined if the start has already happened. Throws if the actor cannot start it. */
+  #checkStart(match: Match, actor: Actor): Queue | undefined {
+    checkHost(match, actor)
+    if (!isActive(match) && !hasStarted(match))
+      throw new MatchRejectedError('lobby_closed', 'The lobby has ended.')
+    if (match.status !== 'lobby') return undefined
+
+    const queue = this.#deps.queues.get(match.queue)
+    if (!queue)
+      throw new MatchRejectedError(
+        'match_not_running',
+        `The queue "${match.queue}" is not in this server's MATCH_QUEUES file.`,
+      )
+    if (match.lobby.rematch && !hasEveryoneAccepted(match))
+      throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
+    checkPlayerCount(match, queue)
+    return queue
   }
 
   /** Returns the lobby of an ended match's rematch, and creates it for the first caller. */
@@ -147,28 +162,33 @@ export class LobbyService {
     const seated = addMember(match, member)
     if (!hasEveryoneAccepted(seated)) return attempt.writeMatch(match, seated)
 
-    const next = await this.#activate(attempt, seated, member, queue).catch((error: unknown): Match => {
-      if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
-      return { ...seated, lobby: { ...seated.lobby, startError: 'rejected' } }
-    })
+    const next = await this.#prepareStart(attempt, seated, member.userId, queue)
+      .then((activate) => activate(seated))
+      .catch((error: unknown): Match => {
+        if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
+        return { ...seated, lobby: { ...seated.lobby, startError: 'rejected' } }
+      })
     const written = await attempt.writeMatch(match, next)
     this.#deps.gameServers.allocate(written)
     return written
   }
 
-  /** The start counts toward the cooldown of the member who caused it. */
-  async #activate(
+  /** Reads the tickets, and returns a function that starts the lobby. The start counts toward the cooldown of `userId`. */
+  async #prepareStart(
     attempt: Attempt,
-    match: LobbyMatch,
-    startedBy: Member | undefined,
+    match: Match,
+    userId: string | undefined,
     queue: Queue,
-  ): Promise<Match> {
+  ): Promise<(lobby: LobbyMatch) => Match> {
     const { ticketRows, starter, runtime } = this.#deps
-    const charged = startedBy
-      ? chargeHost(match, startedBy, await ticketRows.readRow(attempt, startedBy.userId), runtime.wallNowMs())
-      : match
+    const ticket = userId === undefined ? undefined : await ticketRows.readRow(attempt, userId)
+    const charge = (lobby: LobbyMatch) => {
+      const member = userId === undefined ? undefined : findMember(lobby, userId)
+      return member ? chargeHost(lobby, member, ticket, runtime.wallNowMs()) : lobby
+    }
+
     const regions = await this.#rankRegions(attempt, match, queue)
-    return starter.activate({ ...charged, regions }, queue)
+    return (lobby) => starter.activate({ ...charge(lobby), regions }, queue)
   }
 
   /** The latencies come from the members' tickets, which keeps them out of the match row. */

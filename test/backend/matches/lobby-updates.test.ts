@@ -134,6 +134,25 @@ describe('many lobby updates', () => {
     expect(match.version - version).toBeLessThanOrEqual(16)
   })
 
+  it('[LOBBY-745] cannot block a start on a slow store', async () => {
+    const guestIds = ['bob', 'cat', 'dan']
+    const { lobby, faults, memory, advance, runtime } = await openLobby({}, guestIds)
+    faults.store.read = (...args) => runtime.sleep(150).then(() => memory.read(...args))
+    faults.store.compareAndSet = (...args) => runtime.sleep(150).then(() => memory.compareAndSet(...args))
+
+    const flood = Promise.allSettled(
+      guestIds.map(async (userId) => {
+        for (let count = 0; ; count++) await lobby.updateLobby(userId, { profileJson: `${count}` })
+      }),
+    )
+    const start = lobby.start('ann')
+    await advance(3_000)
+
+    expect(await Promise.race([start, 'pending'])).toMatchObject({ status: 'running' })
+    await advance(1_000)
+    await flood
+  })
+
   it('[LOBBY-745] by one member are limited across servers, and leave the others unaffected', async () => {
     const { lobby, main, regional, context, advance } = await openLobby()
     const rename = (count: number) =>
