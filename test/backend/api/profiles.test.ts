@@ -51,7 +51,7 @@ describe('profiles and settings', () => {
 
 describe('a profile from the studio', () => {
   it.each<[string, BeforeTicket, string, string | undefined]>([
-    ['beforeTicket replaced', ({ profile }) => ({ profile: `${profile} ✓` }), BOB, 'Bob ✓'],
+    ['beforeTicket replaced', ({ profile }) => ({ profile: `${String(profile)} ✓` }), BOB, 'Bob ✓'],
     ['beforeTicket approved', ({ profile }) => ({ profile }), BOB, 'Bob'],
     ['beforeTicket removed', () => ({ profile: null }), BOB, undefined],
     ['a backend sent', () => {}, OPERATOR, 'Bob'],
@@ -65,7 +65,9 @@ describe('a profile from the studio', () => {
   })
 
   it('[LOBBY-746] fails the ticket if beforeTicket returns an invalid one', async () => {
-    const { joinAsBob } = await openLobby(({ profile }) => ({ profile: `${profile}!`.slice(1).repeat(2) }))
+    const { joinAsBob } = await openLobby(({ profile }) => ({
+      profile: `${String(profile)}!`.slice(1).repeat(2),
+    }))
     for (const profile of ['x'.repeat(200), '😀'])
       expect((await joinAsBob(BOB, profile)).body.code).toBe('hook_failed')
   })

@@ -148,7 +148,7 @@ describe('many lobby updates', () => {
     const start = lobby.start('ann')
     await advance(3_000)
 
-    expect(await Promise.race([start, 'pending'])).toMatchObject({ status: 'running' })
+    expect(await Promise.race([start, Promise.resolve('pending')])).toMatchObject({ status: 'running' })
     await advance(1_000)
     await flood
   })

@@ -97,8 +97,8 @@ const commands: Record<string, (command: Command) => unknown> = {
       pendingPlays.delete(id)
     }
   },
-  create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options as object)),
-  join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options as object)),
+  create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options)),
+  join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options)),
   rematch: async () => follow(await match.rematch()),
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
