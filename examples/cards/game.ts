@@ -1,26 +1,30 @@
-import type { Match } from '@gamemesh/client'
-import { nickname, startSession } from './player.ts'
-import type { Move, view } from './rules.js'
+import type { Match, MatchPlayer } from '@gamemesh/client'
+import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
+import { startSession, type View } from './player.ts'
+import type { Move } from './rules.js'
 
-type View = ReturnType<typeof view>
 type Game = Match<View, Move>
+type Screen = 'home' | 'searching' | 'lobby' | 'game' | 'result' | 'rematch'
 
-const nameOf = (userId: string) => (userId === me ? 'You' : nickname(userId))
+/** The players of the game on the screen. */
+let players: readonly MatchPlayer[] = []
+const nameOf = (userId: string) => (userId === me ? 'You' : displayName(userId, players))
 
 const element = (id: string) => document.getElementById(id) as HTMLElement
 const suitDialog = element('suits') as HTMLDialogElement
+const nameInput = element('name') as HTMLInputElement
 const showError = (error: Error & { code?: string }) =>
   error.code === 'match_ended' || (element('detail').textContent = error.message)
 const setHash = (hash = '') => history.replaceState(null, '', location.pathname + location.search + hash)
 let search = new AbortController()
 
-function show(screen: 'home' | 'searching' | 'lobby' | 'game' | 'result', status: string, detail = '') {
+function show(screen: Screen, status: string, detail = '') {
   document.body.dataset['screen'] = screen
   element('status').textContent = status
   element('detail').textContent = detail
 }
 
-function create<Tag extends 'li' | 'button' | 'span' | 'small'>(
+function create<Tag extends 'li' | 'button' | 'span' | 'small' | 'bdi'>(
   tag: Tag,
   properties: object,
   data: object = {},
@@ -47,7 +51,8 @@ function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: 
   const seats = opponents.map(({ userId, cards, isOpen = false }) => {
     const textContent = isOpen ? 'Open seat' : nameOf(userId)
     const ariaCurrent = String(!!play && userId === turn)
-    const seat = create('li', { textContent, ariaCurrent }, { userId, isOpen })
+    const seat = create('li', { ariaCurrent }, { userId, isOpen })
+    seat.append(create('bdi', { textContent }))
     seat.append(create('span', { textContent: cards, role: 'img', ariaLabel: `Cards: ${cards}` }, { cards }))
     return seat
   })
@@ -65,9 +70,49 @@ function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: 
   if (!play || turn !== me) suitDialog.close('')
 }
 
-function showResult([status, table]: [string, View | null]) {
-  if (table) showTable(table)
-  show(table ? 'result' : 'home', status)
+function showLobby({ host = '', rematchOf }: Game) {
+  const rows = players.map(({ userId }) => {
+    const row = create('li', {}, { userId, isHost: userId === host && !rematchOf })
+    row.append(create('bdi', { textContent: nameOf(userId) }))
+    return row
+  })
+  element('players').replaceChildren(...rows)
+  element('start').hidden = host !== me
+  element('start').toggleAttribute('disabled', players.length < 2)
+
+  if (rematchOf) show('rematch', 'Waiting for a rematch…', 'It starts when everyone has accepted.')
+  else
+    show(
+      'lobby',
+      host === me ? 'Invite your friends' : `Waiting for ${nameOf(host)}`,
+      'Two to four can play.',
+    )
+}
+
+/** Keeps the result across a reload. */
+function saveResult(match: Game, reason: string, result: unknown) {
+  const { winner } = (result ?? {}) as { winner?: string }
+  const cause =
+    { left: 'You left the game.', removed: 'You missed too many turns.' }[reason] ?? 'The game expired.'
+  const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
+
+  sessionStorage['result'] = JSON.stringify({ status, players, table: winner && match.state })
+}
+
+function showResultOrHome() {
+  const saved = JSON.parse(sessionStorage['result'] ?? 'null')
+  if (!saved) return show('home', 'Be the first to run out of cards', 'Match the suit or the rank.')
+
+  players = saved.players
+  if (saved.table) showTable(saved.table)
+  show(saved.table ? 'result' : 'home', saved.status)
+}
+
+function showRematchOffer(userIds: readonly string[]) {
+  if (document.body.dataset['screen'] !== 'result') return
+
+  const names = new Intl.ListFormat('en').format(userIds.map(nameOf))
+  element('detail').textContent = names && `${names} ${userIds.length > 1 ? 'want' : 'wants'} a rematch.`
 }
 
 function run(match: Game) {
@@ -87,27 +132,18 @@ function run(match: Game) {
   element('draw').onclick = () => move('draw')
   element('start').onclick = () => match.start().catch(showError)
   element('leave').onclick = () => match.leave().catch(showError)
+  element('withdraw').onclick = element('leave').onclick
+  element('rematch').onclick = () => match.rematch().catch(showError)
   setHash(match.code && `#${match.code}`)
   const timer = setInterval(() => {
     element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - (match.nowMs() ?? 0)))
   }, 100)
 
-  match.on('roster', ({ teams, host = '' }) => {
-    if (match.status !== 'lobby') return
-    const players = teams.flat()
-    const rows = players.map((id) =>
-      create('li', { textContent: nameOf(id) }, { userId: id, isHost: id === host }),
-    )
-    element('players').replaceChildren(...rows)
-    element('start').hidden = host !== me
-    element('start').toggleAttribute('disabled', players.length < 2)
-    show(
-      'lobby',
-      host === me ? 'Invite your friends' : `Waiting for ${nameOf(host)}`,
-      'Two to four can play.',
-    )
+  match.on('roster', (roster) => {
+    players = roster.players
+    if (match.status === 'lobby') showLobby(match)
+    showAway()
   })
-  match.on('roster', showAway)
   match.on('change', ({ state }) => {
     if (!state) return
     const { turn, last } = state
@@ -119,12 +155,19 @@ function run(match: Game) {
   match.on('ended', ({ reason, result }) => {
     clearInterval(timer)
     setHash()
-    const { winner } = (result ?? {}) as { winner?: string }
-    const cause = { left: 'You left the game.', removed: 'You missed too many turns.' }[reason as string]
-    const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
-    sessionStorage['result'] = JSON.stringify([status ?? 'The game expired.', winner && match.state])
-    showResult(JSON.parse(sessionStorage['result']))
+    // A player who withdraws from a rematch returns to the previous result.
+    const isWithdrawal = match.rematchOf && !match.state
+    if (!isWithdrawal) saveResult(match, reason, result)
+    element('rematch').hidden = !isWithdrawal && match.players.length - match.left.length < 2
+    showResultOrHome()
   })
+  match.on('rematch', ({ userIds }) => showRematchOffer(userIds))
+}
+
+function changeName() {
+  sessionStorage['name'] = nameInput.value
+  if (session.match?.status === 'lobby')
+    session.match.updateLobby({ profile: { name: nameInput.value } }).catch(showError)
 }
 
 // The hash says what the player wants, so a reload resumes it: #new, #quick, or the code of an invite link.
@@ -132,8 +175,7 @@ function route() {
   search.abort()
   if (session.match) return
   const target = location.hash.slice(1)
-  if (!target && sessionStorage['result']) return showResult(JSON.parse(sessionStorage['result']))
-  if (!target) return show('home', 'Be the first to run out of cards', 'Match the suit or the rank.')
+  if (!target) return showResultOrHome()
   sessionStorage.removeItem('result')
   show('searching', target === 'quick' ? 'Looking for players…' : 'Finding your seat…')
   const { signal } = (search = new AbortController())
@@ -142,21 +184,29 @@ function route() {
     setHash()
     show('home', 'You could not join', error.message)
   }
-  if (target === 'quick') session.play('cards', { signal }).catch(fail)
-  else if (target === 'new') session.createLobby('cards', { signal }).catch(fail)
-  else session.joinLobby(target, { signal }).catch(fail)
+
+  const options = { signal, profile: { name: nameInput.value } }
+  if (target === 'quick') session.play('cards', options).catch(fail)
+  else if (target === 'new') session.createLobby('cards', options).catch(fail)
+  else session.joinLobby(target, options).catch(fail)
 }
 
 addEventListener('error', ({ error }) => showError(error))
 const region = new URLSearchParams(location.search).get('region')
 const session = await startSession(new URL('.', location.href).href, region ? { region } : {})
 const me = session.userId
+
+nameInput.value = sessionStorage['name'] ?? ''
+nameInput.placeholder = nickname(me)
+nameInput.maxLength = MAX_NAME_LENGTH
+nameInput.onchange = changeName
+
 const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
 session.on('connection', ({ status }) =>
   status === 'live' ? showRegion() : (element('connection').textContent = 'Reconnecting…'),
 )
 session.on('moved', showRegion)
 session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
-session.on('match', (match) => run(match as Game))
+session.on('match', run)
 addEventListener('hashchange', route)
 route()

@@ -5,11 +5,12 @@ import {
   loginAsGuest,
   type StartOptions,
 } from '@gamemesh/client'
+import type { Move, view } from './rules.js'
 
-const ANIMALS = ['Otter', 'Fox', 'Panda', 'Koala', 'Tiger', 'Moose', 'Lynx', 'Whale', 'Raven', 'Gecko']
+export type View = ReturnType<typeof view>
 
 /** Each tab has its own sessionStorage, so two tabs are two players, and a reload keeps the player. */
-export async function startSession(url: string, options: StartOptions): Promise<GameSession> {
+export async function startSession(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
   try {
     const guest = await loginAsGuest(url, { storage: sessionStorage })
     const mesh = await connect(url, { token: guest.token })
@@ -21,19 +22,11 @@ export async function startSession(url: string, options: StartOptions): Promise<
 }
 
 /** The open cluster of `npm start` accepts any ID. A real game does not need this fallback. */
-async function startWithoutLogin(url: string, options: StartOptions): Promise<GameSession> {
+async function startWithoutLogin(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
   sessionStorage['guest'] ??= `guest-${crypto.getRandomValues(new Uint32Array(2)).join('')}`
   const mesh = await connect(url)
 
-  return mesh.start(sessionStorage['guest'], options).catch((error: GamemeshError) => {
+  return mesh.start<View, Move>(sessionStorage['guest'], options).catch((error: GamemeshError) => {
     throw error.code === 'unauthorized' ? new Error('This game needs GUESTS=true on the servers.') : error
   })
-}
-
-/** Derives a name such as "Otter 42" from a guest's ID, so that every page shows the same name. */
-export function nickname(userId: string): string {
-  if (!userId.startsWith('guest-')) return userId
-
-  const number = Number.parseInt(userId.slice(-8), 16)
-  return `${ANIMALS[number % ANIMALS.length]} ${10 + (number % 89)}`
 }

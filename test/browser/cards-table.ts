@@ -5,11 +5,13 @@ import { readProjectFile } from '../tidy/project-files.ts'
 
 /** The turns of this player time out at once. No other turn times out, however slow the machine is. */
 export const SLEEPER = 'Dee'
+/** This player starts with only one card, an 8. */
+export const WINNER = 'Max'
 export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true } as const
 
 const importUrl = (path: string) => JSON.stringify(new URL(`../../${path}`, import.meta.url).href)
 /**
- * Wraps the example's rules. Only the timers and the source of randomness differ, so every run deals the same cards.
+ * Wraps the example's rules. Only the timers, one hand and the source of randomness differ, so every run deals the same cards.
  * The seed was chosen for a short game in which an 8 is played.
  */
 const RULES = `
@@ -22,6 +24,8 @@ export function reduce(state, event, context) {
   const random = () => stream.next()
   const outcome = rules.reduce(state, event, { ...context, random })
   if (outcome.error) return outcome
+  const winner = outcome.state.seats.find(({ userId }) => userId === '${WINNER}')
+  if (winner && event.type === 'start') winner.hand = ['8 of hearts']
   return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }
 }
 `

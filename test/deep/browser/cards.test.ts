@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
+import { displayName } from '../../../examples/cards/names.ts'
 import { expectAccessible } from '../../browser/accessibility.ts'
 import { openBrowser } from '../../browser/browser.ts'
-import { click, openAs, PHONE, SLEEPER, status, writeCardsQueue } from '../../browser/cards-table.ts'
+import { click, openAs, PHONE, SLEEPER, status, WINNER, writeCardsQueue } from '../../browser/cards-table.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { ServerProcess } from '../../support/server-process.ts'
@@ -201,4 +202,53 @@ it('[GAME-487] shows who is away, and lets the next player start if the host is'
 
   await open('Hal', invite)
   await awayIn('Opponents').waitFor({ state: 'detached' })
+})
+
+it('[GAME-842] shows a name with HTML as text, and keeps it through a withdrawn and an accepted rematch', async () => {
+  const name = '<img src=x><b>Zoë'
+  const host = await open(WINNER, `${main.url}/cards?region=us`)
+  await host.getByLabel('Your name').fill(name)
+  await host.getByRole('link', { name: 'Play with friends' }).click()
+  await status(host, 'Invite your friends')
+
+  const friend = await open('Ned', host.url())
+  await status(friend, `Waiting for ${name}`)
+  await friend.getByRole('listitem').getByText(name).waitFor()
+  await friend.getByLabel('Your name').fill('Edward')
+  await friend.keyboard.press('Enter')
+  await host.getByRole('listitem').getByText('Edward').waitFor()
+
+  await click(host, 'Start the game')
+  await status(host, 'Your turn')
+  await playCardOrDraw(host)
+  await status(friend, `${name} wins`)
+
+  await click(friend, 'Rematch')
+  await status(host, 'Edward wants a rematch.')
+  await friend.reload()
+  await status(friend, 'Waiting for a rematch')
+  await expectAccessible(friend)
+  await click(friend, 'Cancel')
+  await status(friend, `${name} wins`)
+  await host.getByText('wants a rematch').waitFor({ state: 'detached' })
+
+  await click(host, 'Rematch')
+  await status(friend, `${name} wants a rematch.`)
+  await friend.reload()
+  await status(friend, `${name} wants a rematch.`)
+  await click(friend, 'Rematch')
+  for (const page of [host, friend]) await status(page, /turn$/)
+  await host.getByRole('list', { name: 'Opponents' }).getByText('Edward').waitFor()
+  await friend.getByRole('list', { name: 'Opponents' }).getByText(name).waitFor()
+  expect(await friend.locator('img').count()).toBe(0)
+})
+
+it.each([
+  [null, 'Ann'],
+  [{ name: { length: 1 } }, 'Ann'],
+  [{ name: ' \n' }, 'Ann'],
+  [{ name: 'Eve\u202E' }, 'Eve'],
+  [{ name: 'W'.repeat(200) }, 'W'.repeat(20)],
+])('[GAME-842] shows a usable name for hostile profile %#', (profile, expected) => {
+  expect(displayName('Ann', [{ userId: 'Ann', team: 0, ready: true, profile }])).toBe(expected)
 })
