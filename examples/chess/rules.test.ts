@@ -184,5 +184,6 @@ test('any profile gives a short name on one line', async () => {
   ]
   const { match } = await newGame({ players })
 
-  assert.deepEqual(Object.values(match.state.game.names).sort(), [`Al ${'x'.repeat(16)}`, 'Anonymous'])
+  const names = players.map(({ userId }) => match.state.game.names[match.view(userId).myColor])
+  assert.deepEqual(names, [`Al ${'x'.repeat(16)}`, 'Anonymous'])
 })

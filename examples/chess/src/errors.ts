@@ -1,10 +1,16 @@
 import { GamemeshError } from '@gamemesh/client'
 
+const INCOMPLETE_LINK = 'It looks like the link is incomplete. Ask your friend for a new one.'
+
 const MESSAGES: Record<string, string> = {
   lobby_not_found: 'This invitation has expired, or the link is incomplete. Ask your friend for a new one.',
   lobby_full: 'Someone else has already accepted this invitation.',
   lobby_closed: 'This invitation is no longer open. Ask your friend for a new one.',
   match_not_found: 'This game no longer exists, or the link is incomplete.',
+  // These two mean a malformed lobby code or match ID, which the page takes from a link.
+  invalid_request: INCOMPLETE_LINK,
+  invalid_argument: INCOMPLETE_LINK,
+  not_enough_players: 'Your opponent has left.',
   ticket_timed_out: 'Nobody else is looking for a game. Try again, or invite a friend.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }

@@ -4,7 +4,10 @@ import type { View } from '../../rules.ts'
 import type { ChessMatch } from '../types.ts'
 
 /** Returns the latest event of a kind. None is missed, because a new listener first receives the current value. */
-export function useMatchEvent<Kind extends keyof MatchEvents>(match: ChessMatch, kind: Kind) {
+export function useMatchEvent<Kind extends keyof MatchEvents>(
+  match: ChessMatch,
+  kind: Kind,
+): MatchEvents<View>[Kind] | undefined {
   const [event, setEvent] = useState<MatchEvents<View>[Kind]>()
   useEffect(() => match.on(kind, setEvent), [match, kind])
 
