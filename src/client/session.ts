@@ -31,6 +31,7 @@ export interface SessionEvents<State = unknown, Move = unknown, Server = unknown
   /**
    * The player is in a match. The match may have been started by `play()` or a lobby, by this page before a reload, by another
    * device or by an operator. If `GameSession.match` is set, a new listener receives that match first.
+   * After a reload, a rematch offer also fires this event, with the match that has ended.
    */
   match: Match<State, Move, Server>
   /**

@@ -85,7 +85,10 @@ function describeMatch(match: Match): string[] {
     ['Queue:', match.queue],
     ['Status:', describeStatus(match)],
     ['Region:', match.region],
-    ...optional('Private:', match.code && `code ${match.code}`),
+    ...optional(
+      'Private:',
+      match.rematch_of ? `rematch of ${match.rematch_of}` : match.code && `code ${match.code}`,
+    ),
     ...optional('Host:', match.host),
     ...optional('Start error:', match.status === 'lobby' ? match.start_error : undefined),
     ...optional('Backfill:', match.backfill && match.status !== 'ended' ? 'open' : undefined),

@@ -13,6 +13,7 @@ interface Results {
   play: { match_id: string; code?: string; teams: string[][] }
   create_lobby: Results['play']
   join_lobby: Results['play']
+  rematch: Results['play']
 }
 
 type Result<Call> = Call extends keyof Results ? Results[Call] : unknown

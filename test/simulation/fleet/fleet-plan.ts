@@ -144,6 +144,8 @@ const MATCH_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
 /** One in this many matchmaking seeds tests lobbies and backfill. */
 const LOBBY_SEED_INTERVAL = 3
+/** One in this many of the other matchmaking seeds has rematches. */
+const REMATCH_SEED_INTERVAL = 5
 const SHARE_WITH_SHUTDOWN = 0.4
 /**
  * The outbox sweep lags by most of a fault window, so it meets due reminders under faults only after a shutdown. The last
@@ -198,6 +200,7 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
       ...(random.next() < SHARE_OF_SEEDS && { shortage }),
       ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
       ...(lobbies && { openSeats: lobbies.mode }),
+      ...((seed + 1) % REMATCH_SEED_INTERVAL === 0 && !lobbies && { hasRematches: true }),
     },
   }
 }

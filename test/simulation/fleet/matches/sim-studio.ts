@@ -64,7 +64,7 @@ export class SimStudio implements Studio {
       widenMs: 1_500,
       timeoutMs: 8_000,
       ticketsBy: 'player',
-      allowsLobbies: false,
+      allowsLobbies: plan.hasRematches ?? false,
       backfill: false,
       backfillsPrivate: false,
       rules: undefined,
