@@ -11,6 +11,7 @@ import { gameFiles } from './api/game-files.ts'
 import { guestsRouter, type GuestsRouterDeps } from './api/guests.ts'
 import { healthRouter } from './api/health.ts'
 import { liveRouter, type LiveRouterDeps } from './api/live.ts'
+import { lobbyCodesRouter } from './api/lobby-codes.ts'
 import { matchesRouter, type MatchesRouterDeps } from './api/matches.ts'
 import {
   allowedHosts,
@@ -82,6 +83,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
   app.use(serversRouter(servers, middleware))
   app.use(queuesRouter(deps.queueOverview, middleware))
+  app.use(lobbyCodesRouter(deps.tokenKey, middleware))
   if (deps.placement) app.use(placementRouter(deps.placement, runtime, middleware))
   app.use(metricsRouter(deps.metrics))
   app.use(docsRouter(deps.version, regions ? 'main' : 'regional'))

@@ -159,6 +159,10 @@ const targets: Record<string, Target<Server>> = {
     assert.equal(spectatedMatchResponse.parse(bodyOf(response)).state, 'start')
     return true
   },
+  async 'GET /api/lobby-codes/:code'({ request }, mutate) {
+    const input = toQuery(mutate({ code: 'K7Q2-9XMA' })).replace('code=', '')
+    return isAccepted(await request(`GET /api/lobby-codes/${input}`))
+  },
   async 'a ticket for a lobby'(server, mutate, id) {
     const { path, view } = (server.unusedMatch ??= await server.newLobby(`${id}-host`, 0))
     const body = toJson(

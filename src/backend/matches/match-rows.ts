@@ -7,6 +7,7 @@ import type { BatchWriterDeps } from './writes/batch-writer.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
 import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
 import { MatchQueue } from './writes/match-queue.ts'
+import { MemberScreen } from './writes/member-screen.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
 import { type RowLock, RowLocks } from './writes/row-locks.ts'
 import { matchWrite, tryWriteMatch } from './writes/write-match.ts'
@@ -17,11 +18,13 @@ class ConflictError extends Error {}
 export class MatchRows {
   readonly #deps: BatchWriterDeps
   readonly #locks: RowLocks
+  readonly #screen: MemberScreen
   readonly #queues = new Map<string, MatchQueue>()
 
   constructor(deps: BatchWriterDeps) {
     this.#deps = deps
     this.#locks = new RowLocks(deps.runtime)
+    this.#screen = new MemberScreen(deps.store, deps.runtime)
   }
 
   /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
@@ -33,7 +36,7 @@ export class MatchRows {
   ): Promise<Match | undefined> {
     const { store, runtime } = this.#deps
     // Serial reads contend with writes in the store, so they wait in the queue.
-    if (level === 'serial') return this.#queueOf(matchId).add(undefined, userId, deadline)
+    if (level === 'serial') return this.#enqueue(matchId, undefined, userId, deadline)
 
     const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
     if (!match || !needsCatchUp(this.#deps, match, runtime.wallNowMs())) return match
@@ -42,7 +45,7 @@ export class MatchRows {
 
   /** Commits the change together with the match's other queued changes. Returns undefined if the match does not exist. */
   changeMatch(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
-    return this.#queueOf(matchId).add(change, change.userId, deadline)
+    return this.#enqueue(matchId, change, change.userId, deadline)
   }
 
   /** Queues an operation that cannot be part of a batch, because it uses several rows or has side effects. */
@@ -101,6 +104,40 @@ export class MatchRows {
     const written = await tryWriteRow(this.#deps.store, matchWrite(match, asDelivered(match)), deadline)
     // A rematch offer can change the row during the delivery.
     if (!written) await this.changeMatch(match.matchId, { decide: asDelivered }, deadline)
+  }
+
+  #enqueue(
+    matchId: string,
+    change: MatchChange | undefined,
+    userId: string | undefined,
+    deadline: Deadline,
+  ): Promise<Match | undefined> {
+    if (userId === undefined) return this.#queueOf(matchId).add(change, userId, deadline)
+    return this.#enqueueForPlayer(matchId, change, userId, deadline)
+  }
+
+  /** Can return undefined to a player who is not a member, as if the match did not exist. */
+  async #enqueueForPlayer(
+    matchId: string,
+    change: MatchChange | undefined,
+    userId: string,
+    deadline: Deadline,
+  ): Promise<Match | undefined> {
+    const screen = this.#screen
+    if (screen.needsCheck(matchId, userId) && !(await screen.mayBeMember(matchId, userId, deadline)))
+      return undefined
+
+    // A rejected change returns no row, so it is observed while it is decided.
+    const observed = change && {
+      ...change,
+      decide(row: Match, atMs: number) {
+        screen.observe(row, userId)
+        return change.decide(row, atMs)
+      },
+    }
+    const match = await this.#queueOf(matchId).add(observed, userId, deadline)
+    screen.observe(match, userId)
+    return match
   }
 
   #queueOf(matchId: string): MatchQueue {

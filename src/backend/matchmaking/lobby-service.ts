@@ -32,6 +32,7 @@ export interface LobbyServiceDeps {
   readonly starter: Pick<MatchStarter, 'activate'>
   readonly gameServers: Pick<GameServers, 'allocate' | 'regionsFor'>
   readonly rules: Pick<RulesEngine, 'join'>
+  readonly tokenKey: string
   readonly runtime: Runtime
 }
 
@@ -45,7 +46,8 @@ export class LobbyService {
 
   /** Returns the lobby that has the code. Its status and roster can be stale. */
   async find(code: string, { deadline }: RequestContext): Promise<Match> {
-    const read = (level: 'local' | 'serial') => this.#deps.rows.readMatch(lobbyMatchId(code), level, deadline)
+    const read = (level: 'local' | 'serial') =>
+      this.#deps.rows.readMatch(this.#matchId(code), level, deadline)
     return checkLobby((await read('local')) ?? (await read('serial')))
   }
 
@@ -61,11 +63,11 @@ export class LobbyService {
     const { lobby = 'new', rematchOf } = ticket.request
     if (lobby === 'new') {
       const code = createCode(this.#deps.runtime.newId())
-      return { ...claimTicket(ticket, lobbyMatchId(code), 0), code }
+      return { ...claimTicket(ticket, this.#matchId(code), 0), code }
     }
     const match =
       rematchOf === undefined
-        ? checkLobby(await attempt.readMatch(lobbyMatchId(lobby)))
+        ? checkLobby(await attempt.readMatch(this.#matchId(lobby)))
         : await this.#openRematch(attempt, rematchOf, ticket.userId, queue)
     admit(match, ticket.userId, ticket.request.team)
     return claimTicket(ticket, match.matchId, match.rosterVersion)
@@ -85,7 +87,14 @@ export class LobbyService {
     if (ticket.code !== undefined) {
       const { pool, team = 0 } = offer.request
       const host = toMember(offer, ticket.version, team, nowMs)
-      const lobby = createLobby(ticket.code, queue, pool, gameServers.regionsFor(queue.name), host)
+      const lobby = createLobby(
+        this.#matchId(ticket.code),
+        ticket.code,
+        queue,
+        pool,
+        gameServers.regionsFor(queue.name),
+        host,
+      )
       return ticketState(ticket, await attempt.writeMatch(undefined, lobby))
     }
     // A stale read can return an older roster than the claim expects.
@@ -189,6 +198,10 @@ export class LobbyService {
 
     const regions = await this.#rankRegions(attempt, match, queue)
     return (lobby) => starter.activate({ ...charge(lobby), regions }, queue)
+  }
+
+  #matchId(code: string): string {
+    return lobbyMatchId(this.#deps.tokenKey, code)
   }
 
   /** The latencies come from the members' tickets, which keeps them out of the match row. */

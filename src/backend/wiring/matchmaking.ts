@@ -52,7 +52,7 @@ export interface MatchmakingPorts {
   readonly store: MatchStore
   readonly allocator: Allocator
   readonly webhooks: WebhookClient
-  /** The cluster-wide key for the second signature of server tokens. */
+  /** The cluster-wide key for the second signature of server tokens, and for the match IDs of lobbies. */
   readonly tokenKey: string
   readonly guardTicket?: TicketGuard | undefined
   readonly metrics?: MatchmakingMetrics | undefined
@@ -154,7 +154,7 @@ export function composeMatchmaking(
     runtime,
   })
   const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, failedStarts, regions })
-  const lobbies = new LobbyService({ queues, rows, ticketRows, starter, gameServers, rules, runtime })
+  const lobbies = new LobbyService({ ...deps, rows, ticketRows, starter, gameServers, rules })
   const rematches: RematchNotifier = new RematchNotifier({
     rows,
     tasks,

@@ -1,7 +1,8 @@
 import { z } from 'zod'
+import { lobbyCodeResponse } from '../../backend/schemas/lobby-code.ts'
 import { matchResponse } from '../../backend/schemas/match.ts'
 import { queueList } from '../../backend/schemas/queue.ts'
-import { lobbyMatchId, parseCode } from '../../backend/matches/lobbies/codes.ts'
+import { parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { type Command, UsageError } from '../flags.ts'
 import { alignColumns, formatTime } from '../table.ts'
@@ -67,15 +68,21 @@ function matchCommand(
   const command = { name, description, args: 'MATCH_ID|CODE', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
   return subcommand(command, async ({ flags, args: [input = ''] }) => {
     const code = parseCode(input)
-    const id = code === undefined ? input : lobbyMatchId(code)
-    if (!z.guid().safeParse(id).success)
+    if (code === undefined && !z.guid().safeParse(input).success)
       throw new UsageError(
-        `${quote(id)} is not a match ID or a lobby code; to find a player's matches, run "matches list --user USER_ID"`,
+        `${quote(input)} is not a match ID or a lobby code; to find a player's matches, run "matches list --user USER_ID"`,
       )
-    const match = await run(await findTarget(flags), `/game/matches/${id}`)
+
+    const target = await findTarget(flags)
+    const id = code === undefined ? input : await resolveCode(target, code)
+    const match = await run(target, `/game/matches/${id}`)
     printResult(flags.json, match, describeMatch(match))
     return EXIT_OK
   })
+}
+
+async function resolveCode(target: Target, code: string): Promise<string> {
+  return (await callApi(target, { path: `/api/lobby-codes/${code}` }, lobbyCodeResponse.loose())).match_id
 }
 
 function describeMatch(match: Match): string[] {

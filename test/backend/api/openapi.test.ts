@@ -20,6 +20,7 @@ describe('GET /openapi.json', () => {
   it('[HTTP-31] describes every route except the pages', async () => {
     const { body } = await get(main.app, '/openapi.json')
     expect(Object.keys(body.paths).sort()).toEqual([
+      '/api/lobby-codes/{code}',
       '/api/placement/explain',
       '/api/queues',
       '/api/regions',

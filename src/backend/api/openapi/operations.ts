@@ -13,6 +13,7 @@ import { PLAYER_OPERATIONS } from './player-operations.ts'
 import { healthResponse, readyResponse } from '../../schemas/health.ts'
 import { placementExplanation } from '../../schemas/placement.ts'
 import { gameRegions } from '../../schemas/player.ts'
+import { lobbyCodeParams, lobbyCodeResponse } from '../../schemas/lobby-code.ts'
 import { queueList } from '../../schemas/queue.ts'
 import {
   drainResponse,
@@ -217,6 +218,19 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     summary: 'List all servers in the mesh',
     tags: ['regions'],
     responses: { 200: jsonResponse('The main and regional servers, as this server sees them.', serverList) },
+  },
+  {
+    method: 'get',
+    path: '/api/lobby-codes/{code}',
+    roles: ['operator'],
+    operationId: 'resolveLobbyCode',
+    summary: 'Convert a lobby’s code to its match ID',
+    tags: ['matches'],
+    requestParams: { path: lobbyCodeParams },
+    responses: {
+      200: jsonResponse('The match ID, whether or not the lobby exists.', lobbyCodeResponse),
+      400: problemResponse('The code is invalid.'),
+    },
   },
   {
     method: 'get',

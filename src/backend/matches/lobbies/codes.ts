@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import { v5 } from 'uuid'
 
 /** Crockford's base32 has no I, L, O or U, so a code is easy to read aloud. */
@@ -19,9 +19,12 @@ export function parseCode(input: string): string | undefined {
   return CODE.test(characters) ? withHyphen(characters) : undefined
 }
 
-/** The match ID follows from the code, so no lookup table is needed. */
-export function lobbyMatchId(code: string): string {
-  return v5(code, MATCH_ID_NAMESPACE)
+/**
+ * The match ID follows from the code, so no lookup table is needed. Spectators know the ID, and could try every code
+ * offline if the ID did not also depend on a key.
+ */
+export function lobbyMatchId(key: string, code: string): string {
+  return v5(createHmac('sha256', key).update(`lobby ${code}`).digest('hex'), MATCH_ID_NAMESPACE)
 }
 
 function withHyphen(characters: string): string {

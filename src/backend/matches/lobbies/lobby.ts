@@ -3,20 +3,20 @@ import { draftMatch, openLobby } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
 import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
 import { currentMembers, findMember, findTeam, MAX_MEMBERS } from '../roster.ts'
-import { lobbyMatchId } from './codes.ts'
 
 const LOBBY_DURATION_MS = 30 * 60_000
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
 const MAX_JOINS_PER_PLAYER = 20
 
 export function createLobby(
+  matchId: string,
   code: string,
   config: MatchConfig,
   pool: string,
   regions: readonly string[],
   host: Member,
 ): LobbyMatch {
-  const draft = draftMatch(lobbyMatchId(code), config, pool, regions, [host])
+  const draft = draftMatch(matchId, config, pool, regions, [host])
   return openLobby(draft, {
     code,
     expiresAtMs: host.joinedAtMs + LOBBY_DURATION_MS,

@@ -167,6 +167,8 @@ describe('a queued move', () => {
       sendMove('bob')
       await flood()
       expect(await events()).toEqual(['move bob'])
+      // A stranger's requests do not reach the queue, so they cannot fire the timer.
+      if (userId === 'stranger') void match.get(player('bob'))
       await flood()
       expect(await events()).toEqual(['move bob', 'timer'])
       expect(store.mostInFlight).toBeLessThanOrEqual(2)
