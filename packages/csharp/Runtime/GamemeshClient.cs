@@ -83,5 +83,21 @@ namespace Gamemesh
                 return new GameSession(_servers, new SessionSnapshot(response));
             });
         }
+
+        /// <summary>
+        /// Watches a match or a lobby until it ends or you dispose of it. It needs no session.
+        /// </summary>
+        /// <exception cref="GamemeshException">
+        /// The code is <c>match_not_found</c> unless the match exists and its rules export
+        /// <c>spectate</c>.
+        /// </exception>
+        public Task<SpectatedMatch> SpectateAsync(
+            string matchId,
+            CancellationToken cancellationToken = default)
+        {
+            Check.That(Guid.TryParse(matchId, out var id), nameof(matchId), "be the ID of a match");
+            return _servers.Platform.ClientContext.RunAsync(
+                () => SpectatedMatch.OpenAsync(_servers, id.ToString(), cancellationToken));
+        }
     }
 }

@@ -137,5 +137,8 @@ namespace Gamemesh
 
         /// <summary>The rules failed on three timers in a row.</summary>
         RulesFailed,
+
+        /// <summary>Every player left. Only a spectator gets this reason.</summary>
+        Abandoned,
     }
 }

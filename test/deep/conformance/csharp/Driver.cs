@@ -42,6 +42,7 @@ internal sealed class Command
     public string[] Players => _json["players"].Deserialize<string[]>()!;
     public string Queue => (string)_json["queue"]!;
     public string Code => (string)_json["code"]!;
+    public string MatchId => (string)_json["match_id"]!;
     public long Target => (long)_json["target"]!;
     public string? ItemJson => JsonOf("item");
     public string MoveJson => JsonOf("move") ?? "null";
@@ -139,6 +140,8 @@ internal static class Driver
                 return Adopt(await _session.JoinLobbyAsync(command.Code, command.Lobby, canceled));
             case "rematch":
                 return Adopt(await _match.RematchAsync(canceled));
+            case "spectate":
+                return Spectate(await _client.SpectateAsync(command.MatchId, canceled));
             case "saved":
                 return await _session.WaitForSaveAsync(canceled);
             case "now":
@@ -314,13 +317,28 @@ internal static class Driver
         match.Placing += waitingFor => Print(new { @event = "placing", waiting_for = waitingFor });
         match.RematchChanged += userIds =>
             Print(new { @event = "rematch", match_id = match.Id, user_ids = userIds });
-        match.Ended += end => Print(new
-        {
-            @event = "match_ended",
-            reason = Name(end.Reason),
-            result = Parse(end.ResultJson),
-        });
+        match.Ended += PrintEnd;
     }
+
+    private static object Spectate(SpectatedMatch watched)
+    {
+        watched.Changed += state =>
+            Print(new { @event = "change", state = Parse(state), now_ms = watched.NowMs });
+        watched.Failed += error => Print(new { @event = "spectate_failed", code = error.Code });
+        watched.Ended += PrintEnd;
+        return new
+        {
+            profiles = watched.Players.Select(player => Parse(player.ProfileJson)),
+            settings = Parse(watched.SettingsJson),
+        };
+    }
+
+    private static void PrintEnd(MatchEnd end) => Print(new
+    {
+        @event = "match_ended",
+        reason = Name(end.Reason),
+        result = Parse(end.ResultJson),
+    });
 
     private static string Append(string? state, string? item)
     {

@@ -15,6 +15,7 @@ interface Command {
   readonly players: 'top' | string[]
   readonly queue: string
   readonly code: string
+  readonly match_id: string
   readonly target: number
   readonly item: unknown
   readonly move: unknown
@@ -100,6 +101,13 @@ const commands: Record<string, (command: Command) => unknown> = {
   create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options)),
   join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options)),
   rematch: async () => follow(await match.rematch()),
+  async spectate({ match_id: matchId }) {
+    const watched = await mesh.spectate(matchId)
+    watched.on('change', ({ state }) => print({ event: 'change', state, now_ms: watched.nowMs() }))
+    watched.on('error', ({ code }) => print({ event: 'spectate_failed', code }))
+    watched.on('ended', forward('match_ended'))
+    return { profiles: watched.players.map(({ profile }) => profile), settings: watched.settings }
+  },
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move),

@@ -76,6 +76,7 @@ namespace Gamemesh.Internal
         private static MatchEndReason? ParseEndReason(string? reason) => reason switch
         {
             null => null,
+            "abandoned" => MatchEndReason.Abandoned,
             "expired" => MatchEndReason.Expired,
             "server_lost" => MatchEndReason.ServerLost,
             "rules_failed" => MatchEndReason.RulesFailed,
