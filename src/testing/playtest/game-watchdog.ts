@@ -33,9 +33,9 @@ export class GameWatchdog {
 }
 
 function withoutTimeLimits(rules: TestRules): TestRules {
-  const { digest, listMoves } = rules
+  const { listMoves } = rules
   return {
-    digest,
+    ...rules,
     listMoves: listMoves && ((viewJson, userId, nowMs) => listMoves(viewJson, userId, nowMs, Infinity)),
     createRunner(log) {
       const runner = rules.createRunner(log)
