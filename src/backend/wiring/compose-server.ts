@@ -62,6 +62,8 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to this server.
       await Promise.all([cluster.discovery, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
+      // This comes last, so that no player waits for it before reconnecting.
+      await matchmaking.handOverTimers()
     },
   }
 }

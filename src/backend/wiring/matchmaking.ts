@@ -18,10 +18,13 @@ import { MatchRows } from '../matches/match-rows.ts'
 import { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
 import type { Allocator, MatchListener, MatchStore, WebhookClient } from '../matches/ports.ts'
+import { ReminderSweep } from '../matches/reminders/reminder-sweep.ts'
+import { ReminderWriter } from '../matches/reminders/reminder-writer.ts'
+import { TimerReminders } from '../matches/reminders/timer-reminders.ts'
 import { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { SpectatorCache } from '../matches/spectators/spectator-cache.ts'
 import { SpectatorViews } from '../matches/spectators/spectator-views.ts'
-import { OutboxSweep } from '../matches/webhooks/outbox-sweep.ts'
+import { ResultReminders } from '../matches/webhooks/result-reminders.ts'
 import { ResultSender } from '../matches/webhooks/result-sender.ts'
 import { WriteArbiter } from '../matches/writes/write-arbiter.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
@@ -114,8 +117,10 @@ export function composeMatchmaking(
       if (isSave(match, previous)) return
       router.publish(match, previous)
       followedTickets.matchChanged(match)
+      followedTickets.remindUnlessFollowed(match)
     },
     matchMayHaveChanged(match, previous) {
+      timerReminders.add(match)
       if (isSave(match, previous) || !router.requestRead(match, previous)) return
       for (const member of match.members) followedTickets.changed(...memberChange(match, member))
     },
@@ -181,6 +186,17 @@ export function composeMatchmaking(
     leases,
     runIdIfConnected,
   })
+  const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
+  const timerReminders = new TimerReminders({
+    runId: discovery.runId,
+    queues,
+    rows,
+    writer: reminderWriter,
+    clock,
+    peers,
+    tasks,
+    runtime,
+  })
   const followedTickets = new FollowedTickets({
     presence: {
       runId: discovery.runId,
@@ -195,6 +211,7 @@ export function composeMatchmaking(
       runtime,
     },
     tickets,
+    timerReminders,
     router,
     offers,
     viewer,
@@ -209,7 +226,10 @@ export function composeMatchmaking(
   const matches = new MatchService({ queues, rows, followedMatch, gameServers, heartbeats, rules, runtime })
   const sender: ResultSender = new ResultSender({ ...deps, rows, tasks })
   const isAssigned = (shard: string) => selectMatcher(shard, digest, discovery.members())?.isSelf ?? true
-  const outbox = new OutboxSweep({ queues, store, rows, sender, isAssigned, tasks, runtime })
+  const resultReminders = new ResultReminders({ queues, store, rows, sender, tasks, runtime })
+  const sweeps = [resultReminders, timerReminders].map(
+    (handler) => new ReminderSweep({ handler, store, isAssigned, tasks, runtime }),
+  )
   const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
 
   return {
@@ -240,13 +260,19 @@ export function composeMatchmaking(
       outageMonitor.start()
       followedTickets.start()
       matchmaker.start()
-      outbox.start()
+      reminderWriter.start()
+      for (const sweep of sweeps) sweep.start()
     },
     async stop(): Promise<void> {
       outageMonitor.stop()
       followedTickets.stop()
       await matchmaker.stop()
       await tasks.stop()
+    },
+    /** Leaves the timers of this server's matches to the sweep. Call it after `stop`. */
+    async handOverTimers(): Promise<void> {
+      for (const match of followedTickets.matches()) timerReminders.add(match)
+      await reminderWriter.stop()
     },
   }
 }

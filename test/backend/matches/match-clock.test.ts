@@ -94,7 +94,7 @@ describe('the match clock', () => {
     await outage(13_000)
     const [read, write] = [jest.spyOn(faults.store, 'read'), jest.spyOn(faults.store, 'compareAndSet')]
     await advance(17_500)
-    expect(write).not.toHaveBeenCalled()
+    expect(write.mock.calls.filter(([table]) => table !== 'match_cursors')).toEqual([])
     expect(read.mock.calls.length).toBeLessThanOrEqual(9)
 
     await advance(3_000)

@@ -10,7 +10,7 @@ import type {
 } from '../../../src/backend/matches/ports.ts'
 import { departedUserIds } from '../../../src/backend/matches/roster.ts'
 import type { Ticket } from '../../../src/backend/matchmaking/ticket.ts'
-import { parseReminder } from '../../../src/backend/matches/webhooks/reminders.ts'
+import { parseReminder } from '../../../src/backend/matches/reminders/reminders.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'

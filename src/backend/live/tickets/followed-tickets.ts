@@ -2,6 +2,7 @@ import { OverloadedError } from '../../../base/errors.ts'
 import { type Deadline, every } from '../../../base/runtime-port.ts'
 import { isReadOnly } from '../../../platform/http/callers.ts'
 import { isRunningWithRules, type Match } from '../../matches/match.ts'
+import type { TimerReminders } from '../../matches/reminders/timer-reminders.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
 import { isOpen, type TicketState } from '../../matchmaking/ticket.ts'
 import type { Feed } from '../feed.ts'
@@ -22,6 +23,7 @@ const MAX_WITHOUT_FEED = 20_000
 
 export interface FollowedTicketsDeps extends FollowedPlayerDeps, TicketPollerDeps, OutageNotifierDeps {
   readonly presence: PresenceTrackerDeps
+  readonly timerReminders: Pick<TimerReminders, 'add'>
 }
 
 /** Decides whose tickets this server follows: those of players who have a feed here or recently sent a request. */
@@ -120,6 +122,20 @@ export class FollowedTickets implements TicketLeases {
     return match && this.#deps.router.isRoutedHere(match) ? match : undefined
   }
 
+  /** Returns the matches of this server's players, including those who have just disconnected. A match can appear more than once. */
+  matches(): Match[] {
+    const followed = [...this.#byUser.values()].flatMap(({ playing }) => playing?.match ?? [])
+    return [...followed, ...this.#presence.matches()]
+  }
+
+  /** A followed match needs no reminder, because this server's polls fire its timer. */
+  remindUnlessFollowed(match: Match): void {
+    const isFollowed = match.members.some(
+      ({ userId }) => this.#byUser.get(userId)?.playing?.match.matchId === match.matchId,
+    )
+    if (!isFollowed || this.#stop.signal.aborted) this.#deps.timerReminders.add(match)
+  }
+
   /** Handles a row that any server has written. */
   matchChanged(match: Match): void {
     this.#presence.matchChanged(match)
@@ -158,6 +174,7 @@ export class FollowedTickets implements TicketLeases {
     this.#byUser.delete(player.userId)
     player.offer.withdrawTicket()
     this.#presence.unfollowed(player)
+    if (player.state?.match) this.remindUnlessFollowed(player.state.match)
   }
 
   /** During a surge, no timer fires, and polls of the stalled matches would keep the store overloaded. */

@@ -2,8 +2,9 @@ import type { Deadline } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError } from '../../sessions/errors.ts'
 import type { Match } from '../match.ts'
 import type { MatchListener, MatchStore } from '../ports.ts'
+import { addReminder } from '../reminders/reminders.ts'
 import { nextVersion, type RowWrite, tryWriteRow } from '../versioned-rows.ts'
-import { addReminder, reminderBefore } from '../webhooks/reminders.ts'
+import { reminderBefore, resultReminder } from '../webhooks/result-schedule.ts'
 
 export interface WriteMatchDeps {
   readonly store: MatchStore
@@ -19,7 +20,7 @@ export async function tryWriteMatch(
 ): Promise<Match | undefined> {
   // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
   const dueAtMs = reminderBefore(previous, next)
-  if (dueAtMs !== undefined) await addReminder(store, next, dueAtMs, deadline)
+  if (dueAtMs !== undefined) await addReminder(store, resultReminder(next, dueAtMs), deadline)
 
   const written = await tryWriteRow(store, matchWrite(previous, next), deadline).catch((error: unknown) => {
     if (previous && error instanceof OutcomeUnknownError)

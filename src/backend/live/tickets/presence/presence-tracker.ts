@@ -35,6 +35,10 @@ export class PresenceTracker {
     this.#unattended = new UnattendedTickets(deps, (match) => this.#track(match))
   }
 
+  matches(): Match[] {
+    return [...this.#matches.values()].map(({ match }) => match)
+  }
+
   matchChanged(match: Match): void {
     this.#matches.get(match.matchId)?.update(match)
   }

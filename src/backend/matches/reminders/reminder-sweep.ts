@@ -1,26 +1,10 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
-import type { MatchConfigs } from '../match-config.ts'
-import type { MatchRows } from '../match-rows.ts'
-import { isActive } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
-import {
-  addReminder,
-  BUCKET_MS,
-  nextRetryMs,
-  parseReminder,
-  reminderKey,
-  reminderPartition,
-  shardName,
-  SHARDS,
-} from './reminders.ts'
-import { isUndelivered, type ResultSender } from './result-sender.ts'
+import { BUCKET_MS, parseReminder, reminderKey, reminderPartition, shardName, SHARDS } from './reminders.ts'
 
-/** The sweep stays this far behind the clock, so that it does not pass a reminder that is still being written. */
-const LAG_MS = 15_000
 const INTERVAL_MS = 5_000
-const PAGE_SIZE = 100
 /** While no reminders are due, the cursor is saved only this often. */
 const IDLE_SAVE_INTERVAL_MS = 60_000
 /** A shard that has no cursor yet starts this far in the past, because an outage may have delayed its first sweep. */
@@ -28,33 +12,38 @@ const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
 
-export interface OutboxSweepDeps {
-  readonly queues: MatchConfigs
+export interface ReminderHandler {
+  readonly topics: readonly string[]
+  /** The sweep stays this far behind the clock, so that it does not pass a reminder that is still being written. */
+  readonly lagMs: number
+  /** How many of a shard's reminders are checked at a time. */
+  readonly pageSize: number
+  /** Does the work that is due, and stores another reminder if any remains. Safe to repeat. */
+  check(matchId: string): Promise<void>
+}
+
+export interface ReminderSweepDeps {
+  readonly handler: ReminderHandler
   readonly store: MatchStore
-  readonly rows: MatchRows
-  readonly sender: Pick<ResultSender, 'send'>
-  /** Returns whether this server sweeps the shard. If two servers sweep it, results are only delivered twice. */
+  /** Returns whether this server sweeps the shard. If two servers sweep it, matches are only checked twice. */
   readonly isAssigned: (shard: string) => boolean
   readonly tasks: BackgroundTasks
   readonly runtime: Runtime
 }
 
-/**
- * Follows the reminders of the queues that have a webhook. The stored cursor passes a reminder only once its match has
- * been delivered or has a later reminder, so no crash can lose a result.
- */
-export class OutboxSweep {
-  readonly #deps: OutboxSweepDeps
+/** Follows a handler's reminders. The stored cursor passes a reminder only after its check has succeeded, so no crash can lose one. */
+export class ReminderSweep {
+  readonly #deps: ReminderSweepDeps
 
-  constructor(deps: OutboxSweepDeps) {
+  constructor(deps: ReminderSweepDeps) {
     this.#deps = deps
   }
 
   start(): void {
-    const { queues, tasks } = this.#deps
-    for (const { name } of queues.values().filter(({ webhook }) => webhook !== undefined))
+    const { handler, tasks } = this.#deps
+    for (const topic of handler.topics)
       for (let shard = 0; shard < SHARDS; shard++)
-        void tasks.run(() => this.#followWhileAssigned(shardName(name, shard)))
+        void tasks.run(() => this.#followWhileAssigned(shardName(topic, shard)))
   }
 
   async #followWhileAssigned(shard: string): Promise<void> {
@@ -64,8 +53,8 @@ export class OutboxSweep {
 
   /** Returns when the shard is reassigned or another server moves its cursor. */
   async #follow(shard: string): Promise<void> {
-    const { store, isAssigned, tasks } = this.#deps
-    let saved = await tasks.withTimeout('low', (deadline) =>
+    const { handler, store, isAssigned, tasks } = this.#deps
+    let saved = await tasks.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
     const nowMs = this.#nowMs()
@@ -74,7 +63,7 @@ export class OutboxSweep {
     const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
     let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
     while (isAssigned(shard) && !tasks.stopped.aborted) {
-      const end = reminderKey(Math.max(0, this.#nowMs() - LAG_MS))
+      const end = reminderKey(Math.max(0, this.#nowMs() - handler.lagMs))
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(due))) return
       cursor = next
@@ -93,40 +82,32 @@ export class OutboxSweep {
 
   /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
   async #readPage(shard: string, cursor: string, end: string): Promise<{ due: string[]; next: string }> {
-    const { store, tasks } = this.#deps
-    const entries = await tasks.withTimeout('low', (deadline) =>
-      store.listEntries('match_reminders', reminderPartition(shard, cursor), cursor, PAGE_SIZE, deadline),
+    const { handler, store, tasks } = this.#deps
+    // With low priority, the reminders for results would wait behind the checks of timers.
+    const entries = await tasks.withTimeout('normal', (deadline) =>
+      store.listEntries(
+        'match_reminders',
+        reminderPartition(shard, cursor),
+        cursor,
+        handler.pageSize,
+        deadline,
+      ),
     )
     const due = entries.map(({ key }) => key).filter((key) => key < end)
     const nextBucket = reminderKey((Math.floor(parseReminder(cursor).dueAtMs / BUCKET_MS) + 1) * BUCKET_MS)
     const limit = end < nextBucket ? end : nextBucket
-    return { due, next: due[PAGE_SIZE - 1] ?? (limit > cursor ? limit : cursor) }
+    return { due, next: due[handler.pageSize - 1] ?? (limit > cursor ? limit : cursor) }
   }
 
   /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
   async #checkAll(reminders: readonly string[]): Promise<boolean> {
+    const { handler, tasks } = this.#deps
     const pending = new Set(reminders.map((key) => parseReminder(key).matchId))
     const check = (matchId: string) =>
-      this.#deps.tasks.run(() => this.#check(matchId).then(() => pending.delete(matchId)))
+      tasks.run(() => handler.check(matchId).then(() => pending.delete(matchId)))
     do await Promise.all([...pending].map(check))
     while (pending.size > 0 && (await this.#pause()))
     return pending.size === 0
-  }
-
-  /** Reading the match ends it if it has expired. */
-  async #check(matchId: string): Promise<void> {
-    const { store, rows, sender, tasks } = this.#deps
-    const match = await tasks.withTimeout('normal', (deadline) => rows.readMatch(matchId, 'serial', deadline))
-    if (!match) return
-
-    const remindAt = (dueAtMs: number) =>
-      tasks.withTimeout('normal', (deadline) => addReminder(store, match, dueAtMs, deadline))
-    if (isActive(match)) {
-      await remindAt(Math.max(match.expiresAtMs, this.#nowMs()))
-    } else if (isUndelivered(match)) {
-      const needsRetry = await sender.send(match)
-      if (needsRetry) await remindAt(nextRetryMs(match, this.#nowMs()))
-    }
   }
 
   /** Resolves to false if the server is stopping. */

@@ -1,0 +1,80 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchConfigs } from '../match-config.ts'
+import type { MatchRows } from '../match-rows.ts'
+import { isRunningWithRules, type Match, type Member } from '../match.ts'
+import { currentMembers } from '../roster.ts'
+import type { MatchClock } from '../rules/match-clock.ts'
+import type { ReminderHandler } from './reminder-sweep.ts'
+import type { ReminderWriter } from './reminder-writer.ts'
+import type { Reminder } from './reminders.ts'
+
+/** The lag can be short, because these reminders are written at least 10 s ahead. */
+const LAG_MS = 5_000
+/** Larger pages end so many matches at once that they delay other matches' moves and results. */
+const PAGE_SIZE = 20
+
+export interface TimerRemindersDeps {
+  readonly runId: string
+  readonly queues: MatchConfigs
+  readonly rows: Pick<MatchRows, 'readMatch'>
+  readonly writer: Pick<ReminderWriter, 'enqueue' | 'write'>
+  readonly clock: MatchClock
+  readonly peers: Pick<PeerMonitor, 'isGone'>
+  readonly tasks: Pick<BackgroundTasks, 'withTimeout' | 'stopped'>
+  readonly runtime: Runtime
+}
+
+/**
+ * Fires the timers that no server polls for. The last server to write a match is responsible for its timer, and either
+ * follows the match or adds a reminder. While every member is connected, none is needed, because a disconnect is a write.
+ */
+export class TimerReminders implements ReminderHandler {
+  readonly topics: readonly string[]
+  readonly lagMs = LAG_MS
+  readonly pageSize = PAGE_SIZE
+  readonly #deps: TimerRemindersDeps
+
+  constructor(deps: TimerRemindersDeps) {
+    this.#deps = deps
+    this.topics = [...deps.queues.values()].filter(({ rules }) => rules).map(({ name }) => timerTopic(name))
+  }
+
+  /** Adds a reminder in the background, if the match needs one. */
+  add(match: Match): void {
+    const reminder = this.#reminderFor(match)
+    if (reminder) this.#deps.writer.enqueue(reminder)
+  }
+
+  /** Reading the match fires its timer. The read is serial, because a stale row could end the reminders too early. */
+  async check(matchId: string): Promise<void> {
+    const { rows, writer, tasks } = this.#deps
+    const match = await tasks.withTimeout('low', (deadline) => rows.readMatch(matchId, 'serial', deadline))
+
+    const reminder = match && this.#reminderFor(match)
+    if (reminder) await writer.write(reminder)
+  }
+
+  #reminderFor(match: Match): Reminder | undefined {
+    if (!isRunningWithRules(match) || match.timerAtMs === undefined) return undefined
+    if (currentMembers(match).every((member) => this.#isConnected(member))) return undefined
+
+    // A later pause only makes the reminder early, and it is then renewed.
+    const { clock, expiresAtMs } = this.#deps.clock.settle(match, this.#deps.runtime.wallNowMs())
+    const dueAtMs = match.timerAtMs + clock.pausedMs
+    if (dueAtMs > expiresAtMs) return undefined
+    return { topic: timerTopic(match.queue), matchId: match.matchId, dueAtMs }
+  }
+
+  #isConnected({ server, isDisconnected }: Member): boolean {
+    const { runId, peers, tasks } = this.#deps
+    if (server === undefined || isDisconnected) return false
+    // A server that is shutting down records no more disconnects.
+    return server === runId ? !tasks.stopped.aborted : !peers.isGone(server)
+  }
+}
+
+function timerTopic(queue: string): string {
+  return `${queue} timers`
+}

@@ -1,0 +1,58 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchConfigs } from '../match-config.ts'
+import type { MatchRows } from '../match-rows.ts'
+import { isActive } from '../match.ts'
+import type { MatchStore } from '../ports.ts'
+import type { ReminderHandler } from '../reminders/reminder-sweep.ts'
+import { addReminder } from '../reminders/reminders.ts'
+import { nextRetryMs, resultReminder } from './result-schedule.ts'
+import { isUndelivered, type ResultSender } from './result-sender.ts'
+
+const LAG_MS = 15_000
+const PAGE_SIZE = 100
+
+export interface ResultRemindersDeps {
+  readonly queues: MatchConfigs
+  readonly store: MatchStore
+  readonly rows: MatchRows
+  readonly sender: Pick<ResultSender, 'send'>
+  readonly tasks: BackgroundTasks
+  readonly runtime: Runtime
+}
+
+/** Renews a match's reminder until its result has been delivered. */
+export class ResultReminders implements ReminderHandler {
+  readonly topics: readonly string[]
+  readonly lagMs = LAG_MS
+  readonly pageSize = PAGE_SIZE
+  readonly #deps: ResultRemindersDeps
+
+  constructor(deps: ResultRemindersDeps) {
+    this.#deps = deps
+    this.topics = [...deps.queues.values()]
+      .filter(({ webhook }) => webhook !== undefined)
+      .map(({ name }) => name)
+  }
+
+  /** Reading the match ends it if it has expired. */
+  async check(matchId: string): Promise<void> {
+    const { store, rows, sender, tasks } = this.#deps
+    const match = await tasks.withTimeout('normal', (deadline) => rows.readMatch(matchId, 'serial', deadline))
+    if (!match) return
+
+    const remindAt = (dueAtMs: number) =>
+      tasks.withTimeout('normal', (deadline) => addReminder(store, resultReminder(match, dueAtMs), deadline))
+    if (isActive(match)) {
+      await remindAt(Math.max(match.expiresAtMs, this.#nowMs()))
+    } else if (isUndelivered(match)) {
+      const needsRetry = await sender.send(match)
+      if (needsRetry) await remindAt(nextRetryMs(match, this.#nowMs()))
+    }
+  }
+
+  /** A clock jump must not postpone a retry. */
+  #nowMs(): number {
+    return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
+  }
+}
