@@ -1,0 +1,148 @@
+import { spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { describe, expect, it } from '@jest/globals'
+import { connect } from '../../../../src/client/index.ts'
+import { startMatch } from '../../../../src/testing/index.ts'
+import { callCli } from '../../../support/cli.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { useProjects } from './project.ts'
+
+const ROOT = join(import.meta.dirname, '../../../..')
+const PAGE = readFileSync(join(ROOT, 'docs/rules-recipes.md'), 'utf8')
+
+function codeBlocks(language: string): string[] {
+  return [...PAGE.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>
+    name === language ? code : [],
+  )
+}
+
+const [COMPUTER = '', QUIZ = '', FIRST_DEPLOY = ''] = codeBlocks('ts')
+const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
+const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
+  if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
+  return { state: state ?? { scores: [0, 0] } }
+}
+export const view = ({ scores }) => ({ scores })`
+
+const writeProject = useProjects()
+const start = (source: string, ...players: string[]) => startMatch(writeProject(source), { players })
+
+describe('the recipes', () => {
+  it('[RULES-810] have no type errors', () => {
+    const files = [...codeBlocks('ts'), SECOND_DEPLOY].map((source) => writeProject(source))
+    const config = join(dirname(files[0] ?? ''), 'tsconfig.json')
+    const compilerOptions = {
+      strict: true,
+      noUncheckedIndexedAccess: true,
+      exactOptionalPropertyTypes: true,
+      noEmit: true,
+      module: 'preserve',
+      lib: ['es2022'],
+      types: [],
+      // The package's entry point would make the compiler check the whole backend.
+      paths: { gamemesh: [join(ROOT, 'src/backend/matches/rules/rules.ts')] },
+    }
+    writeFileSync(config, JSON.stringify({ compilerOptions, files }))
+
+    const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
+    expect(spawnSync(process.execPath, [compiler, '-p', config], { encoding: 'utf8' })).toMatchObject({
+      stdout: '',
+      status: 0,
+    })
+  })
+})
+
+describe('the computer opponent', () => {
+  function writeSoloProject() {
+    const folder = dirname(writeProject(COMPUTER))
+    writeFileSync(join(folder, 'queues.json'), codeBlocks('json')[0] ?? '')
+    return folder
+  }
+
+  it('[RULES-810] replies after a delay, and punishes a mistake', async () => {
+    const match = await start(COMPUTER, 'ann')
+    match.move('ann', 2)
+    expect(() => match.move('ann', 1)).toThrow('on your turn')
+
+    for (const sticks of [16, 12, 8, 4]) {
+      match.advance(700)
+      expect(match.view('ann')).toEqual({ sticks, turn: 'player' })
+      match.move('ann', 1)
+    }
+    match.advance(700)
+    expect(match.result).toEqual({ winner: 'computer' })
+  })
+
+  it('[RULES-810] passes a playtest', async () => {
+    const result = await callCli(['playtest', 'rules.ts', '--games', '20'], { folder: writeSoloProject() })
+    expect(result).toMatchObject({ status: 0 })
+  })
+
+  it('[RULES-811] plays against one player on a real server, from the queue or a lobby', async () => {
+    await using cluster = new InProcessCluster({ MATCH_QUEUES: join(writeSoloProject(), 'queues.json') })
+    const mesh = await connect((await cluster.addServer()).url)
+    await using cleanup = new AsyncDisposableStack()
+    const session = cleanup.adopt(await mesh.start('ann'), (held) => held.disconnect())
+
+    const lobby = await session.createLobby('solo')
+    await lobby.start()
+    expect(lobby.state).toEqual({ sticks: 21, turn: 'player' })
+    await lobby.leave()
+
+    const match = await session.play<{ sticks: number }>('solo')
+    await match.move(2)
+    await eventually('the computer has replied', () => match.state?.sticks === 16)
+  })
+})
+
+describe('simultaneous answers', () => {
+  it('[RULES-810] stay hidden and final until everyone has answered or left', async () => {
+    const [match, other] = [await start(QUIZ, 'ann', 'bob', 'cat'), await start(QUIZ, 'ann', 'bob', 'cat')]
+    match.move('ann', { round: 0, choice: 1 })
+    other.move('ann', { round: 0, choice: 0 })
+    expect(match.view('bob')).toEqual(other.view('bob'))
+    expect(match.view('ann')).toMatchObject({ myChoice: 1, answered: ['ann'] })
+    expect(() => match.move('ann', { round: 0, choice: 0 })).toThrow('already answered')
+
+    match.move('bob', { round: 0, choice: 0 })
+    match.leave('cat')
+    for (const userId of ['bob', 'ann']) match.move(userId, { round: 1, choice: 0 })
+    expect(match.result).toMatchObject([{ points: 2 }, { points: 1 }, { points: 0 }])
+  })
+
+  it('[RULES-810] are rejected if they are late or malformed', async () => {
+    const match = await start(QUIZ, 'ann', 'bob')
+    match.advance(19_000)
+    match.move('ann', { round: 0, choice: 1 })
+    match.advance(1_000)
+
+    for (const move of [{ round: 0, choice: 0 }, null, 'a', { round: 1, choice: [] }])
+      expect(() => match.move('bob', move)).toThrow(/not open|Pick one/)
+    match.advance(20_000)
+    expect(match.result).toMatchObject([{ points: 1 }, { points: 0 }])
+  })
+})
+
+describe('a change of the format', () => {
+  it.each([
+    { name: 'before the deploys', versions: [BEFORE_DEPLOYS, FIRST_DEPLOY, SECOND_DEPLOY], field: 'scores' },
+    { name: 'in the first deploy', versions: [FIRST_DEPLOY, BEFORE_DEPLOYS, SECOND_DEPLOY], field: 'scores' },
+    { name: 'in the second deploy', versions: [SECOND_DEPLOY, FIRST_DEPLOY], field: 'teams' },
+  ])(
+    '[RULES-810] lets the versions take turns on a match that started $name',
+    async ({ versions, field }) => {
+      const servers = await Promise.all(versions.map((source) => start(source, 'ann', 'bob')))
+      let stored = servers[0]?.state
+
+      for (const [score, server] of [...servers, ...servers].entries()) {
+        server.state = stored
+        expect(server.view('ann')).toEqual({ scores: [0, score] })
+        server.move('bob', 1)
+        stored = server.state
+        expect(stored).toHaveProperty(field)
+      }
+    },
+  )
+})
