@@ -29,7 +29,7 @@ export async function buildChess(): Promise<string> {
 
 /** Runs the production server until the result is disposed of. */
 export async function serveChess(folder: string): Promise<AsyncDisposable & { url: string }> {
-  const [port] = await freePorts(1)
+  const port = await freePorts(1)
   const url = `http://localhost:${port}`
 
   return { url, ...(await startServing('npm start', folder, url, { PORT: String(port) })) }
