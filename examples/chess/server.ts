@@ -7,7 +7,7 @@ await serve({
     STORAGE: 'embedded',
     AUTH: 'required',
     GUESTS: 'true',
-    // Anyone can become a guest, so keep players from storing scores. Remove this line to use session.score().
+    // Anyone can become a guest, so keep players from storing scores. Remove this line to use session.setScore().
     SCORE_WRITERS: 'servers',
     MATCH_QUEUES: 'queues.json',
     GAME_DIR: 'dist',
