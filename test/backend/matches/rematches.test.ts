@@ -200,7 +200,7 @@ describe('a rematch offer', () => {
     await Promise.all([main.stop(), advance(1_000)])
     expect(bob.latest()).not.toMatchObject(waiting('ann'))
 
-    faults.store.compareAndSet = memory.compareAndSet
+    Object.assign(faults.store, memory)
     connect('ann')
     await advance(3_000)
     expect(bob.latest()).toMatchObject(waiting('ann'))
@@ -226,6 +226,17 @@ describe('a rematch offer', () => {
     await advance(MINUTE_MS)
     expect(deliveries).toHaveLength(1)
     expect(await match.get()).toMatchObject({ webhook: 'delivered', rematchOffer: { userIds: ['ann'] } })
+  })
+
+  it('[LOBBY-765] does not trigger a retry of a failed webhook', async () => {
+    const { match, rematch, faults, advance, deliveries } = await startMatch({ webhook: 'http://studio' })
+    faults.receive = crash
+    await match.end(OPERATOR, null)
+    await advance(1)
+
+    await rematch('ann')
+    await advance(1)
+    expect(deliveries).toHaveLength(1)
   })
 
   it('[LOBBY-765] expires 30 minutes after the end, without another write to the ended match', async () => {
