@@ -192,7 +192,7 @@ describe('a rematch offer', () => {
   })
 
   it('[LOBBY-762] is sent by another server if the first one crashes after seating the player', async () => {
-    const { match, rematch, connect, advance, faults, memory, main } = await finishMatch()
+    const { match, rematch, connect, advance, faults, memory, main, get } = await finishMatch()
     const bob = connect('bob')
     faults.store.compareAndSet = (table, key, ...args) =>
       key === match.matchId ? crash() : memory.compareAndSet(table, key, ...args)
@@ -201,7 +201,7 @@ describe('a rematch offer', () => {
     expect(bob.latest()).not.toMatchObject(waiting('ann'))
 
     Object.assign(faults.store, memory)
-    connect('ann')
+    await get('ann')
     await advance(3_000)
     expect(bob.latest()).toMatchObject(waiting('ann'))
   })
