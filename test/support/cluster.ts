@@ -93,15 +93,17 @@ export abstract class Cluster<Member extends Address> implements AsyncDisposable
 interface ProcessClusterOptions {
   readonly nodeFlags?: readonly string[]
   readonly parentFolder?: string
+  /** A game's own `server.ts`, to run instead of `gamemesh serve`. */
+  readonly script?: string
 }
 
 /** Runs each server as `gamemesh serve`. Use it to kill or freeze a server, or to read its log. */
 export class ProcessCluster extends Cluster<ServerProcess> {
   readonly #args: readonly string[]
 
-  constructor(settings: Settings = {}, { nodeFlags = [], parentFolder }: ProcessClusterOptions = {}) {
+  constructor(settings: Settings = {}, { nodeFlags = [], parentFolder, script }: ProcessClusterOptions = {}) {
     super(settings, parentFolder)
-    this.#args = [...nodeFlags, ENTRY, 'serve']
+    this.#args = [...nodeFlags, ...(script ? [script] : [ENTRY, 'serve'])]
   }
 
   /** To restart a server, pass its `env`. */

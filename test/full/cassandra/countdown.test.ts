@@ -5,6 +5,7 @@ import type { Browser, Page } from 'playwright-core'
 import { startCassandraStore } from '../../../bench/cassandra-store.ts'
 import { openBrowser } from '../../browser/browser.ts'
 import { click, openAs, PHONE, status } from '../../browser/cards-table.ts'
+import { takeScreenshots } from '../../browser/screenshots.ts'
 import { CapacityProxy } from '../../support/capacity-proxy.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -14,8 +15,6 @@ import { ROOT } from '../../tidy/project-files.ts'
 const STALL_MS = 20_000
 const CLOCK_ERROR_MS = 5 * 60_000
 const MAX_LOSS_MS = 3_000
-/** Set this variable to a folder to keep screenshots. */
-const SCREENSHOTS = process.env['GAMEMESH_TEST_SCREENSHOTS']
 
 async function openWithWrongClock(browser: Browser, name: string, url: string, errorMs: number) {
   const page = await browser.newPage({ ...PHONE, reducedMotion: 'reduce' })
@@ -34,12 +33,6 @@ function waitForCountdown(pages: readonly Page[], limitMs = Infinity): Promise<n
     const [lowestMs, highestMs] = [Math.min(...values), Math.max(...values)]
     return lowestMs > 0 && highestMs < limitMs && highestMs - lowestMs < 1_000 && lowestMs
   })
-}
-
-async function takeScreenshots(pages: readonly Page[], step: string): Promise<void> {
-  if (!SCREENSHOTS) return
-  for (const [index, page] of pages.entries())
-    await page.screenshot({ path: join(SCREENSHOTS, `${step}-${index + 1}.png`) })
 }
 
 it('[MATCH-280] two browsers with wrong clocks keep their countdown through a stall of the store', async () => {
