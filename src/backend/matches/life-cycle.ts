@@ -80,7 +80,7 @@ export function startWithSharedState(
     mode: 'shared_state',
     startedAtMs: nowMs,
     // Every move rewrites the row, so it drops what only a lobby needs.
-    members: match.members.map(({ lobbyUpdate: _, ...member }) => member),
+    members: match.members.map((member) => ({ ...member, lobbyUpdate: undefined })),
     // A lobby can have the epochs of failed starts from when its queue had an allocator.
     hosting: undefined,
   }
