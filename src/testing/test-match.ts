@@ -157,10 +157,10 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
   }
 
   /** Returns what spectators see. */
-  spectate<SpectatorView = View>(): SpectatorView {
+  spectate(): unknown {
     if (!this.#rules.hasSpectate)
       throw new TypeError('the rules module must export a function named spectate')
-    return parseWithEscapedKeys(this.#spectateJson(this.#match)) as SpectatorView
+    return parseWithEscapedKeys(this.#spectateJson(this.#match))
   }
 
   /** Calls the module's `moves` export with the player's view. */

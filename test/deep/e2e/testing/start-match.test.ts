@@ -56,7 +56,7 @@ describe('gamemesh/testing', () => {
   it('[MATCH-786] shows what spectators see', async () => {
     const match = await start()
     match.move('ann', { result: 'won' })
-    expect(match.spectate<number>()).toBe(2)
+    expect(match.spectate()).toBe(2)
   })
 
   it('[RULES-680] fires each timer at its own time', async () => {

@@ -41,9 +41,9 @@ export async function spectatedLobby(queue = 'duel') {
   const memory = memoryMatchStore()
   const store = {
     ...memory,
-    read: jest.fn(memory.read),
-    compareAndSet: jest.fn(memory.compareAndSet),
-    check: jest.fn(memory.check),
+    read: jest.fn(memory.read.bind(memory)),
+    compareAndSet: jest.fn(memory.compareAndSet.bind(memory)),
+    check: jest.fn(memory.check.bind(memory)),
   }
   const { app, appDeps, advance, lines } = matchServer('protected', { queues, store })
 

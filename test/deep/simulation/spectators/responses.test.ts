@@ -162,8 +162,8 @@ describe("a spectator's clock", () => {
       expect(body.now_ms - before).toBeLessThanOrEqual(second < 3 ? 3_000 : 0)
     }
 
-    store.read.mockImplementation(memory.read)
-    store.check.mockImplementation(memory.check)
+    store.read.mockImplementation(memory.read.bind(memory))
+    store.check.mockImplementation(memory.check.bind(memory))
     await advance(8_000)
     const played = await move('e4')
     expect((await watch()).body).toMatchObject({ state: { last: 'e4' }, now_ms: played.body.now_ms })

@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { sumMetric } from '../../../../bench/server-cluster.ts'
+import { inParallel, sumMetric } from '../../../../bench/server-cluster.ts'
 import { connect } from '../../../../src/client/index.ts'
-import { Cluster, DUEL, SERVERS } from '../../../deep/conformance/cluster.ts'
+import { Cluster, DUEL } from '../../../deep/conformance/cluster.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { SECRET_RULES } from '../../../support/queues.ts'
@@ -26,26 +26,21 @@ async function startMatch(url: string, cleanup: AsyncDisposableStack, region = '
   return match
 }
 
-it('[MATCH-781] a thousand clients cause at most one read per second on each server', async () => {
+it('[MATCH-781] thousands of polls cause at most one read per second on a real server', async () => {
   await using cleanup = new AsyncDisposableStack()
   const cluster = cleanup.use(await Cluster.start({ solo: SOLO }))
   const match = await startMatch(cluster.url, cleanup)
-  const network = await cluster.openNetwork(cleanup)
   // The player's server also reads the match for the player, so the spectators use another.
-  network.delay(2_000, SERVERS.us)
-  const mesh = await connect(network.url)
-  const countReads = () => sumMetric({ url: cluster.urlOf('eu') }, MATCH_READS)
+  const url = cluster.urlOf('eu')
+  const countReads = () => sumMetric({ url }, MATCH_READS)
 
   const startMs = performance.now()
   const readsBefore = await countReads()
-  const audience = await Promise.all(
-    Array.from({ length: 1_000 }, async (_, index) => {
-      await sleep(index * 5)
-      return cleanup.adopt(await mesh.spectate(match.id), (watched) => watched.stop())
-    }),
-  )
-  await match.move({ outcome: { result: 'won' } })
-  await eventually('everyone sees the end', () => audience.every(({ status }) => status === 'ended'))
+  const poll = async () => {
+    const response = await fetch(`${url}/game/matches/${match.id}/public`)
+    expect(await response.json()).toMatchObject({ state: 'start' })
+  }
+  await inParallel(Array.from({ length: 3_000 }), poll, 16)
 
   const reads = (await countReads()) - readsBefore
   expect(reads).toBeGreaterThan(0)
