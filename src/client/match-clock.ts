@@ -11,6 +11,8 @@ const MAX_ROUND_TRIP_MS = 1_000
 const MAX_JITTER_MS = 250
 /** If the device's two clocks disagree by more than this, the device has slept or its clock was changed. */
 const MAX_DRIFT_MS = 1_000
+/** A shorter pause can be only the difference between two servers' clocks. */
+const MIN_PAUSE_MS = 1_000
 
 const wallOffsetMs = () => Date.now() - performance.now()
 
@@ -28,6 +30,13 @@ export class MatchClock {
   nowMs(): number | undefined {
     if (this.#last && this.#stoppedAtMs === undefined) this.#detectSleep()
     return this.#estimate(this.#stoppedAtMs ?? performance.now())
+  }
+
+  isPaused(): boolean {
+    if (!this.#last || this.#stoppedAtMs !== undefined) return false
+
+    const { resumesInMs, atMs } = this.#last
+    return resumesInMs >= MIN_PAUSE_MS && performance.now() < atMs + resumesInMs
   }
 
   /** `requestedAtMs` is the monotonic time of the HTTP request. Socket messages have none, because they arrive in order. */

@@ -236,6 +236,11 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     return this.#deps.clock.nowMs()
   }
 
+  /** Returns true while an outage has stopped the match time. The player can still send moves. */
+  isPaused(): boolean {
+    return this.#deps.clock.isPaused()
+  }
+
   /** Adds an event listener and returns a function that removes it. */
   on<K extends keyof MatchEvents>(
     kind: K,

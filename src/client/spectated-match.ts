@@ -86,6 +86,11 @@ export class SpectatedMatch<View = unknown> {
     return this.#clock.nowMs()
   }
 
+  /** See `Match.isPaused()`. */
+  isPaused(): boolean {
+    return this.#clock.isPaused()
+  }
+
   /** Adds an event listener and returns a function that removes it. */
   on<K extends keyof SpectatedMatchEvents>(
     kind: K,

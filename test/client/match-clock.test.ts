@@ -25,6 +25,17 @@ describe('match.nowMs()', () => {
     expect(playedMs()).toBe(1_500)
   })
 
+  it('[MATCH-280] reports a pause for an outage, but not for the skew between servers', async () => {
+    expect(start(reading(0, 200)).match.isPaused()).toBe(false)
+
+    game.sendClock({ ...reading(0, 5_000), outage: true })
+    await game.pass(4_900)
+    expect(game.match.isPaused()).toBe(true)
+
+    await game.pass(200)
+    expect(game.match.isPaused()).toBe(false)
+  })
+
   it('[MATCH-280] keeps running without a server, and is corrected after the reconnect', async () => {
     start().downHosts = ['eu']
     game.socket.closeWith(1006)

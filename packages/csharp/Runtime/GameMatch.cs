@@ -218,6 +218,11 @@ namespace Gamemesh
         /// </summary>
         public long? NowMs => Clock.NowMs();
 
+        /// <summary>
+        /// True while an outage has stopped the match time. The player can still send moves.
+        /// </summary>
+        public bool IsPaused => Clock.IsPaused();
+
         internal MatchClock Clock { get; }
         internal bool IsPlaying => !_ended.HasValue;
 

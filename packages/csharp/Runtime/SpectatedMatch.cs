@@ -102,6 +102,9 @@ namespace Gamemesh
         /// <inheritdoc cref="GameMatch.NowMs"/>
         public long? NowMs => _clock.NowMs();
 
+        /// <inheritdoc cref="GameMatch.IsPaused"/>
+        public bool IsPaused => _clock.IsPaused();
+
         /// <summary>Stops watching, and discards the events that have not run yet.</summary>
         public void Dispose()
         {

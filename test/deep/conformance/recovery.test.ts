@@ -48,6 +48,7 @@ scenario(
 
     const resume = await context.together(() => cluster.stallStore())
     await eventually('the clock stands still', async () => !(await isClockRunning(player)))
+    await eventually('the client reports the pause', () => player.call('paused'))
 
     // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
     network.loseResponse('/moves', () => new Promise(() => {}))
@@ -66,6 +67,7 @@ scenario(
     expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
     await expectOneMove(player)
     expect(await isClockRunning(player)).toBe(false)
+    expect(await player.call('paused')).toBe(false)
     return measurement
   },
 )

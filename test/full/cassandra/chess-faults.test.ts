@@ -120,6 +120,7 @@ it(
       const beforeMs = await white.clockMs('White')
       await sleep(STALL_MS)
       const shownMs = await Promise.all([white, black, spectator].map((viewer) => viewer.clockMs('White')))
+      for (const viewer of [white, black, spectator]) await viewer.sees('The clocks are paused')
       await takeScreenshots(pages, 'stalled')
       proxy.capacity = Infinity
       return shownMs.map((clockMs) => beforeMs - clockMs)

@@ -6,13 +6,14 @@ import { Board } from '../board/board.tsx'
 import { spectatorLink } from '../links.ts'
 import { ShareLink } from '../ui/share-link.tsx'
 import { MoveList } from './move-list.tsx'
+import { PauseNotice } from './pause-notice.tsx'
 import { downloadPgn } from './pgn.ts'
 import { PlayerBar } from './player-bar.tsx'
 import { Status } from './status.tsx'
 import './game.css'
 
 interface Props {
-  match: Pick<Match, 'id' | 'nowMs'>
+  match: Pick<Match, 'id' | 'nowMs' | 'isPaused'>
   game: Game
   hasEnded: boolean
   myColor?: Color
@@ -35,6 +36,7 @@ export function Table({ match, game, hasEnded, myColor, onMove, children }: Prop
       <div className="panel">
         <Status game={game} myColor={myColor} hasEnded={hasEnded} />
         {children}
+        <PauseNotice match={match} />
         <MoveList history={game.history} />
         {hasEnded ? (
           <button className="button" onClick={() => downloadPgn(game)}>

@@ -23,6 +23,11 @@ namespace Gamemesh.Internal
 
         private const int MaxDriftMs = 1_000;
 
+        /// <summary>
+        /// A shorter pause can be only the difference between two servers' clocks.
+        /// </summary>
+        private const int MinPauseMs = 1_000;
+
         private readonly object _lock = new();
         private readonly Action _requestReading;
         private ClockReading? _last;
@@ -74,6 +79,16 @@ namespace Gamemesh.Internal
                 var isJitter = (estimateMs - reading.NowMs) is > 0 and < MaxJitterMs;
                 _last = isJitter ? reading with { NowMs = estimateMs } : reading;
                 _receivedAtMs = atMs;
+            }
+        }
+
+        public bool IsPaused()
+        {
+            lock (_lock)
+            {
+                return _stoppedAtMs == null
+                    && _last is { ResumesInMs: >= MinPauseMs }
+                    && Time.NowMs < _receivedAtMs + _last.ResumesInMs;
             }
         }
 

@@ -146,6 +146,8 @@ internal static class Driver
                 return await _session.WaitForSaveAsync(canceled);
             case "now":
                 return _match.NowMs;
+            case "paused":
+                return _match.IsPaused;
             case "end":
                 return Parse(await _match.EndAsync(command.ResultJson, canceled));
             default:

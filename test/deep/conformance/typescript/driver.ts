@@ -112,6 +112,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move),
   now: () => match.nowMs(),
+  paused: () => match.isPaused(),
   update_lobby: ({ ready, profile, settings }) => match.updateLobby({ ready, profile, settings }),
   start_match: () => match.start(),
   leave: () => match.leave(),
