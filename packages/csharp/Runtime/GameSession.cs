@@ -147,7 +147,8 @@ namespace Gamemesh
 
         /// <summary>
         /// The match that the player is in. After a restart, it is null until
-        /// <see cref="MatchJoined"/> is raised.
+        /// <see cref="MatchJoined"/> is raised. A rematch offer can then set it to a match that has
+        /// ended.
         /// </summary>
         public GameMatch? Match => _tickets.Joined.Value;
 

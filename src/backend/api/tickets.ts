@@ -55,6 +55,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       let isProfileLocked = body.profile === undefined ? undefined : isFromBackend
 
       if (body.rematch_of !== undefined && queues.size > 0) {
+        checkRematchFields(body, actsForAnyUser(caller))
         const invitation = await lobbies.findInvitation(body.rematch_of, userId, context)
         body = rematchBody(body, invitation)
         isProfileLocked = invitation.member.isProfileLocked
@@ -122,11 +123,18 @@ function findQueue(queues: Queues, name: string | undefined): Queue {
   return queue
 }
 
-/** Completes a request for a rematch from the player's seat in the ended match. */
-function rematchBody(body: TicketBody, { ended, member }: Invitation): TicketBody {
+function checkRematchFields(body: TicketBody, isFromBackend: boolean): void {
   for (const field of ['queue', 'pool', 'lobby', 'team', 'party', 'profile'] as const)
     if ((body[field] ?? '') !== '') throw invalidField(field, 'cannot be set together with rematch_of')
 
+  // `beforeTicket` can trust these values in a rematch, because it approved them for the previous match.
+  for (const field of ['skill', 'data'] as const)
+    if (body[field] !== undefined && !isFromBackend)
+      throw invalidField(field, 'cannot be set by a player together with rematch_of')
+}
+
+/** Completes a request for a rematch from the player's seat in the ended match. */
+function rematchBody(body: TicketBody, { ended, member }: Invitation): TicketBody {
   return {
     ...body,
     queue: ended.queue,

@@ -151,7 +151,9 @@ export function cancelStart(match: PlacingMatch, startError: StartError): LobbyM
 }
 
 export function voidMatch(match: MatchDraft | PlacingMatch): VoidMatch {
-  return { ...keptFields(match), status: 'void', rejection: undefined }
+  // Nobody sees these profiles, and an erasure would not remove them.
+  const members = match.members.map((member) => ({ ...member, profileJson: undefined }))
+  return { ...keptFields(match), members, status: 'void', rejection: undefined }
 }
 
 /** Rejects the named members and their parties. If no member is named, rejects all, or they would be matched again in a loop. */

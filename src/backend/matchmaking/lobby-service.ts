@@ -101,8 +101,10 @@ export class LobbyService {
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
     const team = admit(match, ticket.userId, offer.request.team)
     const member = toMember(offer, ticket.version, team, nowMs)
-    if (match.status === 'lobby' && match.lobby.rematch)
-      return ticketState(ticket, await this.#acceptRematch(attempt, match, member, queue))
+    if (match.status === 'lobby' && match.lobby.rematch) {
+      const chargedUserId = ticket.isFromBackend ? undefined : ticket.userId
+      return ticketState(ticket, await this.#acceptRematch(attempt, match, member, chargedUserId, queue))
+    }
     try {
       return ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
     } catch (error) {
@@ -167,11 +169,17 @@ export class LobbyService {
   }
 
   /** The write that seats the last player also starts the match, so a crash cannot leave a full lobby waiting. */
-  async #acceptRematch(attempt: Attempt, match: LobbyMatch, member: Member, queue: Queue): Promise<Match> {
+  async #acceptRematch(
+    attempt: Attempt,
+    match: LobbyMatch,
+    member: Member,
+    chargedUserId: string | undefined,
+    queue: Queue,
+  ): Promise<Match> {
     const seated = addMember(match, member)
     if (!hasEveryoneAccepted(seated)) return attempt.writeMatch(match, seated)
 
-    const next = await this.#prepareStart(attempt, seated, member.userId, queue)
+    const next = await this.#prepareStart(attempt, seated, chargedUserId, queue)
       .then((activate) => activate(seated))
       .catch((error: unknown): Match => {
         if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error

@@ -81,7 +81,7 @@ export const ticketRequest = z
       }),
     rematch_of: sessionIdInput.optional().meta({
       description:
-        'The ID of an ended match. The ticket offers or accepts its rematch, with the same queue, pool, team and profile. `skill` and `data` default to their values in that match.',
+        'The ID of an ended match. The ticket offers or accepts its rematch, with the same queue, pool, team and profile. `skill` and `data` also carry over, unless a game server or an operator sets them.',
     }),
     team: integer(0, MAX_MATCH_PLAYERS - 1)
       .optional()

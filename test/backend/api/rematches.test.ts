@@ -55,6 +55,15 @@ it('[LOBBY-761] a rematch does not unlock a profile that the studio provided', a
   await send(ALICE, `PUT /game/matches/${match.match_id}/lobby`, { profile: 'Master' }).expect(403)
 })
 
+it.each([{ skill: 0 }, { data: 'admin' }])(
+  '[LOBBY-880] only a backend can set %j in a rematch',
+  async (change) => {
+    const { send, rematch } = await finishMatch()
+    await send(ALICE, ticketOf('alice'), { ...rematch, ...change }).expect(400, /together with rematch_of/)
+    await send(OPERATOR, ticketOf('alice'), { ...rematch, ...change }).expect(201)
+  },
+)
+
 it('[LOBBY-761] a stranger who knows the match IDs cannot open or join a rematch', async () => {
   const { send, store, rematch } = await finishMatch()
   const write = jest.spyOn(store, 'compareAndSet')

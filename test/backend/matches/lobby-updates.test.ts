@@ -231,6 +231,17 @@ describe('a profile', () => {
     expect(profiles).toEqual(Array.from({ length: 20 }, (_, index) => `${index + 2}`))
   })
 
+  it('[LOBBY-748] is erased from a public match that is waiting for its first game server', async () => {
+    const { put, play, faults, regional, context } = createCluster({ allocator: ALLOCATOR })
+    faults.allocate = async () => ({ kind: 'starting' })
+    await put('bob', 1, { profileJson: '"Bob Lee"' })
+    const match = await play('ann')
+    expect(JSON.stringify(await match.get())).toContain('Bob Lee')
+
+    await regional.appDeps.tickets.erase('bob', context())
+    expect(JSON.stringify(await match.get())).not.toContain('Bob Lee')
+  })
+
   it('[LOBBY-748] is erased from a running match and its feeds, but stays in an ended match', async () => {
     const { lobby, regional, context, connect, advance } = await openLobby()
     const erase = (userId: string) => regional.appDeps.tickets.erase(userId, context())

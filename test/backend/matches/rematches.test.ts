@@ -157,6 +157,18 @@ describe('a rematch', () => {
     for (let count = 0; count < 4; count++) await playAgain(1)
     await expect(playAgain(1)).rejects.toMatchObject({ code: 'cooldown' })
   })
+
+  it('[LOBBY-881] has no cooldown if the backend creates the tickets', async () => {
+    const { match, put, matchOf } = await finishMatch()
+    let rematchOf = match.matchId
+
+    for (let count = 0; count < 7; count++) {
+      for (const userId of ['ann', 'bob']) await put(userId, undefined, { lobby: 'rematch', rematchOf }, true)
+      rematchOf = rematchId(rematchOf)
+      expect((await matchOf(rematchOf).get()).status).toBe('running')
+      await matchOf(rematchOf).end(OPERATOR, null)
+    }
+  })
 })
 
 describe('a rematch offer', () => {
@@ -204,6 +216,36 @@ describe('a rematch offer', () => {
     await get('ann')
     await advance(3_000)
     expect(bob.latest()).toMatchObject(waiting('ann'))
+  })
+
+  it('[LOBBY-882] is broadcast by only one of the servers that poll the lobby', async () => {
+    const { rematch, connect, advance, sent } = await finishMatch(TRIO, ['ann', 'bob', 'cy'])
+    connect('ann')
+    sent.broadcasts.length = 0
+
+    await rematch('ann')
+    await advance(15_000)
+    expect(sent.broadcasts.filter((userId) => userId === 'cy')).toHaveLength(1)
+  })
+
+  it('[LOBBY-882] arrives with polls once a large match has used up its broadcasts', async () => {
+    const userIds = Array.from({ length: 40 }, (_, index) => `p${index}`)
+    const { rematch, next, connect, advance, sent } = await finishMatch(
+      { teamSize: 20, minPlayers: 40 },
+      userIds,
+    )
+    const feed = connect('p2')
+    sent.broadcasts.length = 0
+
+    for (let count = 0; count < 20; count++) {
+      await Promise.all([rematch('p0'), advance(200)])
+      await Promise.all([next.leave('p0'), advance(200)])
+    }
+    expect(sent.broadcasts.filter((userId) => userId !== 'p0').length).toBeLessThanOrEqual(400)
+
+    await rematch('p1')
+    await advance(30_000)
+    expect(feed.latest()).toMatchObject(waiting('p1'))
   })
 
   it('[LOBBY-762] is withdrawn when its player is erased', async () => {

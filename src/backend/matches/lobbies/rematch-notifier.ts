@@ -6,6 +6,8 @@ import { currentMembers, findMember } from '../roster.ts'
 import { offerOf, recordOffer } from './rematch.ts'
 
 const MAX_LOBBIES = 50_000
+/** Each change is broadcast once per player, which grows quadratically. Beyond this total, players rely on their polls. */
+const MAX_BROADCASTS_PER_REMATCH = 400
 
 export interface RematchNotifierDeps {
   readonly rows: Pick<MatchRows, 'changeMatch'>
@@ -39,10 +41,17 @@ export class RematchNotifier {
     const offer = offerOf(lobby)
     if (offer.revision <= (this.#sent.get(lobby.matchId) ?? 0)) return
 
-    const decide = (match: Match, nowMs: number) => recordOffer(match, offer, nowMs)
+    // Every server that polls the lobby gets here, but only the one that records the offer broadcasts it.
+    let shouldBroadcast = false
+    const decide = (match: Match, nowMs: number) => {
+      const next = recordOffer(match, offer, nowMs)
+      shouldBroadcast = next !== match && hasBroadcastsLeft(match)
+      return next
+    }
+
     const ended = await rows.changeMatch(rematch.endedMatchId, { decide }, deadline)
     this.#markSent(lobby.matchId, offer.revision)
-    if (!ended) return
+    if (!ended || !shouldBroadcast) return
 
     for (const member of currentMembers(ended)) {
       // The ticket of a player who has withdrawn leads to the lobby instead of the ended match.
@@ -58,4 +67,10 @@ export class RematchNotifier {
     const [oldest = ''] = this.#sent.keys()
     if (this.#sent.size > MAX_LOBBIES) this.#sent.delete(oldest)
   }
+}
+
+function hasBroadcastsLeft(match: Match): boolean {
+  if (match.status !== 'ended') return false
+  const changeCount = (match.rematchOffer?.revision ?? 0) + 1
+  return changeCount * currentMembers(match).length <= MAX_BROADCASTS_PER_REMATCH
 }

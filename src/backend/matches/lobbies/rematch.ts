@@ -71,7 +71,7 @@ export function checkNotRematch(match: Match, action: string): void {
   if (match.lobby?.rematch) throw new MatchRejectedError('forbidden', `You cannot ${action} in a rematch.`)
 }
 
-/** Returns the offer that a rematch lobby's roster amounts to. */
+/** Returns who is waiting in a rematch's lobby. The revision counts its joins, its departures and its end. */
 export function offerOf(lobby: Match): RematchOffer {
   const accepted = currentMembers(lobby)
   const departures = lobby.members.length - accepted.length
