@@ -106,14 +106,30 @@ test('a move costs the time that it took, and earns the increment', async () => 
   assert.deepEqual(match.view(white).clocksMs, { w: 116_000, b: 0 })
 })
 
-test('running out of time against insufficient material is a draw', async () => {
-  const { match, setUp } = await newGame()
+const TIMEOUTS = [
+  { material: 'a pawn against a king', fen: '7k/8/8/8/8/8/P7/K7', loses: false },
+  { material: 'a queen against a knight', fen: '6nk/8/8/8/8/8/8/KQ6', loses: false },
+  { material: 'a rook against a bishop', fen: '6bk/8/8/8/8/8/8/KR6', loses: false },
+  { material: 'a rook against a knight', fen: '6nk/8/8/8/8/8/8/KR6', loses: true },
+  // White's only move is a7, after which Nb6 is checkmate.
+  { material: 'a pawn against a knight', fen: 'K1n5/2k5/P7/8/8/8/8/8', loses: true },
+]
 
-  setUp({ fen: '6nk/8/8/8/8/8/8/KQ6 w - - 0 1' })
-  match.advance(180_000)
+for (const { material, fen, loses } of TIMEOUTS) {
+  test(`running out of time with ${material} ${loses ? 'loses' : 'is a draw'}`, async () => {
+    const { match, black, setUp } = await newGame()
 
-  assert.deepEqual(match.result, { winner: null, reason: 'timeoutVsInsufficientMaterial' })
-})
+    setUp({ fen: `${fen} w - - 0 1` })
+    match.advance(180_000)
+
+    assert.deepEqual(
+      match.result,
+      loses
+        ? { winner: black, reason: 'timeout' }
+        : { winner: null, reason: 'timeoutVsInsufficientMaterial' },
+    )
+  })
+}
 
 test('a draw offer stands until the opponent moves, and only the opponent can accept it', async () => {
   const { match, white, black, play } = await newGame()

@@ -13,7 +13,7 @@ export const MAX_HALF_MOVES = 1200
 export interface State {
   game: Game
   userIds: Record<Color, string>
-  /** The hashes of the positions that can still repeat. They save replaying the game on every move. */
+  /** The hashes of the positions that can still repeat. Without them, every move would replay the game. */
   positions: string[]
   /** A player must move before offering another draw, so that offers cannot be used to distract. */
   hasOfferedDraw: Record<Color, boolean>
@@ -105,7 +105,7 @@ function movePiece(state: State, color: Color, san: string, nowMs: number): Rule
   const { game } = state
   if (color !== game.turn) return { error: 'It is not your turn.' }
 
-  // `chess.move()` alone is no check, because it accepts "--", which passes the turn.
+  // `chess.move()` cannot validate the move, because it accepts "--", which passes the turn.
   const chess = new Chess(game.fen)
   const legalSan = chess.moves().find((legal) => withoutCheckSign(legal) === withoutCheckSign(san))
   if (!legalSan) return { error: 'That move is not legal.' }
@@ -184,11 +184,17 @@ function missedDeadline(game: Game): Outcome {
   return canCheckmate(game.fen, winner) ? { winner, reason } : draw('timeoutVsInsufficientMaterial')
 }
 
-/** As on many chess sites, only the player's own pieces count, although the opponent's could block their king. */
+/** A lone knight or bishop can checkmate a king that is trapped by its own pieces, so those pieces count too. */
 function canCheckmate(fen: string, color: Color): boolean {
   const chess = new Chess(fen)
-  for (const piece of chess.board().flat()) {
-    if (piece && piece.color !== color && piece.type !== 'k') chess.remove(piece.square)
+  const pieces = chess.board().flat()
+  const ownTypes = pieces.flatMap((piece) => (piece?.color === color ? piece.type : []))
+  if (ownTypes.length === 1) return false
+
+  // A queen next to its king can always stop such a check, and a rook can stop a bishop's.
+  const defenders = ownTypes.includes('n') ? ['q'] : ['q', 'r']
+  for (const piece of pieces) {
+    if (piece && piece.color !== color && defenders.includes(piece.type)) chess.remove(piece.square)
   }
   return !chess.isInsufficientMaterial()
 }

@@ -11,11 +11,18 @@ const MESSAGES: Record<string, string> = {
   invalid_request: INCOMPLETE_LINK,
   invalid_argument: INCOMPLETE_LINK,
   not_enough_players: 'Your opponent has left.',
-  ticket_timed_out: 'Nobody else is looking for a game. Try again, or invite a friend.',
+  ticket_timed_out: 'No other players are looking for a game. Try again, or invite a friend.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
 
-/** Other errors keep their own message, such as the one with which the rules rejected a move. */
+export function isTemporary(error: unknown): boolean {
+  if (!(error instanceof GamemeshError)) return false
+
+  const { code, status = 0 } = error
+  return code === 'unreachable' || status === 429 || status >= 500
+}
+
+/** Other errors, such as an illegal move, keep their own message. */
 export function describeError(error: unknown): string {
   return error instanceof GamemeshError ? (MESSAGES[error.code] ?? error.message) : String(error)
 }

@@ -2,6 +2,7 @@ import { useState } from 'react'
 import { MAX_NAME_LENGTH } from '../../shared/profile.ts'
 import { QUICK_PLAY } from '../../shared/time-controls.ts'
 import { Piece } from '../board/piece.tsx'
+import { isTemporary } from '../errors.ts'
 import { useAction } from '../hooks/use-action.ts'
 import { useSavedName } from '../hooks/use-saved-name.ts'
 import { forgetInvite, inviteCode, seat } from '../links.ts'
@@ -21,6 +22,17 @@ export function Home({ session }: { session: ChessSession }) {
     const controller = new AbortController()
     setSearch(controller)
     run(session.play(QUEUE, { profile, signal: controller.signal }).finally(() => setSearch(undefined)))
+  }
+
+  async function join(lobbyCode: string) {
+    try {
+      await session.joinLobby(lobbyCode, { profile })
+      forgetInvite()
+    } catch (thrown) {
+      // After an outage, the player needs the invitation to try again.
+      if (!isTemporary(thrown)) forgetInvite()
+      throw thrown
+    }
   }
 
   if (search) return <Searching onCancel={() => search.abort()} />
@@ -43,11 +55,7 @@ export function Home({ session }: { session: ChessSession }) {
       </label>
 
       {code ? (
-        <button
-          className="button primary"
-          disabled={isPending}
-          onClick={() => run(session.joinLobby(code, { profile }).finally(forgetInvite))}
-        >
+        <button className="button primary" disabled={isPending} onClick={() => run(join(code))}>
           Join the game
         </button>
       ) : (
