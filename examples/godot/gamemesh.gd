@@ -8,18 +8,18 @@ class_name Gamemesh
 extends Node
 
 ## A watched player's score changed. After connecting, this also fires with the current scores.
-signal player_changed(id: String, score: int)
+signal player_changed(user_id: String, score: int)
 ## A watched player's score was deleted, or the player left the top 100.
-signal player_removed(id: String)
+signal player_removed(user_id: String)
 ## The server rejected a score, which is not sent again.
 signal score_rejected(code: String, detail: String)
 ## The session moved to the given region.
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
-signal live_changed(is_live: bool)
+signal connection_changed(is_live: bool)
 ## This client has stopped. The reason is "exited", "expired", "rejected" (the server rejected the connection),
 ## "replaced" (the player opened too many newer connections) or "restored" (the cluster was restored from a backup).
-signal ended(status: String)
+signal ended(reason: String)
 ## The player's ticket or its match changed. The first event can describe a ticket from an earlier run of the game.
 ## `ticket.status` is "waiting", "matched", "canceled", "timed_out" or "rejected". A matched ticket has a `match` with
 ## `status`, `teams` and `left`, plus `state` and `state_version`, or `epoch`, `server` and `join_token`.
@@ -219,7 +219,7 @@ func _set_live(is_live: bool) -> void:
 		_is_sent = _is_saved
 		_clock_offset = 0
 		watch(_watch)
-	live_changed.emit(is_live)
+	connection_changed.emit(is_live)
 
 
 func _send_pending(now: int) -> void:

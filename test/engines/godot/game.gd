@@ -7,7 +7,7 @@ var mesh: Node = load("res://gamemesh.gd").new()
 func _initialize() -> void:
 	Engine.max_fps = 30
 	mesh.servers.assign(OS.get_environment("SERVERS").split(","))
-	mesh.live_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
+	mesh.connection_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
 	mesh.ended.connect(func(status: String) -> void: print("ended ", status))
 	mesh.moved.connect(func(region: String) -> void: print("moved ", region))
 	mesh.player_changed.connect(func(id: String, _score: int) -> void: print("player ", id))
