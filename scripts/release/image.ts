@@ -20,7 +20,7 @@ export function releaseImage({ root, version, isDryRun }: Release, repository: s
   run('docker', ['run', '--rm', versionTag, '--version'])
   if (isDryRun) return
 
-  // The version is last, because a rerun treats it as the sign that this step has finished.
+  // Push the version tag last, because a rerun skips this step once that tag exists.
   run('docker', ['push', channelTag])
   run('docker', ['push', versionTag])
 }

@@ -155,7 +155,7 @@ export function closeIfEmpty(match: Match, nowMs: number): Match {
 function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): boolean {
   if (!hasStarted(match)) return true
   if (match.status !== 'running') return false
-  // Restarting a one-player game spoils nobody's match, and wastes no game server.
+  // Restarting a one-player game affects no other player, and wastes no game server.
   if (match.teams * match.teamSize === 1 && !match.hosting) return false
 
   const { members, startedAtMs } = match

@@ -7,7 +7,7 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
   reduce(state: State | null, event: MatchEvent<Move>, context: RulesContext): RulesOutcome<State>
   /** Returns the part of the state that a player may see. Players receive nothing else. */
   view(state: State, userId: string): View
-  /** Returns what anyone who knows the match ID may see, including the players. Without it, nobody can spectate. */
+  /** Returns what anyone who knows the match ID may see, including the players. Without it, spectating is off. */
   spectate?(state: State): unknown
   /** Lists the moves that a player can make now, for `gamemesh playtest`. Servers never call it. */
   moves?(view: View, userId: string): readonly Move[]

@@ -145,7 +145,7 @@ export class SpectatedMatch {
     this.characters = JSON.stringify(match).length + json.length
   }
 
-  /** Nobody may be left to store the end of a deserted match, and its spectators would then poll forever. */
+  /** The end of a deserted match might never be stored, and its spectators would then poll forever. */
   #expire(match: Match): Match {
     const { clock, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()

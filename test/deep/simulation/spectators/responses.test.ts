@@ -64,7 +64,7 @@ describe('what a spectator sees', () => {
     await expect(main.appDeps.spectators.poll(voidId, () => {})).rejects.toMatchObject(NOT_FOUND.body)
   })
 
-  it('[MATCH-780] sees the end of a deserted lobby that nobody has stored', async () => {
+  it('[MATCH-780] sees the end of a deserted lobby before it is stored', async () => {
     const { runtime, advance } = manualRuntime()
     const queues = testQueues({ rules: directRules({ ...RULES, spectate: () => 1 }) })
     const { tickets, spectators } = memoryMatchmaking(runtime, { queues }).appDeps
