@@ -172,7 +172,7 @@ namespace Gamemesh
             }
 
             // An ended match has no state if spectate failed.
-            _stateJson = next.EndReason == null ? next.State.Text : next.State.Text ?? _stateJson;
+            _stateJson = response.Has("state") ? next.State.Text : _stateJson;
             _snapshot = next;
             _failed.Clear();
             _changed.Set(_stateJson);

@@ -2,6 +2,7 @@ import type { Deadline } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import type { EndedMatch, Match } from './match.ts'
 import type { MatchReadLevel, MatchTable } from './ports.ts'
+import { isNonmember } from './roster.ts'
 import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
 import type { BatchWriterDeps } from './writes/batch-writer.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
@@ -27,7 +28,10 @@ export class MatchRows {
     this.#screen = new MemberScreen(deps.store, deps.runtime)
   }
 
-  /** Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. */
+  /**
+   * Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. A
+   * nonmember's read does neither.
+   */
   async readMatch(
     matchId: string,
     level: MatchReadLevel,
@@ -39,7 +43,8 @@ export class MatchRows {
     if (level === 'serial') return this.#enqueue(matchId, undefined, userId, deadline)
 
     const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
-    if (!match || !needsCatchUp(this.#deps, match, runtime.wallNowMs())) return match
+    if (!match || isNonmember(match, userId) || !needsCatchUp(this.#deps, match, runtime.wallNowMs()))
+      return match
     return this.changeMatch(matchId, CATCH_UP, deadline)
   }
 

@@ -139,7 +139,7 @@ export class MatchService {
   /** Records that the game server is alive. The returned match can be slightly stale, but a rejection never is. */
   async heartbeat(matchId: string, server: AllocatedServer, { deadline }: RequestContext): Promise<Match> {
     const readAsServer = async (level: MatchReadLevel) => {
-      const match = checkReader(await this.#read(matchId, level, deadline), matchId, server)
+      const match = checkReader(await this.#deps.rows.readMatch(matchId, level, deadline), matchId, server)
       checkCurrentServer(match, server)
       return match
     }
@@ -161,7 +161,7 @@ export class MatchService {
     epoch: number,
     context: RequestContext,
   ): Promise<Match> {
-    const { queues, gameServers, heartbeats, runtime } = this.#deps
+    const { queues, rows, gameServers, heartbeats, runtime } = this.#deps
     const { deadline } = context
     const readAtMs = runtime.monotonicNowMs()
     const isAlive = async (match: Match) => {
@@ -172,7 +172,7 @@ export class MatchService {
       return (await heartbeats.silenceMs(match, readAtMs, deadline)) < timeoutMs
     }
     // Most reports change nothing, so they avoid a serial read, which would contend with the failover's writes.
-    const local = await this.#read(matchId, 'local', deadline)
+    const local = await rows.readMatch(matchId, 'local', deadline, playerId(reporter))
     if (
       local?.hosting &&
       isRunningEpoch(local, epoch) &&
@@ -183,10 +183,6 @@ export class MatchService {
     if (!match.hosting) throw new MatchRejectedError('invalid_request', 'This match has no game server.')
     if (!isRunningEpoch(match, epoch) || (await isAlive(match))) return match
     return (await gameServers.failOver(matchId, epoch, deadline)) ?? match
-  }
-
-  #read(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
-    return this.#deps.rows.readMatch(matchId, level, deadline)
   }
 
   async #change(

@@ -24,6 +24,11 @@ export function findMember({ members }: Match, userId: string): Member | undefin
   return members.findLast((member) => member.userId === userId)
 }
 
+/** Returns true for a player who has never been in the match. Operators and background work have no user ID. */
+export function isNonmember(match: Match, userId: string | undefined): boolean {
+  return userId !== undefined && !findMember(match, userId)
+}
+
 export function isCurrentMember(match: Match, userId: string): boolean {
   const member = findMember(match, userId)
   return member !== undefined && !member.departure

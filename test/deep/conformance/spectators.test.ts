@@ -46,9 +46,13 @@ scenario(
     await spectator.event('spectate_failed', ({ code }) => code === 'rules_failed')
 
     await together(() => cluster.kill('eu'))
-    await setEvents(['mate'], 'won')
+    await setEvents(['check'])
+    await spectator.event('change', ({ state }) => state === 'check')
+
+    // Unlike a missing view, a null one replaces the previous view.
+    await setEvents([null], 'won')
     expect(await spectator.event('match_ended')).toEqual({ reason: 'finished', result: 'won' })
-    expect(spectator.events('change').at(-1)).toMatchObject({ state: 'mate' })
+    expect(spectator.events('change').at(-1)).toMatchObject({ state: null })
 
     const count = polls().length
     await sleep(MAX_POLL_INTERVAL_MS)

@@ -1,4 +1,5 @@
 import { isActive, type Match } from '../match.ts'
+import { isNonmember } from '../roster.ts'
 import { catchUp, type CatchUpDeps } from './catch-up.ts'
 import { tooManyQueued } from './limits.ts'
 import type { QueuedRequest } from './queued-request.ts'
@@ -39,7 +40,8 @@ export function reduceBatch(
     served.add(change?.userId)
     try {
       const isTimerSkipped = change?.skipsTimer && deps.rules.isTimerDue(match, arrivedAtMs)
-      if (!isTimerSkipped) match = catchUp(deps, match, arrivedAtMs)
+      // Match IDs are public, and this server may not know yet that the members' server has failed.
+      if (!isTimerSkipped && !isNonmember(match, request.userId)) match = catchUp(deps, match, arrivedAtMs)
       if (change) match = change.decide(match, arrivedAtMs)
       accepted.push(request)
     } catch (error) {

@@ -31,6 +31,25 @@ describe('a player who knows only the match ID', () => {
     expect((await move('e4')).status).toBe(200)
   })
 
+  it.each<[string, (id: string) => [line: string, body?: object]]>([
+    ['a read', (id) => [`GET /game/matches/${id.toUpperCase()}`]],
+    ['a move', (id) => [`POST /game/matches/${id}/moves`, { move: 1, state_version: 1 }]],
+    ['a report', (id) => [`POST /game/matches/${id}/unreachable`, { epoch: 1 }]],
+    ['a rematch', (id) => ['PUT /game/players/eve/ticket', { rematch_of: id }]],
+  ])('[MATCH-788, MATCH-890] does not fire a due timer with %s', async (_name, request) => {
+    const { id, path, send, store, memory, runtime, readsOf } = await spectatedMatch()
+    const { version = 0, data = '' } = (await memory.read('matches', id, 'local', runtime.deadline(1))) ?? {}
+    const due = { version, data: JSON.stringify({ ...JSON.parse(data), timerAtMs: 0 }) }
+    await memory.compareAndSet('matches', id, version, due, runtime.deadline(1))
+
+    for (let attempt = 0; attempt < 3; attempt++)
+      expect((await send(guestToken('eve'), ...request(id))).status).toBe(404)
+
+    expect(store.compareAndSet.mock.calls.length).toBe(0)
+    expect(readsOf(id).filter(([, , level]) => level === 'serial')).toHaveLength(1)
+    expect((await send(guestToken('bob'), `GET ${path}`)).body.state.last).toBe('timer')
+  })
+
   it('[MATCH-788] can still join by the code, and act before the local replica has the new roster', async () => {
     const { lobby, faults, memory, context } = createCluster()
     const match = await lobby('ann')
