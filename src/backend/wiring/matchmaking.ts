@@ -188,7 +188,7 @@ export function composeMatchmaking(
   })
   const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
   const timerReminders = new TimerReminders({
-    runId: discovery.runId,
+    discovery,
     queues,
     rows,
     writer: reminderWriter,

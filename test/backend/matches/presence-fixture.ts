@@ -24,9 +24,10 @@ export const RULES: Rules<State> = {
 export async function presenceCluster(queue: Partial<Queue> = {}) {
   const cluster = createCluster({ rules: directRules(RULES), awayMs: 10_000, ...queue })
   const { main, regional, faults, runtime, advance } = cluster
-  const lease = { isRenewed: true, renewedAt: 0 }
+  const lease = { isRenewed: true, isReadable: true, renewedAt: 0 }
   const load = { isShedding: false }
   const syncRegistry = async () => {
+    if (!lease.isReadable) return
     if (lease.isRenewed) lease.renewedAt = runtime.wallNowMs()
     regional.peerMonitor?.recordRenewals([
       { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },

@@ -183,6 +183,23 @@ describe('an unattended timer', () => {
       expect(results()).toEqual(['timeout'])
     },
   )
+
+  it('[RULES-801] fires if its reminder is checked before the leases show the shutdown', async () => {
+    const { match, bob, main, killMain, lease, faults, advance, results } = await timedMatch({})
+    await match.leave('bob')
+    bob.close()
+    await match.move('ann', { delayMs: 20_000, timers: 2 })
+
+    lease.isReadable = false
+    faults.isMainAlive = false
+    await killMain()
+    await main.handOverTimers()
+    await advance(35_000)
+
+    lease.isReadable = true
+    await advance(20_000 + MAX_LATE_MS)
+    expect(results()).toEqual(['timeout'])
+  })
 })
 
 describe('the reminders for timers', () => {

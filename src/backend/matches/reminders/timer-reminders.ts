@@ -16,7 +16,7 @@ const LAG_MS = 5_000
 const PAGE_SIZE = 20
 
 export interface TimerRemindersDeps {
-  readonly runId: string
+  readonly discovery: { readonly runId: string; peerName(runId: string): string | undefined }
   readonly queues: MatchConfigs
   readonly rows: Pick<MatchRows, 'readMatch'>
   readonly writer: Pick<ReminderWriter, 'enqueue' | 'write'>
@@ -68,10 +68,12 @@ export class TimerReminders implements ReminderHandler {
   }
 
   #isConnected({ server, isDisconnected }: Member): boolean {
-    const { runId, peers, tasks } = this.#deps
+    const { discovery, peers, tasks } = this.#deps
     if (server === undefined || isDisconnected) return false
     // A server that is shutting down records no more disconnects.
-    return server === runId ? !tasks.stopped.aborted : !peers.isGone(server)
+    if (server === discovery.runId) return !tasks.stopped.aborted
+    // Right after an outage of the store, only the mesh shows that a server has shut down.
+    return discovery.peerName(server) !== undefined && !peers.isGone(server)
   }
 }
 
