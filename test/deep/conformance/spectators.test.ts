@@ -52,7 +52,7 @@ scenario(
     // Unlike a missing view, a null one replaces the previous view.
     await setEvents([null], 'won')
     expect(await spectator.event('match_ended')).toEqual({ reason: 'finished', result: 'won' })
-    expect(spectator.events('change').at(-1)).toMatchObject({ state: null })
+    expect(spectator.events('change').at(-1)).not.toHaveProperty('state')
 
     const count = polls().length
     await sleep(MAX_POLL_INTERVAL_MS)
