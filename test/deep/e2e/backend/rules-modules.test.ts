@@ -124,8 +124,8 @@ it.each([
     import { compileRules } from '${import.meta.resolve('../../../../src/backend/rules-vm/vm-rules.ts')}'
     ${setUp}
     const runner = compileRules(${JSON.stringify({ code })}).createRunner(console)
-    setTimeout(() => runner.run('', [{ stateJson: 'false' }], 60_000))
-    setTimeout(() => runner.run('', [{ stateJson: 'true' }], 100))
+    setTimeout(() => runner.run('', [{ stateJson: 'false', userId: 'alice' }], 60_000))
+    setTimeout(() => runner.run('', [{ stateJson: 'true', userId: 'alice' }], 100))
     setTimeout(() => Promise.reject(new Error('from the server')))`
 
     const { status, stderr } = spawnSync(process.execPath, ['--input-type=module'], {
