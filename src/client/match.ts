@@ -338,7 +338,7 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /** Lets new players take the free seats of a running shared-state match, or stops them from doing so. */
-  async setBackfill(open = true): Promise<void> {
+  async setBackfill(open: boolean): Promise<void> {
     check(typeof open === 'boolean', 'open', 'be a boolean')
     await this.#enqueue(() => this.#send('PUT', 'backfill', { body: { open } }))
   }
