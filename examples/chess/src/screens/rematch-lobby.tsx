@@ -7,6 +7,7 @@ import { Dialog } from '../ui/dialog.tsx'
 /** A rematch starts by itself when the opponent accepts. Leaving its lobby withdraws the offer. */
 export function RematchLobby({ match, onClose }: { match: ChessMatch; onClose: () => void }) {
   const ended = useMatchEvent(match, 'ended')
+  const startError = useMatchEvent(match, 'roster')?.startError
   const { run, error } = useAction()
 
   return (
@@ -14,7 +15,7 @@ export function RematchLobby({ match, onClose }: { match: ChessMatch; onClose: (
       <p className="hint">
         {ended ? 'Your opponent did not accept.' : 'Waiting for your opponent to accept…'}
       </p>
-      <Alert message={error} />
+      <Alert message={error ?? (startError && 'The rematch could not start. Cancel and try again.')} />
     </Dialog>
   )
 }
