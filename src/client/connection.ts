@@ -44,11 +44,6 @@ interface ConnectionHooks {
   message(text: string): void
   /** `atMs` is when the connection stopped working, which can be earlier than this call. */
   dropped(atMs: number): void
-  /**
-   * Called after several failed connection attempts. The cause is unknown, because browsers do not distinguish an
-   * unreachable server from a rejected handshake.
-   */
-  failing(): void
   /** Called when the connection has closed and will not reconnect. */
   ended(code: number): void
 }
@@ -216,9 +211,7 @@ export class Connection {
     const isOffline = !isAttempt || name === 'offline'
     if (isOffline && this.#hooks.tickets.isInRunningMatch) this.#dialer.watchForRestart(link.server)
     if (!isAttempt) return this.#dispatch({ type: 'lost', code })
-    if (name === 'live') return
-    this.#dialer.retry(pauseMs(code))
-    if (name !== 'stalled' && this.#dialer.failures % 8 === 4) this.#hooks.failing()
+    if (name !== 'live') this.#dialer.retry(pauseMs(code))
   }
 
   /** Runs when the device comes online or the page's visibility changes. */

@@ -24,7 +24,7 @@ export class Dialer {
   /** The links that have not yet succeeded or failed, oldest first. */
   readonly attempts = new Set<Link>()
   /** The number of failures since the search began. */
-  failures = 0
+  #failures = 0
   readonly #deps: DialerDeps
   /** The servers that have had their turn in this round. */
   readonly #tried = new Set<Server>()
@@ -39,7 +39,7 @@ export class Dialer {
 
   /** Begins a new search, with the best candidate and without backoff. */
   search(delayMs = 0): void {
-    this.failures = this.#trialRounds = 0
+    this.#failures = this.#trialRounds = 0
     this.#tried.clear()
     if (delayMs > 0) this.#tryNextAfter(delayMs)
     else this.#tryNext()
@@ -47,7 +47,7 @@ export class Dialer {
 
   /** Continues the search after a failure, with backoff. */
   retry(extraDelayMs: number): void {
-    this.#tryNextAfter(retryDelayMs(this.failures++) + extraDelayMs)
+    this.#tryNextAfter(retryDelayMs(this.#failures++) + extraDelayMs)
   }
 
   /** If the server is down, connects to it as soon as it is back. The watch ends with the search. */

@@ -42,7 +42,6 @@ export class RetryBudget {
     return !this.isBusy && this.trySpend(OPTIONAL_COST, RESERVED_TOKENS)
   }
 
-  /** A negative number spends tokens even if the budget is empty. */
   add(tokens: number): void {
     this.#tokens = Math.min(MAX_TOKENS, this.#tokens + tokens)
   }

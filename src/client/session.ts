@@ -98,8 +98,6 @@ interface ClockMessage extends ClockReading {
  */
 const MOVE_WINDOW_MS = 30_000
 
-const CHECK_TIMEOUT_MS = 5_000
-
 /** All players of a server learn of its recovery at once, so their resends are spread over this time. */
 const RESEND_JITTER_MS = 1_000
 
@@ -186,7 +184,6 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
         this.#tickets.distrustFeed()
         this.#events.emit('connection', (this.#connectionEvent = { status: 'reconnecting' }))
       },
-      failing: () => void this.#checkSessionExists(),
       ended: (code) => this.#markEnded(END_REASONS[code] ?? 'rejected'),
     })
   }
@@ -411,19 +408,6 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
     })
     // Switch even during a match, because the servers of a drained region may be about to stop.
     this.#connection.moveToRegion()
-  }
-
-  /** Checks over HTTP whether the session still exists, and stops the client if it does not. */
-  async #checkSessionExists(): Promise<void> {
-    // The check cannot wait for a token, because the connection attempts would always get the token first.
-    this.#budget.add(-1)
-    try {
-      const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
-      await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal, budget: this.#budget })
-    } catch (error) {
-      // Check the error code, not the status, because a proxy can also return 404.
-      if (error instanceof GamemeshError && error.code === 'session_not_found') this.#markEnded('not_found')
-    }
   }
 
   #wakeSaveWaiters(): void {

@@ -251,24 +251,23 @@ describe('the client', () => {
     expect(received).toEqual(['live', 'us', 'asia'])
   })
 
-  it('[CLIENT-6] detects a lost session, even though browsers hide why a WebSocket was rejected', async () => {
-    server.responses['GET /game/sessions/a-session'] = () => [404, { code: 'session_not_found' }]
+  it('[CLIENT-6] ends when the server closes the socket of a lost session', async () => {
     const received = await play()
     await eventually('the connection', () => received.includes('live') || undefined)
-    server.rejectsSockets = true
-    server.closeSockets(1011)
+    server.closeSockets(4404)
     await eventually('the end', () => received.includes('not_found') || undefined)
-    expect(received).toEqual(['live', 'reconnecting', 'not_found'])
+    expect(received).toEqual(['live', 'not_found'])
   })
 
   it('[CLIENT-6] does not treat a 404 from a proxy as a lost session', async () => {
-    server.responses['GET /game/sessions/a-session'] = () => [404, 'default backend - 404']
     const received = await play()
     await eventually('the connection', () => received.includes('live') || undefined)
     server.rejectsSockets = true
     server.closeSockets(1011)
-    const sessionRequest = 'GET /game/sessions/a-session'
-    await eventually('a look', () => server.requests.includes(sessionRequest) || undefined)
+    await eventually(
+      'a rejected handshake',
+      () => server.requests.filter((line) => line.startsWith('LIVE'))[1],
+    )
     server.rejectsSockets = false
     await eventually('the new connection', () => received.length === 3 || undefined)
     expect(received).toEqual(['live', 'reconnecting', 'live'])

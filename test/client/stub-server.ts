@@ -19,7 +19,7 @@ export class StubServer {
       { session_id: 'a-session', user_id: 'ann', region: 'eu', status: 'active' },
     ],
   }
-  /** Rejects handshakes, as an open cluster does for an unknown session. */
+  /** Rejects handshakes, as a proxy without a backend does. */
   rejectsSockets = false
   /** Delays HTTP responses. */
   delayMs = 0

@@ -349,30 +349,6 @@ namespace Gamemesh
             }
         }
 
-        /// <summary>
-        /// Runs after several failed handshakes, whose cause a transport does not report.
-        /// </summary>
-        internal async void CheckSessionExists()
-        {
-            // The check cannot wait for the budget, because the connection attempts would always
-            // spend it first.
-            _api.Budget.Add(-1);
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            deadline.CancelAfter(Platform.AttemptTimeoutMs);
-            try
-            {
-                await _api.SendAsync(new Call("GET", $"/game/sessions/{Id}"), deadline.Token);
-            }
-            catch (GamemeshException error) when (error.Code == "session_not_found")
-            {
-                End(SessionEndReason.NotFound);
-            }
-            catch (Exception error) when (error is GamemeshException or OperationCanceledException)
-            {
-                // Keep trying.
-            }
-        }
-
         private Task<GameMatch> RequestMatchAsync(
             string? queue,
             string? lobby,

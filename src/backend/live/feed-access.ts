@@ -35,14 +35,12 @@ export class FeedAccess {
     return this.#deps.identify !== undefined && caller.kind === 'anonymous'
   }
 
-  /** Throws `session_not_found` if the session does not exist or belongs to another player. */
-  async findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
+  /** Returns undefined if the session does not exist or belongs to another player. */
+  findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session | undefined> {
     const { store, runtime } = this.#deps
     // A player who reconnects after a failure cannot play until this read completes.
     deadline.priority = 'high'
-    const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
-    if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
-    return session
+    return store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
   }
 
   /** Closes the feed unless its client authenticates in time. */
@@ -76,6 +74,7 @@ export class FeedAccess {
       const session = await withDeadline(runtime, READ_TIMEOUT_MS, (deadline) =>
         this.findSession(feed.sessionId, caller, deadline),
       )
+      if (!session) return feed.close(CLOSE.sessionNotFound, 'session not found')
       // A feed that closed in the meantime stays unauthenticated, so that a full server can evict it.
       if (!feed.isOpen) return
 
@@ -84,8 +83,7 @@ export class FeedAccess {
     } catch (error) {
       const code = problemCode(error)
       if (code === 'internal') throw error
-      if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'session not found')
-      else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
+      if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
       else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
       else feed.close(CLOSE.restart, 'the token could not be verified; try again')
     }

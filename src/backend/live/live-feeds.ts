@@ -115,7 +115,11 @@ export class LiveFeeds {
     guestLimiter.checkHandshake(caller, address, maxFeeds)
     // Check this before reading the session, which is missing if it started after the backup.
     if (query.generation !== undefined && query.generation !== generation)
-      return (socket) => this.#closeAsRestored(socket, address)
+      return this.#acceptAndClose(
+        address,
+        CLOSE.restored,
+        'the cluster was restored from a backup; start the session again',
+      )
     if (this.#feeds.size >= maxFeeds && !this.#closeUnauthenticated())
       throw new RequestRejectedError(
         'overloaded',
@@ -127,6 +131,8 @@ export class LiveFeeds {
     const foundSession = isAllowed
       ? await this.#access.findSession(sessionId, caller, context.deadline)
       : undefined
+    if (isAllowed && !foundSession)
+      return this.#acceptAndClose(address, CLOSE.sessionNotFound, 'session not found')
     // The middleware cannot rate limit a request that has no token, so count the request against the session's player.
     if (foundSession && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(foundSession.userId, 1)
     return (socket) => {
@@ -175,10 +181,13 @@ export class LiveFeeds {
   }
 
   /** The handshake is accepted first, because a browser cannot read the status of a rejected handshake. */
-  #closeAsRestored(socket: ClientSocket, address: string): SocketListener {
-    this.#countAsPending(socket, address)
-    socket.close(CLOSE.restored, 'the cluster was restored from a backup; start the session again')
-    return { message() {}, pong() {}, closed: () => this.#deps.guestLimiter.removePendingSocket(socket) }
+  /** Browsers hide why a handshake was rejected, so a client that must stop reconnecting gets a close code instead. */
+  #acceptAndClose(address: string, code: number, reason: string): AcceptSocket {
+    return (socket) => {
+      this.#countAsPending(socket, address)
+      socket.close(code, reason)
+      return { message() {}, pong() {}, closed: () => this.#deps.guestLimiter.removePendingSocket(socket) }
+    }
   }
 
   /** Closes and removes the feed immediately, without waiting for the client's closing handshake. */

@@ -35,7 +35,6 @@ describe('GET /game/sessions/{session_id}/live', () => {
   })
 
   it.each([
-    [livePath(SESSION_ID), 404, 'session_not_found'],
     [livePath('nonsense'), 400, 'invalid_request'],
     [`${livePath(SESSION_ID)}?after=-1`, 400, 'invalid_request'],
   ])('[LIVE-5] rejects a handshake for %s with %d %s', async (target, status, code) => {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { createApp } from '../../../src/backend/app.ts'
 import { acceptWebSocket } from '../../../src/backend/live/web-sockets.ts'
-import { SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
+import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { EXPIRED_ID, FakeDeps, SESSION_ID } from '../../backend/api/fixture.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -21,7 +21,7 @@ beforeEach(async () => {
     events: { requestFinished: (_route, _method, status) => loggedStatuses.push(status) },
     feeds: {
       async admit(id) {
-        if (id !== SESSION_ID) throw new SessionNotFoundError('no such session')
+        if (id !== SESSION_ID) throw new RequestRejectedError('overloaded', 'Try another server.')
         return () => ({ message() {}, pong() {}, closed() {} })
       },
     },
@@ -40,7 +40,7 @@ function handshake(sessionId: string, key = `${'A'.repeat(22)}==`): Wire {
 
 it.each([
   ['an invalid session ID', 400, () => handshake('x')],
-  ['an unknown session', 404, () => handshake(EXPIRED_ID)],
+  ['no feed available', 503, () => handshake(EXPIRED_ID)],
   ['a malformed key', 400, () => handshake(SESSION_ID, 'short')],
 ])('[TEL-3] a handshake with %s gets a problem document and is logged', async (_name, status, send) => {
   const [response] = await send().responses()

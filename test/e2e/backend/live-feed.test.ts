@@ -29,13 +29,18 @@ describe('the handshake', () => {
   it('[LIVE-5] is rejected for the same reasons as any other request', async () => {
     const rejected = (id: string, userId: string, query = '') =>
       new FeedClient(main.url, id, { headers: bearer(userId), query }).ended
-    expect(await rejected(UNKNOWN, 'alice')).toBe('HTTP 404')
-    expect(await rejected(sessionId, 'bob')).toBe('HTTP 404')
     expect(await rejected('no-uuid', 'alice')).toBe('HTTP 400')
     expect(await rejected(sessionId, 'alice', '?after=x')).toBe('HTTP 400')
     const plain = await fetch(`${main.url}/game/sessions/${sessionId}/live`, { headers: bearer('alice') })
     expect([plain.status, plain.headers.get('upgrade')]).toEqual([426, 'websocket'])
     expect(await plain.json()).toMatchObject({ code: 'upgrade_required' })
+  })
+
+  it("[LIVE-5] is followed by 4404 if the session is unknown or another player's", async () => {
+    for (const id of [UNKNOWN, sessionId]) {
+      const client = new FeedClient(main.url, id, { headers: bearer('bob') })
+      expect(await client.ended).toBe('4404 session not found')
+    }
   })
 
   it('[LIVE-5] is handled as a plain request on any other path', async () => {

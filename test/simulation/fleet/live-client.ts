@@ -188,7 +188,7 @@ export class LiveClient {
       opened: () => this.#opened(feed),
       message: (text) => this.#receive(feed, text),
       closed: (code) => {
-        feed.wasNotFound = code === 404 && server.simProcess === serverProcess
+        feed.wasNotFound = code === 4404 && server.simProcess === serverProcess
         this.#closed(feed, code)
       },
     })

@@ -221,11 +221,6 @@ namespace Gamemesh.Internal
             {
                 _dialer.Retry(pauseMs);
             }
-
-            if (isAttempt && !IsStalled && _dialer.Failures % 8 == 4)
-            {
-                _session.CheckSessionExists();
-            }
         }
 
         private bool IsServerAtFault(int code, bool isAttempt)

@@ -24,6 +24,9 @@ namespace Gamemesh.Internal
         private int _trialRounds;
         private RestartWatch? _restartWatch;
 
+        /// <summary>The number of failures since the search began.</summary>
+        private int _failures;
+
         public Dialer(Connection connection, Servers servers, RetryBudget budget)
         {
             _connection = connection;
@@ -34,13 +37,10 @@ namespace Gamemesh.Internal
         /// <summary>The links that have not yet succeeded or failed, oldest first.</summary>
         public List<Link> Attempts { get; } = new();
 
-        /// <summary>The number of failures since the search began.</summary>
-        public int Failures { get; private set; }
-
         /// <summary>Begins a new search, with the best candidate and without backoff.</summary>
         public void Search(double delayMs = 0)
         {
-            Failures = 0;
+            _failures = 0;
             _trialRounds = 0;
             _tried.Clear();
             _next.Set(delayMs, TryNext);
@@ -48,8 +48,8 @@ namespace Gamemesh.Internal
 
         public void Retry(double extraDelayMs)
         {
-            _next.Set(Time.BackoffMs(Failures) + extraDelayMs, TryNext);
-            Failures++;
+            _next.Set(Time.BackoffMs(_failures) + extraDelayMs, TryNext);
+            _failures++;
         }
 
         /// <summary>

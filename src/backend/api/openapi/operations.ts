@@ -164,9 +164,11 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     tags: ['sessions'],
     requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
     responses: {
-      101: { description: 'The connection was upgraded to a WebSocket.' },
+      101: {
+        description:
+          'The connection was upgraded to a WebSocket. If the session does not exist, it closes with 4404.',
+      },
       400: problemResponse('The session ID, the query or the handshake is invalid.'),
-      404: problemResponse('The session does not exist.'),
       426: problemResponse('The request is not a WebSocket handshake.'),
       503: UNAVAILABLE,
     },
