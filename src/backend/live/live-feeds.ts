@@ -181,7 +181,6 @@ export class LiveFeeds {
   }
 
   /** The handshake is accepted first, because a browser cannot read the status of a rejected handshake. */
-  /** Browsers hide why a handshake was rejected, so a client that must stop reconnecting gets a close code instead. */
   #acceptAndClose(address: string, code: number, reason: string): AcceptSocket {
     return (socket) => {
       this.#countAsPending(socket, address)

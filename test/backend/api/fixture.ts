@@ -18,6 +18,7 @@ import type { ActiveSession, EndedSession } from '../../../src/backend/sessions/
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { acceptSimSocket, serveInMemory, type SimResponse } from '../../simulation/world/sim-http.ts'
 import { LoadShedder } from '../../../src/platform/http/middleware/load-shedding.ts'
+import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { type ManualRuntime, manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchmaking } from '../../support/memory-matches.ts'
@@ -190,7 +191,7 @@ export class FakeDeps {
       ...memoryMatchmaking(runtime).appDeps,
       feeds: {
         admit: async () => {
-          throw new SessionNotFoundError('there are no feeds')
+          throw new RequestRejectedError('overloaded', 'there are no feeds')
         },
       },
       consoleFeeds: { admit: () => () => ({ message: () => {}, pong: () => {}, closed: () => {} }) },

@@ -131,3 +131,15 @@ scenario(
     await expectOneMove(resumed)
   },
 )
+
+scenario('[LIVE-5] Session erased while offline: ends with a reason', async (context) => {
+  const { cluster, network, player } = await startMatch(context)
+  network.isBadGateway = true
+  network.drop()
+
+  const erasure = await fetch(`${cluster.url}/api/users/${player.userId}`, { method: 'DELETE' })
+  expect(erasure.ok).toBe(true)
+  network.isBadGateway = false
+
+  expect(await player.event('ended')).toEqual({ reason: 'not_found' })
+})

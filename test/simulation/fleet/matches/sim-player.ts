@@ -17,7 +17,7 @@ const FINISHED_POLL_DELAY_MS = 7_000
 const REPORT_INTERVAL_MS = 700
 const MAX_CLOCK_ERROR_MS = 10_000
 /** After one of these WebSocket close codes, the player needs a new session. */
-const SESSION_GONE = [1000, 404]
+const SESSION_GONE = [1000, 4404]
 const LONGEST_JOIN_MS = 200
 /** A join fails with `ticket_not_found` if its ticket is erased or replaced before it is seated. */
 const JOIN_CODES = ['lobby_full', 'lobby_closed', 'ticket_not_found']
