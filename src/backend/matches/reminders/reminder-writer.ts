@@ -11,6 +11,7 @@ export const MAX_WRITES_IN_FLIGHT = 32
 /** Limits both the queue and the list of stored reminders. */
 const MAX_MATCHES = 50_000
 const TICK_MS = 500
+const PRUNE_INTERVAL_MS = 10_000
 /** Limits each write, and also the time that a shutdown spends on the whole queue. */
 const TIMEOUT_MS = 3_000
 const FIRST_RETRY_MS = 1_000
@@ -49,7 +50,9 @@ export class ReminderWriter {
       this.#startWorkers()
       this.#logDropped()
     }
+    const prune = async () => this.#pruneStored()
     void every(this.#deps.runtime, this.#stop.signal, tick, () => TICK_MS)
+    void every(this.#deps.runtime, this.#stop.signal, prune, () => PRUNE_INTERVAL_MS)
   }
 
   /** Writes as many of the queued reminders as time allows. */
@@ -135,6 +138,14 @@ export class ReminderWriter {
     // Forgetting costs at most one redundant reminder per match.
     if (this.#storedDueAtMs.size >= MAX_MATCHES) this.#storedDueAtMs.clear()
     this.#storedDueAtMs.set(matchId, dueAtMs)
+  }
+
+  /** Once a reminder is due, it no longer makes another one redundant. */
+  #pruneStored(): void {
+    const nowMs = this.#deps.runtime.wallNowMs()
+    for (const [matchId, dueAtMs] of this.#storedDueAtMs) {
+      if (dueAtMs <= nowMs) this.#storedDueAtMs.delete(matchId)
+    }
   }
 
   #logDropped(): void {
