@@ -208,6 +208,8 @@ export class ClusterObserver {
       // Ping twice, so that a lost message or a pause in this process is not mistaken for an outage.
       if ((await mesh.ping([name])) || (await mesh.ping([name]))) this.#silent.delete(name)
       else this.#silent.add(name)
+    } catch {
+      // A ping throws once this server has left the mesh, which says nothing about the member.
     } finally {
       this.#nextPingAtMs.set(name, runtime.monotonicNowMs() + PING_INTERVAL_MS)
     }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { ClusterObserver } from '../../../src/backend/console/cluster-observer.ts'
 import { ConsoleFeeds } from '../../../src/backend/console/console-feeds.ts'
 import { overviewHeadline } from '../../../src/cluster-summary/headline.ts'
@@ -85,6 +85,18 @@ describe('the headline', () => {
       expect(later.filter((headline) => headline !== EU_UNAVAILABLE)).toEqual([])
     },
   )
+
+  it('[CON-40] does not report a bug when the observing server shuts down during a ping', async () => {
+    const { world, main, eu } = await fleet()
+    const reportError = jest.spyOn(main.runtime, 'reportError')
+    eu.simProcess.pause()
+    openConsole(main)
+    await world.play(400)
+
+    void main.discovery.stop()
+    await world.play(5_000)
+    expect(reportError).not.toHaveBeenCalled()
+  })
 
   it("[CON-40] names a dead main server on a region's console", async () => {
     const { world, main, eu } = await mainAndEu()
