@@ -74,7 +74,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
   readonly #seats: number
   readonly #clock = new MatchClock(
     { outages: [] },
-    { failure: () => undefined, surges: [] },
+    { failures: () => [], surges: [] },
     { wallNowMs: () => this.#nowMs },
   )
   #nowMs = START_MS

@@ -56,6 +56,18 @@ describe("the match clock when a member's server fails", () => {
     expect(await elapsedMs()).toBe(48_000 - 15_000)
   })
 
+  it("[MATCH-423] keeps the pause of a server's first failure when the server fails again", async () => {
+    const { lease, advance, elapsedMs } = await connectedMatch()
+    for (const failureMs of [6_000, 4_000]) {
+      lease.isRenewed = false
+      await advance(failureMs)
+      lease.isRenewed = true
+      await advance(2_000)
+    }
+    // The second failure ended with a renewal 500 ms ago.
+    expect(await elapsedMs()).toBe(500)
+  })
+
   it('[MATCH-423] credits a failure that coincides with an outage once', async () => {
     const { killMain, faults, memory, advance, elapsedMs } = await connectedMatch()
     await killMain()

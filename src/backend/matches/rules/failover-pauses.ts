@@ -13,10 +13,9 @@ export interface ServerInterval {
 }
 
 /** Returns the intervals in which a member's server had failed. One that is still open ends at its limit. */
-export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failure'>): ServerInterval[] {
+export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failures'>): ServerInterval[] {
   // This runs for every match twice a second, so the usual case avoids building the intervals.
-  const hasFailed = (server: string | undefined) =>
-    server !== undefined && peers.failure(server) !== undefined
+  const hasFailed = (server: string | undefined) => server !== undefined && peers.failures(server).length > 0
   if (
     !match.members.some((member) => hasFailed(member.server) || hasFailed(member.previousConnection?.server))
   )
@@ -24,16 +23,13 @@ export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failure'>
 
   return currentMembers(match)
     .flatMap(connectionsOf)
-    .flatMap(({ server, startMs, endMs }) => {
-      const failure = peers.failure(server)
-      if (!failure) return []
-
-      return {
+    .flatMap(({ server, startMs, endMs }) =>
+      peers.failures(server).map((failure) => ({
         server,
         startMs: Math.max(startMs, failure.startMs),
         endMs: Math.min(endMs, failure.endMs, failure.startMs + MAX_FAILOVER_PAUSE_MS),
-      }
-    })
+      })),
+    )
 }
 
 function connectionsOf(member: Member): ServerInterval[] {

@@ -28,12 +28,12 @@ export function matchTimeMs({ clock }: RulesMatch): number {
 /** Converts wall time to match time, which stands still during this server's outages and the members' failovers. */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
-  readonly #peers: Pick<PeerMonitor, 'failure' | 'surges'>
+  readonly #peers: Pick<PeerMonitor, 'failures' | 'surges'>
   readonly #runtime: Pick<Runtime, 'wallNowMs'>
 
   constructor(
     monitor: { readonly outages: readonly Outage[] },
-    peers: Pick<PeerMonitor, 'failure' | 'surges'>,
+    peers: Pick<PeerMonitor, 'failures' | 'surges'>,
     runtime: Pick<Runtime, 'wallNowMs'>,
   ) {
     this.#monitor = monitor

@@ -3,7 +3,7 @@ export const MIN_OUTAGE_MS = 3_000
 /** Match clocks stay paused for this long after a recovery, so that players can reconnect. */
 export const GRACE_MS = 5_000
 /** Every server reads every other server's outages with the registry, so the list is short. */
-const MAX_OUTAGES = 8
+export const MAX_OUTAGES = 8
 /** The lease of a healthy server is never older than this. */
 const MAX_LEASE_AGE_MS = 4_000
 

@@ -1,6 +1,6 @@
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import type { Mesh } from '../discovery/mesh-port.ts'
-import { addOutage, type Outage } from './outages.ts'
+import { addOutage, MAX_OUTAGES, type Outage } from './outages.ts'
 
 /** One missed renewal is normal, because the servers' timers drift. */
 const GONE_AFTER_RENEWALS = 2
@@ -39,7 +39,7 @@ interface Peer {
   /** When the peer stopped responding to pings. */
   silentSinceMs?: number | undefined
   nextPingAtMs: number
-  endedFailure?: Outage
+  endedFailures: readonly Outage[]
 }
 
 /**
@@ -68,14 +68,14 @@ export class PeerMonitor {
     return isFresh && this.#surges.at(-1)?.endMs === this.#readAtMs
   }
 
-  /** Returns the run's latest failure. Its end is Infinity while it lasts. */
-  failure(runId: string): Outage | undefined {
+  /** Returns the run's recent failures, oldest first. A failure's end is Infinity while it lasts. */
+  failures(runId: string): readonly Outage[] {
     const peer = this.#peers.get(runId)
-    if (!peer) return undefined
+    if (!peer) return []
 
-    const { aliveAtMs, silentSinceMs = -Infinity, endedFailure } = peer
+    const { aliveAtMs, silentSinceMs = -Infinity, endedFailures } = peer
     const isFailing = this.isGone(runId) || silentSinceMs >= aliveAtMs
-    return isFailing ? { startMs: aliveAtMs, endMs: Infinity } : endedFailure
+    return isFailing ? [...endedFailures, { startMs: aliveAtMs, endMs: Infinity }] : endedFailures
   }
 
   hasStoppedRenewing(runId: string): boolean {
@@ -125,11 +125,13 @@ export class PeerMonitor {
     // Whatever the peer's clock says, the renewal arrived between the last two reads.
     const aliveAtMs = Math.min(Math.max(renewedAt, this.#readAtMs), nowMs)
     if (peer && peer.missedRenewals > GONE_AFTER_RENEWALS)
-      peer.endedFailure = { startMs: peer.aliveAtMs, endMs: nowMs }
+      peer.endedFailures = [...peer.endedFailures, { startMs: peer.aliveAtMs, endMs: nowMs }].slice(
+        -MAX_OUTAGES,
+      )
 
     const renewal = { renewedAt, aliveAtMs, missedRenewals: 0 }
     if (peer) Object.assign(peer, renewal)
-    else this.#peers.set(runId, { ...renewal, nextPingAtMs: 0 })
+    else this.#peers.set(runId, { ...renewal, nextPingAtMs: 0, endedFailures: [] })
   }
 
   #recordOverload(nowMs: number): void {

@@ -17,7 +17,7 @@ const DISCONNECTED_AFTER_MS = 3_000
 export interface MatchPresenceDeps {
   readonly runId: string
   readonly queues: MatchConfigs
-  readonly peers: Pick<PeerMonitor, 'isGone' | 'check' | 'failure' | 'surges' | 'isSurging'>
+  readonly peers: Pick<PeerMonitor, 'isGone' | 'check' | 'failures' | 'surges' | 'isSurging'>
   readonly runtime: Runtime
 }
 
