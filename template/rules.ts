@@ -1,5 +1,5 @@
 // The rules of Four in a Row. They run on the server, so a modified page cannot cheat.
-import type { MatchEvent, RulesContext, RulesOutcome } from 'gamemesh'
+import type { RulesContext, RulesEvent, RulesOutcome } from 'gamemesh'
 
 const COLUMNS = 7
 const ROWS = 6
@@ -39,7 +39,7 @@ export interface Result {
 export type View = ReturnType<typeof view>
 
 /** Applies an event. `state` is a copy, so you can modify it. It is null only for `start`. */
-export function reduce(state: State | null, event: MatchEvent, context: RulesContext): RulesOutcome<State> {
+export function reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
   if (state === null) return startTurn(newGame(context), 0, context.nowMs)
 
   switch (event.type) {

@@ -1,5 +1,5 @@
 // A quiz in which every player can answer until the round's deadline. A move is the number of the round, or a wave.
-import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 const ROUND_MS = 4_000
 
@@ -9,7 +9,7 @@ export interface Quiz {
   readonly answers: number
 }
 
-export function reduce(quiz: Quiz | null, event: MatchEvent, { nowMs }: RulesContext): RulesOutcome<Quiz> {
+export function reduce(quiz: Quiz | null, event: RulesEvent, { nowMs }: RulesContext): RulesOutcome<Quiz> {
   if (!quiz || event.type === 'timer') {
     const deadlineMs = nowMs + ROUND_MS
     return { state: { round: (quiz?.round ?? 0) + 1, deadlineMs, answers: 0 }, timerAtMs: deadlineMs }

@@ -1,5 +1,5 @@
 // A card game for two, in which a move swaps a card with the deck. Every measured system runs these functions.
-import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 export const HAND_SIZE = 7
 /** A timer is always pending, but never fires during a measurement. */
@@ -38,7 +38,7 @@ export function playCard(state: State, userId: string, { card }: Move): boolean 
 
 export function reduce(
   state: State | null,
-  event: MatchEvent<Move>,
+  event: RulesEvent<Move>,
   { players, nowMs }: RulesContext,
 ): RulesOutcome<State> {
   const timerAtMs = nowMs + TURN_MS

@@ -1,6 +1,6 @@
 // The rules of chess. They run on the server, so a modified page cannot cheat.
 import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
-import type { MatchEvent, RulesContext, RulesOutcome } from 'gamemesh'
+import type { RulesContext, RulesEvent, RulesOutcome } from 'gamemesh'
 import { type Game, isToMove, type Move, opposite, type Outcome, timeLeftMs } from './shared/game.ts'
 import { readString } from './shared/json.ts'
 import { readName } from './shared/profile.ts'
@@ -21,7 +21,7 @@ export interface State {
 
 export type View = ReturnType<typeof view>
 
-export function reduce(state: State | null, event: MatchEvent, context: RulesContext): RulesOutcome<State> {
+export function reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
   if (state === null) return start(context)
   const { nowMs } = context
 

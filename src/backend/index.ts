@@ -11,7 +11,7 @@ export type {
   TicketAttempt,
   TicketChanges,
 } from './hooks.ts'
-export type { MatchEvent, Rules, RulesContext, RulesOutcome, RulesPlayer } from './matches/rules/rules.ts'
+export type { Rules, RulesContext, RulesEvent, RulesOutcome, RulesPlayer } from './matches/rules/rules.ts'
 export {
   createServer,
   type RouteContext,

@@ -1,5 +1,5 @@
 // A rules module for tests. A move names the step that loops forever from then on, or is an ordinary `count`.
-import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 export type Step = 'move' | 'timer' | 'view'
 
@@ -10,10 +10,10 @@ interface State {
 
 export function reduce(
   state: State | null,
-  event: MatchEvent<Step | 'count'>,
+  event: RulesEvent<Step | 'count'>,
   { nowMs }: RulesContext,
 ): RulesOutcome<State> {
-  // These early returns also check that `MatchEvent` narrows.
+  // These early returns also check that `RulesEvent` narrows.
   if (event.type === 'start' || state === null) return { state: { count: 0 } }
   if (event.type === 'timer') return loop()
   if (event.type === 'join') return { state }

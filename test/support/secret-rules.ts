@@ -1,5 +1,5 @@
 // A rules module for tests. Each player has a secret number, and a move tells `reduce` what to return.
-import type { MatchEvent, RulesContext, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 export interface State {
   readonly events: readonly string[]
@@ -13,7 +13,7 @@ export interface View {
 
 export function reduce(
   state: State | null,
-  event: MatchEvent,
+  event: RulesEvent,
   { players, random }: RulesContext,
 ): RulesOutcome<State> {
   const move = event.type === 'move' ? event.move : undefined

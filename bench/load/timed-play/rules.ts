@@ -1,5 +1,5 @@
 // The rules of a game in which two players take timed turns. The state records everything that the benchmark checks.
-import type { MatchEvent, RulesContext, RulesOutcome } from '../../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
 
 export const TURN_MS = 15_000
 
@@ -19,7 +19,7 @@ export interface Move {
 
 export function reduce(
   state: State | null,
-  event: MatchEvent<Move>,
+  event: RulesEvent<Move>,
   { players, nowMs }: RulesContext,
 ): RulesOutcome<State> {
   if (!state) {

@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../base/errors.ts'
 import { type RandomStream, seededStream } from '../../../base/rng.ts'
 import type { Failure, ReduceCall, Returned, RulesCall, ViewCall } from './rules-runner.ts'
-import type { MatchEvent, Rules, RulesContext } from './rules.ts'
+import type { Rules, RulesContext, RulesEvent } from './rules.ts'
 import { toJson } from './to-json.ts'
 
 // Reading a value of the rules can run their getters, so a runner calls everything in this file within its time limit.
@@ -48,7 +48,7 @@ function callReduce(realm: Realm, call: ReduceCall): string {
     nowMs,
     random: realm.enter(nowMs, random),
   })
-  const returned = realm.rules.reduce(realm.parse(stateJson), realm.parse(eventJson) as MatchEvent, context)
+  const returned = realm.rules.reduce(realm.parse(stateJson), realm.parse(eventJson) as RulesEvent, context)
   checkSynchronous(returned)
 
   const { state, result = null, ...others } = Object(returned)

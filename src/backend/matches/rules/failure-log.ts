@@ -4,7 +4,7 @@ import { RulesThrottledError } from '../errors.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
 import { RulesFailedError } from './queue-rules.ts'
-import type { MatchEvent } from './rules.ts'
+import type { RulesEvent } from './rules.ts'
 
 const MAX_REMEMBERED_FAILURES = 1_000
 
@@ -26,7 +26,7 @@ export class FailureLog {
 
   record(
     match: Match,
-    step: MatchEvent['type'] | 'view' | 'spectate',
+    step: RulesEvent['type'] | 'view' | 'spectate',
     error: unknown,
     userId?: string,
   ): void {

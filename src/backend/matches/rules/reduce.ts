@@ -7,7 +7,7 @@ import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, leaveMatch } from '../roster.ts'
 import { matchTimeMs } from './match-clock.ts'
 import type { QueueRules } from './queue-rules.ts'
-import type { MatchEvent } from './rules.ts'
+import type { RulesEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
 const MIN_TIMER_DELAY_MS = 200
@@ -25,7 +25,7 @@ const outcome = z.strictObject({
 })
 
 /** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
-export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, nowMs: number): Match {
+export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, nowMs: number): Match {
   // With the numbers of the next move, a player could preview that move's draw by reconnecting.
   const presenceStream =
     event.type === 'away' || event.type === 'back' ? ` ${event.type} ${event.userId}` : ''
@@ -64,7 +64,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: MatchEvent, 
 }
 
 /** Names who is responsible for an event's time. A match is never responsible for a move, or one player could block the others. */
-export function callerOf(match: Match, event: MatchEvent): string {
+export function callerOf(match: Match, event: RulesEvent): string {
   switch (event.type) {
     case 'move':
     case 'join':
@@ -92,7 +92,7 @@ function playersJson(match: Match): string {
   return stringifyJson(players)
 }
 
-function scheduleTimer(requestedAtMs: number | null, event: MatchEvent, nowMs: number): number | undefined {
+function scheduleTimer(requestedAtMs: number | null, event: RulesEvent, nowMs: number): number | undefined {
   if (requestedAtMs === null) return undefined
   // Only a timer's own successor is delayed. Otherwise, frequent moves could postpone a fixed deadline forever.
   return event.type === 'timer' ? Math.max(requestedAtMs, nowMs + MIN_TIMER_DELAY_MS) : requestedAtMs

@@ -11,11 +11,11 @@ import { type MatchClock, matchTimeMs } from './match-clock.ts'
 import { PlayerViews } from './player-views.ts'
 import { QueueRules } from './queue-rules.ts'
 import { callerOf, reduce } from './reduce.ts'
-import type { MatchEvent } from './rules.ts'
+import type { RulesEvent } from './rules.ts'
 
 const TIMER_RETRY_MS = 10_000
 const MAX_FAILED_TIMERS = 3
-const TIMER: MatchEvent = { type: 'timer' }
+const TIMER: RulesEvent = { type: 'timer' }
 const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
 
 export interface RulesEngineDeps {
@@ -67,7 +67,7 @@ export class RulesEngine {
   }
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
-  apply(match: RulesMatch, event: MatchEvent, nowMs: number): Match {
+  apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
     // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.
     if (
       (event.type === 'move' || event.type === 'back') &&
@@ -146,7 +146,7 @@ export class RulesEngine {
   }
 
   /** Returns undefined if the rules fail or return an error. */
-  #tryApply(match: RulesMatch, event: MatchEvent, nowMs: number): Match | undefined {
+  #tryApply(match: RulesMatch, event: RulesEvent, nowMs: number): Match | undefined {
     try {
       return this.apply(match, event, nowMs)
     } catch (error) {
@@ -155,7 +155,7 @@ export class RulesEngine {
     }
   }
 
-  #run(match: Match, event: MatchEvent, call: (rules: QueueRules) => Match): Match {
+  #run(match: Match, event: RulesEvent, call: (rules: QueueRules) => Match): Match {
     try {
       const rules = this.#rulesByQueue.get(match.queue)
       if (!rules) throw new Error(NO_RULES)

@@ -4,7 +4,7 @@
  */
 export interface Rules<State = unknown, Move = unknown, View = unknown> {
   /** Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`. */
-  reduce(state: State | null, event: MatchEvent<Move>, context: RulesContext): RulesOutcome<State>
+  reduce(state: State | null, event: RulesEvent<Move>, context: RulesContext): RulesOutcome<State>
   /** Returns the part of the state that a player may see. Players receive nothing else. */
   view(state: State, userId: string): View
   /** Returns what anyone who knows the match ID may see, including the players. Without it, spectating is off. */
@@ -14,7 +14,7 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
 }
 
 /** A player can send any JSON value as a `move`, so validate it. `away` and `back` occur only if the queue sets `away_seconds`. */
-export type MatchEvent<Move = unknown> =
+export type RulesEvent<Move = unknown> =
   | { readonly type: 'start' }
   | { readonly type: 'timer' }
   | { readonly type: 'join'; readonly userId: string }

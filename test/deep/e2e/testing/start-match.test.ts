@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from '@jest/globals'
-import type { MatchEvent, RulesPlayer } from '../../../../src/backend/index.ts'
+import type { RulesEvent, RulesPlayer } from '../../../../src/backend/index.ts'
 import { type MatchOptions, RulesBugError, startMatch } from '../../../../src/testing/index.ts'
 import { loadTestRules, type TestRules } from '../../../../src/testing/load-rules.ts'
 import { TestMatch } from '../../../../src/testing/test-match.ts'
 import { useProjects } from './project.ts'
 
-type Log = (MatchEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]
+type Log = (RulesEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]
 
 /** Logs every event. A move is the outcome to return. */
 const SOURCE = `export function reduce(state: any, event: any, { players, settings, nowMs, random }: any) {

@@ -1,4 +1,4 @@
-import type { MatchEvent, Rules } from '../../../../src/backend/matches/rules/rules.ts'
+import type { Rules, RulesEvent } from '../../../../src/backend/matches/rules/rules.ts'
 
 const EVENTS_PER_MATCH = 16
 const TIMER_MS = 1_000
@@ -11,7 +11,7 @@ export interface GameState {
   /** One entry per event. Two entries are equal only if the same event was applied twice. */
   readonly log: readonly string[]
   /** Each event with its time and a random number, so that the checker can replay it. */
-  readonly events: readonly { event: MatchEvent<GameMove>; nowMs: number; roll: number }[]
+  readonly events: readonly { event: RulesEvent<GameMove>; nowMs: number; roll: number }[]
   /** Each current player has a secret that only their own view contains. */
   readonly secrets: Readonly<Record<string, string>>
   /** The event that set the most recent timer. */
@@ -65,7 +65,7 @@ export function findSecretOwners(message: string): string[] {
 }
 
 /** A player can join and leave repeatedly, so those entries include their position. */
-function toEntry(event: MatchEvent<GameMove>, { log, timerSetBy }: GameState): string {
+function toEntry(event: RulesEvent<GameMove>, { log, timerSetBy }: GameState): string {
   if (event.type === 'move') return event.move.id
   if ('userId' in event) return `${event.type} ${event.userId} ${log.length}`
   return event.type === 'timer' ? `timer of ${timerSetBy}` : 'start'
