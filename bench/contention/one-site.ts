@@ -88,10 +88,10 @@ async function measureStarts(url: string) {
   async function start(delayMs: number): Promise<number> {
     await sleep(delayMs)
     const userId = randomUUID()
-    const mesh = await connect(url, { token: signPlayerToken(PLAYER_KEY, userId) })
+    const client = await connect(url, { token: signPlayerToken(PLAYER_KEY, userId) })
 
     const startedAtMs = performance.now()
-    const session = await mesh.start(userId)
+    const session = await client.start(userId)
     session.disconnect()
     return performance.now() - startedAtMs
   }

@@ -74,8 +74,8 @@ export class QuizTable implements Disposable {
 
   async #join({ url, ...options }: Seat): Promise<void> {
     const userId = randomUUID()
-    const mesh = await connect(url, { token: signPlayerToken(PLAYER_KEY, userId) })
-    const session = await mesh.start(userId, options)
+    const client = await connect(url, { token: signPlayerToken(PLAYER_KEY, userId) })
+    const session = await client.start(userId, options)
     this.#sessions.push(session)
 
     const code = this.players[0]?.match.code

@@ -13,8 +13,8 @@ export type View = ReturnType<typeof view>
 export async function startSession(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
   try {
     const guest = await loginAsGuest(url, { storage: sessionStorage })
-    const mesh = await connect(url, { token: guest.token })
-    return await mesh.start(guest.userId, options)
+    const client = await connect(url, { token: guest.token })
+    return await client.start(guest.userId, options)
   } catch (error) {
     if ((error as GamemeshError).code !== 'guests_disabled') throw error
     return startWithoutLogin(url, options)
@@ -24,9 +24,9 @@ export async function startSession(url: string, options: StartOptions): Promise<
 /** The open cluster of `npm start` accepts any ID. A real game does not need this fallback. */
 async function startWithoutLogin(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
   sessionStorage['guest'] ??= `guest-${crypto.getRandomValues(new Uint32Array(2)).join('')}`
-  const mesh = await connect(url)
+  const client = await connect(url)
 
-  return mesh.start<View, Move>(sessionStorage['guest'], options).catch((error: GamemeshError) => {
+  return client.start<View, Move>(sessionStorage['guest'], options).catch((error: GamemeshError) => {
     throw error.code === 'unauthorized' ? new Error('This game needs GUESTS=true on the servers.') : error
   })
 }

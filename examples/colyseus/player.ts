@@ -15,8 +15,8 @@ interface GameServer {
 }
 
 const [userId = 'alice'] = process.argv.slice(2)
-const gamemesh = await connect((process.env['GAMEMESH_URLS'] ?? 'http://localhost:8080').split(','))
-const session = await gamemesh.start(userId)
+const client = await connect((process.env['GAMEMESH_URLS'] ?? 'http://localhost:8080').split(','))
+const session = await client.start(userId)
 console.log('Waiting for an opponent...')
 const match = await session.play<null, never, GameServer>('race')
 const input = createInterface(process.stdin)

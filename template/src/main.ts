@@ -16,8 +16,8 @@ const seat = Number(query.get('seat')) || 1
 
 async function start() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
-  const mesh = await connect(location.origin, { token: guest.token })
-  const session = await mesh.start<View>(guest.userId)
+  const client = await connect(location.origin, { token: guest.token })
+  const session = await client.start<View>(guest.userId)
 
   session.on('connection', ({ status }) => showConnection(status))
   session.on('ended', ({ reason }) => handleSessionEnd(reason))

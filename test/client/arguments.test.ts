@@ -129,7 +129,7 @@ describe('client-side validation', () => {
 
   it("[CLIENT-10] applies the server's rules to the user and region of a start request", async () => {
     const fetch = fakeFetch()
-    const mesh = await connect(SERVER)
+    const client = await connect(SERVER)
     const starts = fc.oneof(
       fc.record({ user_id: fc.oneof(userId, anything), region: fc.constant(undefined) }),
       fc.record({ user_id: fc.constant('ann'), region: fc.oneof(text, repeatedNear(32), anything) }),
@@ -137,7 +137,7 @@ describe('client-side validation', () => {
     await fc.assert(
       fc.asyncProperty(starts, async (start) => {
         fetch.mockClear()
-        await mesh.start(start.user_id as string, { region: start.region as string }).then(
+        await client.start(start.user_id as string, { region: start.region as string }).then(
           (session) => session.disconnect(),
           (error: unknown) => expectInvalid(error, start.region === undefined ? 'userId' : 'region'),
         )
@@ -190,9 +190,11 @@ describe('an invalid argument', () => {
 
   it('[CLIENT-10] is rejected by start()', async () => {
     fakeFetch()
-    const mesh = await connect(SERVER)
-    await expect(mesh.start('ann', 'eu' as never)).rejects.toThrow('options must be an object')
-    await expect(mesh.start('ann', { signal: {} as never })).rejects.toThrow('signal must be an AbortSignal')
+    const client = await connect(SERVER)
+    await expect(client.start('ann', 'eu' as never)).rejects.toThrow('options must be an object')
+    await expect(client.start('ann', { signal: {} as never })).rejects.toThrow(
+      'signal must be an AbortSignal',
+    )
   })
 
   const circular: Record<string, unknown> = {}

@@ -40,16 +40,16 @@ afterEach(() => {
   jest.restoreAllMocks()
 })
 
-async function start(mesh: Gamemesh, options: StartOptions = {}): Promise<GameSession> {
-  const session = await mesh.start('ann', options)
+async function start(client: Gamemesh, options: StartOptions = {}): Promise<GameSession> {
+  const session = await client.start('ann', options)
   sessions.push(session)
   return session
 }
 
 async function connectAndMeasure(): Promise<Gamemesh> {
-  const mesh = await connect(main.url)
-  await eventually('all latencies', () => mesh.regions.every(({ latencyMs }) => latencyMs) || undefined)
-  return mesh
+  const client = await connect(main.url)
+  await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs) || undefined)
+  return client
 }
 
 function outdateMeasurement(): void {
@@ -64,20 +64,20 @@ describe('connect', () => {
     dead.close()
     main.isFrozen = eu.isFrozen = true
     const startMs = performance.now()
-    const mesh = await connect([deadUrl, main.url, `${us.url}/wrong-path`, eu.url, us.url])
+    const client = await connect([deadUrl, main.url, `${us.url}/wrong-path`, eu.url, us.url])
     expect(performance.now() - startMs).toBeLessThan(4_500)
-    expect((await start(mesh)).region).toBe('us')
+    expect((await start(client)).region).toBe('us')
     expect(eu.keys).toEqual([])
   })
 
   it("[SITE-30] does not wait for the slowest region, and reports that region's latency later", async () => {
     us.delayMs = 1_200
-    const mesh = await connect(main.url)
-    expect(mesh.regions).toEqual([
+    const client = await connect(main.url)
+    expect(client.regions).toEqual([
       { region: 'eu', url: eu.url, latencyMs: expect.any(Number) },
       { region: 'us', url: us.url },
     ])
-    await start(mesh)
+    await start(client)
     await eventually('the new order', () => eu.messages.find(({ nearest }) => nearest === 'eu,us'))
   })
 
@@ -89,9 +89,9 @@ describe('connect', () => {
       { region: 'eu', url: eu.url },
     ]
     main.responses[REGIONS] = () => [200, { regions, server_region: 'BAD NAME' }]
-    const mesh = await connectAndMeasure()
-    expect(mesh.regions.map(({ region }) => region)).toEqual(['eu'])
-    await start(mesh)
+    const client = await connectAndMeasure()
+    expect(client.regions.map(({ region }) => region)).toEqual(['eu'])
+    await start(client)
     expect(await eventually('a socket', () => eu.requests.find((line) => line.startsWith('LIVE')))).toMatch(
       /nearest=eu$/,
     )
@@ -124,27 +124,27 @@ describe('a request', () => {
   })
 
   it('[SITE-30] avoids an unresponsive site until the site has recovered', async () => {
-    const mesh = await connectAndMeasure()
+    const client = await connectAndMeasure()
     main.isFrozen = eu.isFrozen = true
     const startMs = performance.now()
-    const session = await start(mesh)
+    const session = await start(client)
     expect(performance.now() - startMs).toBeLessThan(4_500)
     expect(us.keys).toEqual(eu.keys)
     await session.exit()
-    expect((await start(mesh)).region).toBe('us')
+    expect((await start(client)).region).toBe('us')
     expect([eu.keys.length, main.keys.length, eu.requests.includes(EXIT)]).toEqual([1, 0, false])
 
     eu.isFrozen = false
     outdateMeasurement()
-    expect((await start(mesh)).region).toBe('eu')
+    expect((await start(client)).region).toBe('eu')
   })
 
   it.each(['region_full', 'region_draining'])('[SITE-30] goes to the next region after %s', async (code) => {
-    const mesh = await connect(main.url)
+    const client = await connect(main.url)
     eu.responses[START] = () => [429, { code }]
-    expect((await start(mesh, { region: 'eu' })).region).toBe('us')
+    expect((await start(client, { region: 'eu' })).region).toBe('us')
     us.responses[START] = () => [429, { code }]
-    expect((await start(mesh)).region).toBe('main')
+    expect((await start(client)).region).toBe('main')
   })
 
   it('[SITE-30] is not retried elsewhere after a rejection', async () => {
@@ -157,36 +157,36 @@ describe('a request', () => {
 describe('a start request', () => {
   it('[SITE-30] finds a nearer region that was drained during the last measurement', async () => {
     const drained = regions.splice(1)
-    const mesh = await connectAndMeasure()
+    const client = await connectAndMeasure()
     regions.push(...drained)
     outdateMeasurement()
-    const started = await Promise.all([start(mesh), start(mesh)])
+    const started = await Promise.all([start(client), start(client)])
     expect(started.map(({ region }) => region)).toEqual(['eu', 'eu'])
   })
 
   it('[SITE-30] waits only for the first region list if that list has no new servers', async () => {
-    const mesh = await connectAndMeasure()
+    const client = await connectAndMeasure()
     us.isFrozen = true
     outdateMeasurement()
     // Without timers, a wait for the complete measurement would never end.
     enableMockTimers({ apis: ['setTimeout'] })
-    expect((await start(mesh)).region).toBe('eu')
+    expect((await start(client)).region).toBe('eu')
   })
 
   it('[CLIENT-1] goes to the requested region, through the main server if necessary', async () => {
     regions.push({ region: 'asia' })
-    const mesh = await connect([eu.url, main.url])
-    expect((await start(mesh, { region: 'us' })).region).toBe('us')
-    expect((await start(mesh, { region: 'asia' })).region).toBe('main')
+    const client = await connect([eu.url, main.url])
+    expect((await start(client, { region: 'us' })).region).toBe('us')
+    expect((await start(client, { region: 'asia' })).region).toBe('main')
     us.close()
-    expect((await start(mesh, { region: 'us' })).region).toBe('main')
+    expect((await start(client, { region: 'us' })).region).toBe('main')
   })
 
   it('[CLIENT-1] goes to the main server if the placement policy is not based on latency', async () => {
     main.responses[REGIONS] = () => [200, { regions, central_placement: true }]
-    const mesh = await connect(main.url)
-    expect((await start(mesh)).region).toBe('main')
+    const client = await connect(main.url)
+    expect((await start(client)).region).toBe('main')
     main.close()
-    expect((await start(mesh)).region).toBe('eu')
+    expect((await start(client)).region).toBe('eu')
   })
 })

@@ -24,8 +24,8 @@ async function spectate() {
   game.respond = atVersion(2)
   controller = new AbortController()
 
-  const mesh = new Gamemesh(new Servers(['http://eu', 'http://us'], undefined))
-  const watched = await mesh.spectate(randomUUID(), { signal: controller.signal })
+  const client = new Gamemesh(new Servers(['http://eu', 'http://us'], undefined))
+  const watched = await client.spectate(randomUUID(), { signal: controller.signal })
   const events: unknown[] = []
   watched.on('change', ({ state }) => events.push(state))
   watched.on('error', ({ code }) => events.push(code))
@@ -33,7 +33,7 @@ async function spectate() {
   return { watched, events }
 }
 
-describe('mesh.spectate()', () => {
+describe('client.spectate()', () => {
   it('[MATCH-785] polls about once per second with jitter, until its signal aborts', async () => {
     const { events } = await spectate()
     await game.pass(20_000)

@@ -39,8 +39,8 @@ export const view = (state: number) => state + ' ' + unit`,
   'index.html': `<!doctype html><button></button><script type="module">
 import { connect } from 'client'
 const seat = new URLSearchParams(location.search).get('seat')
-const mesh = await connect(location.origin, { token: ${JSON.stringify(TOKENS)}[seat] })
-const session = await mesh.start('seat-' + seat)
+const client = await connect(location.origin, { token: ${JSON.stringify(TOKENS)}[seat] })
+const session = await client.start('seat-' + seat)
 const match = session.match ?? (await session.play('trio'))
 const button = document.querySelector('button')
 const show = () => (button.textContent = match.state)

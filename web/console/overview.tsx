@@ -346,6 +346,6 @@ function curlCommand(): string {
 
 const CODE = `import { connect } from '@gamemesh/client'
 
-const mesh = await connect('${new URL('.', document.baseURI).href.replace(/\/$/, '')}')
-const session = await mesh.start('alice')
+const client = await connect('${new URL('.', document.baseURI).href.replace(/\/$/, '')}')
+const session = await client.start('alice')
 session.on('moved', ({ to }) => show(to))`

@@ -12,10 +12,10 @@ import { Page } from './ui/page.tsx'
 
 async function connectApp() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
-  const mesh = await connect(location.origin, { token: guest.token })
+  const client = await connect(location.origin, { token: guest.token })
 
-  if (watchedId) return <SpectatorApp match={await mesh.spectate<Game>(watchedId)} />
-  return <PlayerApp session={await mesh.start<View, Move>(guest.userId)} />
+  if (watchedId) return <SpectatorApp match={await client.spectate<Game>(watchedId)} />
+  return <PlayerApp session={await client.start<View, Move>(guest.userId)} />
 }
 
 const root = createRoot(document.body)

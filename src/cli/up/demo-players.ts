@@ -105,11 +105,11 @@ export class DemoPlayers {
   async #arrive(): Promise<void> {
     const userId = `player-${crypto.randomUUID().slice(0, 8)}`
     const token = this.#token?.(userId)
-    const mesh: Gamemesh = await connect(this.#url, token === undefined ? {} : { token })
+    const client: Gamemesh = await connect(this.#url, token === undefined ? {} : { token })
     // All regions run on one machine and have the same latency, so each player picks a home region at random.
-    const home = mesh.regions[Math.floor(Math.random() * mesh.regions.length)]
+    const home = client.regions[Math.floor(Math.random() * client.regions.length)]
     const player = new Player(
-      await mesh.start(userId, home && { region: home.region }),
+      await client.start(userId, home && { region: home.region }),
       () => (this.#moved += 1),
     )
     player.session.on('ended', () => this.#players.delete(player))

@@ -27,8 +27,8 @@ it('[CON-646, CON-647, CON-648] shows the connected players, and shows an operat
   const { url } = await cluster.addServer({
     MATCH_QUEUES: { chat: { teams: 2, team_size: 1, latency_ms: [60_000, 60_000], rules } },
   })
-  const mesh = await connect(url)
-  const [ann, bob] = await Promise.all([mesh.start('ann'), mesh.start('<b>&bob')])
+  const client = await connect(url)
+  const [ann, bob] = await Promise.all([client.start('ann'), client.start('<b>&bob')])
   const [match] = await Promise.all([ann.play('chat'), bob.play('chat')])
 
   const page = await browser.newPage({ locale: 'en-US', viewport: { width: 375, height: 800 } })

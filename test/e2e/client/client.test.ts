@@ -82,22 +82,22 @@ describe('a page', () => {
     }
     Object.assign(globalThis, { document: new EventTarget(), sessionStorage })
     try {
-      const mesh = await connect(main.url)
+      const client = await connect(main.url)
       // Simulate a page that closes before the response arrives.
       const controller = new AbortController()
-      const unseen = mesh.start('fay', { signal: controller.signal })
+      const unseen = client.start('fay', { signal: controller.signal })
       controller.abort()
       await expect(unseen).rejects.toMatchObject({ name: 'AbortError' })
       const ids = new Set<string>()
       for (let reload = 0; reload < 20; reload++) {
-        const session = await mesh.start('fay')
+        const session = await client.start('fay')
         ids.add(session.id)
         session.disconnect()
       }
       expect(ids.size).toBe(1)
-      const last = await mesh.start('fay')
+      const last = await client.start('fay')
       await last.exit()
-      const next = await mesh.start('fay')
+      const next = await client.start('fay')
       expect(ids).not.toContain(next.id)
       await next.exit()
     } finally {

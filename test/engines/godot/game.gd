@@ -1,25 +1,25 @@
 ## A game for ../main.ts. It prints the example's events, and runs each command that is written to COMMAND_FILE.
 extends SceneTree
 
-var mesh: Node = load("res://gamemesh.gd").new()
+var client: Node = load("res://gamemesh.gd").new()
 
 
 func _initialize() -> void:
 	Engine.max_fps = 30
-	mesh.servers.assign(OS.get_environment("SERVERS").split(","))
-	mesh.connection_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
-	mesh.ended.connect(func(status: String) -> void: print("ended ", status))
-	mesh.moved.connect(func(region: String) -> void: print("moved ", region))
-	mesh.player_changed.connect(func(id: String, _score: int) -> void: print("player ", id))
-	mesh.ticket_changed.connect(print_ticket)
-	root.add_child(mesh)
+	client.servers.assign(OS.get_environment("SERVERS").split(","))
+	client.connection_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
+	client.ended.connect(func(status: String) -> void: print("ended ", status))
+	client.moved.connect(func(region: String) -> void: print("moved ", region))
+	client.player_changed.connect(func(id: String, _score: int) -> void: print("player ", id))
+	client.ticket_changed.connect(print_ticket)
+	root.add_child(client)
 	await process_frame
-	await mesh.start(OS.get_environment("USER_ID"))
+	await client.start(OS.get_environment("USER_ID"))
 	var file := OS.get_environment("COMMAND_FILE")
 	var score := 0
 	while true:
 		score += 1
-		mesh.set_score(score)
+		client.set_score(score)
 		await process_frame
 		if FileAccess.file_exists(file):
 			var commands := FileAccess.get_file_as_string(file).split(";")
@@ -30,7 +30,7 @@ func _initialize() -> void:
 				run(command)
 	# A player usually quits from the pause menu.
 	paused = true
-	print("exit failed" if await mesh.exit() else "exit succeeded")
+	print("exit failed" if await client.exit() else "exit succeeded")
 
 
 func run(command: String) -> void:
@@ -38,19 +38,19 @@ func run(command: String) -> void:
 	var error := ""
 	match args[0]:
 		"watch":
-			mesh.watch(args[1])
+			client.watch(args[1])
 		"play":
-			error = await mesh.play(args[1])
+			error = await client.play(args[1])
 		"cancel":
-			error = await mesh.cancel()
+			error = await client.cancel()
 		"update":
-			error = await mesh.update_state(int(args[1]), {"text": args[2]})
+			error = await client.update_state(int(args[1]), {"text": args[2]})
 		"end":
-			error = await mesh.end_match({"text": args[1]})
+			error = await client.end_match({"text": args[1]})
 		"leave":
-			error = await mesh.leave_match()
+			error = await client.leave_match()
 		"unreachable":
-			error = await mesh.report_unreachable(int(args[1]))
+			error = await client.report_unreachable(int(args[1]))
 	print(command, ": ", error if error else "ok")
 
 

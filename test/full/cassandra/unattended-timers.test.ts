@@ -42,8 +42,8 @@ async function startStudio(cleanup: AsyncDisposableStack) {
   }
 
   async function play(url: string) {
-    const mesh = await connect(url)
-    const sessions = [await mesh.start('ann'), await mesh.start('bob')]
+    const client = await connect(url)
+    const sessions = [await client.start('ann'), await client.start('bob')]
     const disconnectAll = () => {
       for (const session of sessions) session.disconnect()
     }

@@ -41,16 +41,16 @@ let visitTimer: NodeJS.Timeout | undefined
 const commands = {
   /** Connects residents to a region, and resolves when all of them are live. `fallback` is their second-nearest region. */
   async join(count: number, region: string, fallback?: string): Promise<void> {
-    let gamemesh = await connectWithFallback(region, fallback)
+    let client = await connectWithFallback(region, fallback)
     let remaining = count
     const joinInTurn = async () => {
       while (remaining-- > 0) {
-        let session = await gamemesh.start(randomUUID(), { region })
+        let session = await client.start(randomUUID(), { region })
         // On a busy machine, the SDK can mistake the region for an unresponsive one and avoid it for a while.
         while (session.region !== region) {
           session.disconnect()
-          gamemesh = await connectWithFallback(region, fallback)
-          session = await gamemesh.start(randomUUID(), { region })
+          client = await connectWithFallback(region, fallback)
+          session = await client.start(randomUUID(), { region })
         }
         const resident: Resident = { sessionId: session.id, region: session.region, scores: [] }
         residents.set(session, resident)
@@ -84,11 +84,11 @@ export type Commands = typeof commands
 /** The residents share one latency measurement, which a server that has just been unfrozen can distort. */
 async function connectWithFallback(home: string, fallback: string | undefined) {
   for (let attempt = 1; ; attempt++) {
-    const gamemesh = await connect(urls)
-    if (fallback === undefined || attempt === MAX_MEASUREMENTS) return gamemesh
+    const client = await connect(urls)
+    if (fallback === undefined || attempt === MAX_MEASUREMENTS) return client
     await sleep(MEASUREMENT_MS)
-    const nearest = gamemesh.regions.find(({ region }) => region !== home)
-    if (nearest?.region === fallback && nearest.latencyMs) return gamemesh
+    const nearest = client.regions.find(({ region }) => region !== home)
+    if (nearest?.region === fallback && nearest.latencyMs) return client
   }
 }
 

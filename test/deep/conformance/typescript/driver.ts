@@ -27,7 +27,7 @@ interface Command {
   readonly epoch: number
 }
 
-let mesh: Gamemesh
+let client: Gamemesh
 let session: GameSession
 let match: Match
 let isWatching = false
@@ -66,11 +66,11 @@ function follow(next: Match) {
 
 const commands: Record<string, (command: Command) => unknown> = {
   async connect({ urls, token_url: tokenUrl }) {
-    mesh = await connect(urls, tokenUrl ? { token: async () => (await fetch(tokenUrl)).text() } : {})
-    return { regions: mesh.regions.map(({ region }) => region) }
+    client = await connect(urls, tokenUrl ? { token: async () => (await fetch(tokenUrl)).text() } : {})
+    return { regions: client.regions.map(({ region }) => region) }
   },
   async start({ user_id: userId, region }) {
-    session = await mesh.start(userId, region === undefined ? {} : { region })
+    session = await client.start(userId, region === undefined ? {} : { region })
     for (const event of ['connection', 'moved', 'ended'] as const) session.on(event, forward(event))
     session.on('error', ({ code }) => print({ event: 'score_rejected', code }))
     session.on('match', (next) => print({ event: 'match', match_id: follow(next).match_id }))
@@ -102,7 +102,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options)),
   rematch: async () => follow(await match.rematch()),
   async spectate({ match_id: matchId }) {
-    const watched = await mesh.spectate(matchId)
+    const watched = await client.spectate(matchId)
     watched.on('change', ({ state }) => print({ event: 'change', state, now_ms: watched.nowMs() }))
     watched.on('error', ({ code }) => print({ event: 'spectate_failed', code }))
     watched.on('ended', forward('match_ended'))

@@ -22,7 +22,7 @@ const US_CAPACITY = 3
 type Name = keyof typeof ROUND_TRIPS_MS
 
 let mainUrl: string
-let mesh: Gamemesh
+let client: Gamemesh
 const proxies = {} as Record<Name, FaultyProxy>
 const sessions: GameSession[] = []
 
@@ -43,10 +43,10 @@ async function startServers<Server extends Address>(cluster: Cluster<Server>) {
   for (const { url } of Object.values(servers)) await waitForRegions(url, ['us', 'eu', 'asia'])
 
   // A busy machine can distort a measurement.
-  mesh = await eventually('the expected order of regions', async () => {
-    const client = await connect([proxies.main.url, proxies.asia.url])
-    await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs))
-    return client.regions.map(({ region }) => region).join() === 'us,eu,asia' ? client : undefined
+  client = await eventually('the expected order of regions', async () => {
+    const candidate = await connect([proxies.main.url, proxies.asia.url])
+    await eventually('all latencies', () => candidate.regions.every(({ latencyMs }) => latencyMs))
+    return candidate.regions.map(({ region }) => region).join() === 'us,eu,asia' ? candidate : undefined
   })
   return servers
 }
@@ -57,7 +57,7 @@ afterEach(() => {
 })
 
 async function play(userId: string): Promise<GameSession> {
-  const session = await mesh.start(userId)
+  const session = await client.start(userId)
   sessions.push(session)
   session.setScore(1)
   await session.waitForSave()

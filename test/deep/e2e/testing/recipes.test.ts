@@ -82,9 +82,9 @@ describe('the computer opponent', () => {
 
   it('[RULES-811] plays against one player on a real server, from the queue or a lobby', async () => {
     await using cluster = new InProcessCluster({ MATCH_QUEUES: join(writeSoloProject(), 'queues.json') })
-    const mesh = await connect((await cluster.addServer()).url)
+    const client = await connect((await cluster.addServer()).url)
     await using cleanup = new AsyncDisposableStack()
-    const session = cleanup.adopt(await mesh.start('ann'), (held) => held.disconnect())
+    const session = cleanup.adopt(await client.start('ann'), (held) => held.disconnect())
 
     const lobby = await session.createLobby('solo')
     await lobby.start()

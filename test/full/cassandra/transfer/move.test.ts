@@ -41,8 +41,8 @@ function spawnCommand(cluster: ProcessCluster, args: string[], settings?: Env) {
 
 async function startPlayer(cluster: ProcessCluster, url: string, userId: string): Promise<GameSession> {
   const token = (await cluster.run(['token', '--player', userId])).stdout.trim()
-  const mesh = await connect(url, { token })
-  return cleanup.adopt(await mesh.start(userId), (session) => session.disconnect())
+  const client = await connect(url, { token })
+  return cleanup.adopt(await client.start(userId), (session) => session.disconnect())
 }
 
 async function playTurns(seats: readonly TimedMatch[], from: number, to: number): Promise<void> {
