@@ -18,8 +18,9 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   '@opentelemetry/resources': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-node': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
-  undici: /^src\/(backend\/(forwarding\/undici-region-client|studio\/studio-client)|cli\/api\/http)\.ts$/,
-  standardwebhooks: /^src\/backend\/studio\/studio-client\.ts$/,
+  undici:
+    /^src\/(backend\/(forwarding\/undici-region-client|webhook-client\/http-webhook-client)|cli\/api\/http)\.ts$/,
+  standardwebhooks: /^src\/backend\/webhook-client\/http-webhook-client\.ts$/,
   rolldown: /^src\/backend\/rules-vm\/bundler-process\.ts$/,
   vite: /^src\/vite\//,
   pino: /^src\/platform\/log\.ts$/,

@@ -27,7 +27,7 @@ import {
   sessionsByRegion,
   totalSessions,
   unavailableRegions,
-} from '../../src/cluster-summary/headline.ts'
+} from '../../src/status-text/headline.ts'
 
 const PLAYERS = 24
 const SHOWN_EVENTS = 60

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
 import type { ServerConfig } from '../config/server-config.ts'
-import { StudioClient } from '../studio/studio-client.ts'
+import { HttpWebhookClient } from '../webhook-client/http-webhook-client.ts'
 import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
 import { emitSessionEvents, guardStarts, guardTickets, type Hooks } from '../hooks.ts'
 import { acceptWebSocket } from '../live/web-sockets.ts'
@@ -53,7 +53,7 @@ export async function openServices(
   const values = store.clusterValues
   const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
-  const studio = new StudioClient(webhookSecrets)
+  const webhookClient = new HttpWebhookClient(webhookSecrets)
 
   return {
     ...access,
@@ -71,8 +71,8 @@ export async function openServices(
     matchmaking: {
       queues,
       store: store.matches,
-      allocator: studio,
-      webhooks: studio,
+      allocator: webhookClient,
+      webhooks: webhookClient,
       // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
       tokenKey: await openValue(values, 'server_token_key', generateSecret()),
       guardTicket: beforeTicket && guardTickets(beforeTicket),

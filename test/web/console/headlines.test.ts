@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
 import { NO_DEMO } from '../../../src/backend/startup/supervisor-link.ts'
-import { overviewHeadline } from '../../../src/cluster-summary/headline.ts'
+import { overviewHeadline } from '../../../src/status-text/headline.ts'
 import { failoverGuideRegion } from '../../../web/console/failover-guide-region.ts'
 import { meshHeadline } from '../../../web/console/mesh-headline.ts'
 import { RUSSIAN } from '../../../web/console/i18n/messages.ru.ts'

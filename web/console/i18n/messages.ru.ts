@@ -1,5 +1,5 @@
-import { pluralizeRu } from '../../../src/cluster-summary/format.ts'
-import { SUMMARY_RU } from '../../../src/cluster-summary/messages.ts'
+import { pluralizeRu } from '../../../src/status-text/format.ts'
+import { SUMMARY_RU } from '../../../src/status-text/messages.ts'
 import type { Messages } from './messages.ts'
 import { OVERVIEW_RU } from './pages/overview.ts'
 import { SESSIONS_RU } from './pages/sessions.ts'

@@ -1,5 +1,5 @@
-import { pluralize } from '../../../src/cluster-summary/format.ts'
-import { SUMMARY_EN, type SummaryMessages } from '../../../src/cluster-summary/messages.ts'
+import { pluralize } from '../../../src/status-text/format.ts'
+import { SUMMARY_EN, type SummaryMessages } from '../../../src/status-text/messages.ts'
 import { OVERVIEW_EN, type OverviewMessages } from './pages/overview.ts'
 import { SESSIONS_EN, type SessionsMessages } from './pages/sessions.ts'
 import { MATCHES_EN, type MatchesMessages } from './pages/matches.ts'

@@ -1,4 +1,4 @@
-import { formatDuration, pluralize, pluralFormRu, playersRu } from '../../../../src/cluster-summary/format.ts'
+import { formatDuration, pluralize, pluralFormRu, playersRu } from '../../../../src/status-text/format.ts'
 
 export interface MatchesMessages {
   readonly off: string

@@ -1,4 +1,4 @@
-import { playersRu } from '../../../../src/cluster-summary/format.ts'
+import { playersRu } from '../../../../src/status-text/format.ts'
 
 export interface OverviewMessages {
   readonly hint: string

@@ -20,7 +20,7 @@ type Response = Dispatcher.ResponseData
  * Calls a game studio's allocator and webhook receiver. Requests are signed according to the Standard Webhooks
  * specification. Error messages omit the response body, because the body could echo the request's tokens.
  */
-export class StudioClient implements Allocator, WebhookClient {
+export class HttpWebhookClient implements Allocator, WebhookClient {
   readonly #signers: readonly Webhook[]
 
   /** Each request has one signature per secret, so that the studio can use either secret during a rotation. */

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { Webhook } from 'standardwebhooks'
-import { StudioClient } from '../../../src/backend/studio/studio-client.ts'
+import { HttpWebhookClient } from '../../../src/backend/webhook-client/http-webhook-client.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import { errorMessage } from '../../../src/base/errors.ts'
 import { Deadline } from '../../../src/base/runtime-port.ts'
@@ -56,7 +56,7 @@ function manualDeadline() {
 }
 
 function allocate(url: string, deadline = manualDeadline().deadline): Promise<unknown> {
-  return new StudioClient([SECRET]).allocate(url, REQUEST, deadline)
+  return new HttpWebhookClient([SECRET]).allocate(url, REQUEST, deadline)
 }
 
 describe('the request', () => {
@@ -66,7 +66,7 @@ describe('the request', () => {
     const trace = { traceparent: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`, tracestate: 'vendor=1' }
 
     const { deadline } = manualDeadline()
-    const server = await new StudioClient(secrets).allocate(`${url}?key=1`, REQUEST, deadline, trace)
+    const server = await new HttpWebhookClient(secrets).allocate(`${url}?key=1`, REQUEST, deadline, trace)
 
     expect(server).toEqual({ kind: 'ready', server: { port: 7777 } })
     const headers = { 'webhook-id': `${REQUEST.match_id}_2`, 'content-type': 'application/json', ...trace }
@@ -114,7 +114,7 @@ describe('the request', () => {
 
 describe('a webhook', () => {
   const send = (url: string, deadline = manualDeadline().deadline) =>
-    new StudioClient([SECRET]).send(url, 'id', '{"a":1}', deadline)
+    new HttpWebhookClient([SECRET]).send(url, 'id', '{"a":1}', deadline)
 
   it('[MATCH-95] is signed, and is delivered by any 2xx status even if the body never ends', async () => {
     const { url, received } = await startAllocator((response) => response.writeHead(202).write('<html>'))
