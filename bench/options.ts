@@ -15,7 +15,7 @@ const SCENARIO_NAMES = [
   'many-servers',
   'abandoned',
   'leaderboard',
-  'mass-move',
+  'mass-relocation',
   'full-embedded',
   'large-embedded',
   'full-cassandra',

@@ -21,7 +21,7 @@ type Contents = readonly (readonly [Kind, number])[]
 /** By the name of a topic, of a score event's type, or of a list in a message. */
 const KIND_BY_NAME: Readonly<Record<string, Kind>> = {
   sessions: 'Session events',
-  moves: 'Session events',
+  relocations: 'Session events',
   tickets: 'Ticket events',
   versions: 'Ticket events',
   offers: 'Tickets for the matcher',

@@ -38,16 +38,16 @@ export const statements: Scenario = async (directory) => {
     population.scorePacer.speed = 0
     return population.scores.length - scoresBefore
   })
-  const perMove = await measure(async () => {
+  const perRelocation = await measure(async () => {
     await eu.kill()
     await sleep(20_000)
-    return population.players.filter(({ movedAtMs }) => movedAtMs !== undefined).length
+    return population.players.filter(({ relocatedAtMs }) => relocatedAtMs !== undefined).length
   })
   return {
     checks: [
       report('Statements per second for 400 idle players', idlePerSecond),
       atMost('Statements per score on a socket', perScore, 3),
-      atMost('Statements per moved player', perMove, 12),
+      atMost('Statements per relocated player', perRelocation, 12),
     ],
   }
 }

@@ -83,13 +83,13 @@ export function regionLoss(fault: 'killed' | 'frozen', load: number): Scenario {
         startMs) /
       1_000
     const firstSaveMs = (player: Player) => population.firstSaveMs(player, startMs)
-    const movedMs = (player: Player) => player.movedAtMs
+    const relocatedMs = (player: Player) => player.relocatedAtMs
     const disconnected = others.filter(({ disconnects }) => disconnects > 0).length
     return {
       timeline: createTimeline(title, population, startMs, startMs),
       checks: [
-        report(`${title}: half of its players have moved`, seconds(0.5, movedMs), ' s'),
-        report(`${title}: 99% have moved`, seconds(0.99, movedMs), ' s'),
+        report(`${title}: half of its players have relocated`, seconds(0.5, relocatedMs), ' s'),
+        report(`${title}: 99% have relocated`, seconds(0.99, relocatedMs), ' s'),
         atMost(`${title}: 99% have saved a new score`, seconds(0.99, firstSaveMs), 45, ' s'),
         atMost(`${title}: other players disconnected`, disconnected, 0),
         await checkLosses(title, deployment),

@@ -6,7 +6,7 @@ import { drawChart } from './chart.ts'
 import { abandonedSessions, leaderboard, manyServers, roundTrips, statements } from './costs.ts'
 import { longStall, regionLoss, stall, surge } from './faults.ts'
 import { fullCassandra, fullEmbedded } from './full-server.ts'
-import { massMove } from './mass-move.ts'
+import { massRelocation } from './mass-relocation.ts'
 import { formatChecks, formatRow, meetsTargets, type Outcome, type Scenario } from './scenario.ts'
 import {
   clusterRestart,
@@ -31,7 +31,7 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'many-servers': manyServers,
   abandoned: abandonedSessions,
   leaderboard,
-  'mass-move': massMove,
+  'mass-relocation': massRelocation,
   'full-embedded': fullEmbedded(15_000),
   'large-embedded': fullEmbedded(19_000, { MAX_WEBSOCKETS: '20000' }),
   'full-cassandra': fullCassandra,

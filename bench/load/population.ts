@@ -30,7 +30,7 @@ export interface Player {
   isMoving: boolean
   isLive: boolean
   disconnects: number
-  movedAtMs?: number
+  relocatedAtMs?: number
   hasEnded: boolean
 }
 
@@ -141,7 +141,7 @@ export class Population implements Disposable {
       player.isLive = status === 'live'
       if (!player.isLive) player.disconnects++
     })
-    session.on('moved', () => (player.movedAtMs ??= performance.now()))
+    session.on('moved', () => (player.relocatedAtMs ??= performance.now()))
     session.on('ended', () => (player.hasEnded = true))
     return player
   }

@@ -13,7 +13,7 @@ signal player_changed(user_id: String, score: int)
 signal player_removed(user_id: String)
 ## The server rejected a score, which is not sent again.
 signal score_rejected(code: String, detail: String)
-## The session moved to the given region.
+## The session relocated to the given region.
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
 signal connection_changed(is_live: bool)
@@ -200,7 +200,7 @@ func _open(now: int) -> void:
 	var path := "/game/sessions/%s/live?after=0" % _session.session_id
 	if _session.has("generation"):
 		path += "&generation=%d" % int(_session.generation)
-	# The server moves the session only if it cannot reach the session's region either.
+	# The server relocates the session only if it cannot reach the session's region either.
 	if _region_urls.get(_session.region, _socket_url) != _socket_url:
 		path += "&unreachable=" + _session.region
 	# A server whose store is slow can take several seconds to send its first message.

@@ -63,14 +63,14 @@ export interface TicketChanges {
 }
 
 /**
- * Runs after a session starts, moves or ends. The hook runs in the process that made the change. Delivery is at most
- * once, so a crash can lose an event. The server does not await the hook, and logs any error that the hook throws.
+ * Runs after a session starts, relocates or ends. The hook runs in the process that made the change. Delivery is at
+ * most once, so a crash can lose an event. The server does not await the hook, and logs any error that the hook throws.
  */
 export type OnSessionEvent = (event: SessionEvent) => unknown
 
 export interface SessionEvent {
   /** `ended` means that the session exited, expired or was replaced by a new session. */
-  readonly type: 'started' | 'moved' | 'ended'
+  readonly type: 'started' | 'relocated' | 'ended'
   readonly session: Session
 }
 

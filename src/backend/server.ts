@@ -31,7 +31,7 @@ export interface RouteContext {
    */
   readonly shedLoad: RouteMiddleware
   /** Reads and updates sessions in any region. Pass `res.locals.context` to each method. */
-  readonly sessions: Omit<SessionsPort, 'move'>
+  readonly sessions: Omit<SessionsPort, 'relocate'>
 }
 
 /**

@@ -144,7 +144,7 @@ function findUnavailableRegions(
       failure(
         `region ${region} is unavailable: none of its servers is running`,
         regionsWithSessions.includes(region)
-          ? `start a server for ${region}, or move its sessions to other regions: ${SHELL_COMMAND} regions drain ${region}`
+          ? `start a server for ${region}, or relocate its sessions to other regions: ${SHELL_COMMAND} regions drain ${region}`
           : `start a server for ${region}, or, if the region is retired, remove it: ${SHELL_COMMAND} regions remove ${region}`,
       ),
     )

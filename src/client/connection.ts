@@ -97,7 +97,7 @@ export class Connection {
   }
 
   /** Switches to a server in the session's region. The current socket stays open until the new socket is ready. */
-  moveToRegion(): void {
+  switchToRegion(): void {
     const state = this.#state
     const { attempts } = this.#dialer
     const server = this.#regionServer()
@@ -162,7 +162,7 @@ export class Connection {
 
   #open(server: Server): Link {
     const region = this.#hooks.region()
-    // Report the session's region as unreachable. The new server moves the session only if that server also cannot
+    // Report the session's region as unreachable. The new server relocates the session only if that server also cannot
     // reach the region.
     const unreachable = server.region !== region && this.#regionServer() ? region : undefined
     return new Link(this.#servers, server, this.#hooks.path(), unreachable, this.#listener)
@@ -236,7 +236,7 @@ export class Connection {
     // Keep a working socket during a match, because the region's server may fail again.
     if (this.#hooks.tickets.awaitsMatchUpdates) return
     const server = this.#regionServer()
-    if (server && !hasFailedRecently(server)) this.moveToRegion()
+    if (server && !hasFailedRecently(server)) this.switchToRegion()
   }
 }
 

@@ -40,7 +40,7 @@ export interface SessionEvents<State = unknown, Move = unknown, Server = unknown
    */
   error: GamemeshError
   /**
-   * The session moved to another region. `pausedMs` is how long this client was disconnected during the move.
+   * The session relocated to another region. `pausedMs` is how long this client was disconnected during the relocation.
    */
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
   /**
@@ -93,10 +93,10 @@ interface ClockMessage extends ClockReading {
 }
 
 /**
- * If the session moves to another region within this time after a reconnect, the client attributes the disconnect to
- * the move.
+ * If the session relocates to another region within this time after a reconnect, the client attributes the disconnect
+ * to the relocation.
  */
-const MOVE_WINDOW_MS = 30_000
+const RELOCATION_WINDOW_MS = 30_000
 
 /** All players of a server learn of its recovery at once, so their resends are spread over this time. */
 const RESEND_JITTER_MS = 1_000
@@ -110,8 +110,8 @@ const END_REASONS: Readonly<Record<number, SessionEvents['ended']['reason']>> = 
 }
 
 /**
- * A player's live session. It reconnects automatically, including when the session moves to another region. Create one
- * with `Gamemesh.start()`. The type parameters are those of its matches.
+ * A player's live session. It reconnects automatically, including when the session relocates to another region. Create
+ * one with `Gamemesh.start()`. The type parameters are those of its matches.
  */
 export class GameSession<State = unknown, Move = unknown, Server = unknown> {
   readonly id: string
@@ -340,7 +340,7 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
     if (this.#connectionEvent?.status === 'live') return
     this.#reconnectedAtMs = Date.now()
     this.#events.emit('connection', (this.#connectionEvent = { status: 'live' }))
-    // Reconnects are already spread out, so more jitter would only delay the move.
+    // Reconnects are already spread out, so more jitter would only delay the relocation.
     this.#handleRecovery(0)
   }
 
@@ -400,14 +400,15 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
     if (status !== 'active') return this.#markEnded(status)
     this.#servers.discover(state.url, to)
     if (to === from) return
-    const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
+    const causedDisconnect =
+      this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < RELOCATION_WINDOW_MS
     this.#events.emit('moved', {
       from,
       to,
       pausedMs: causedDisconnect ? this.#reconnectedAtMs - this.#disconnectedAtMs : 0,
     })
     // Switch even during a match, because the servers of a drained region may be about to stop.
-    this.#connection.moveToRegion()
+    this.#connection.switchToRegion()
   }
 
   #wakeSaveWaiters(): void {

@@ -17,8 +17,8 @@ export function describeEventEn(event: ConsoleEvent): string {
       return `${event.region} is draining`
     case 'drainCanceled':
       return `${event.region} is accepting sessions again`
-    case 'moved':
-      return `${pluralize(event.sessions, 'session')} moved from ${event.from} to ${event.to}`
+    case 'relocated':
+      return `${pluralize(event.sessions, 'session')} relocated from ${event.from} to ${event.to}`
     case 'playersJoined': {
       const places = Object.entries(event.players).map(([region, players]) => `${players} in ${region}`)
       return `Players joined: ${places.join(', ')}`
@@ -48,7 +48,7 @@ export function describeEventRu(event: ConsoleEvent): string {
       return `Регион ${event.region} выводится из работы`
     case 'drainCanceled':
       return `Регион ${event.region} снова принимает сессии`
-    case 'moved':
+    case 'relocated':
       return `${sessionsRu(event.sessions)} ${pluralFormRu(event.sessions, 'перенесена', 'перенесены')} из ${event.from} в ${event.to}`
     case 'playersJoined': {
       const places = Object.entries(event.players).map(([region, count]) => `${count} в ${region}`)

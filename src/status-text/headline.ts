@@ -5,7 +5,7 @@ const MAX_NAMED_REGIONS = 5
 /** A demo player counts as stalled if a score has not been acknowledged within this time. */
 const STALLED_MS = 1_000
 /**
- * Players often fail over before the server detects the outage, so moves are counted from this long before the
+ * Players often fail over before the server detects the outage, so relocations are counted from this long before the
  * detection.
  */
 const FAILOVER_LEAD_MS = 10_000
@@ -86,19 +86,19 @@ function outageHeadline(
     Math.max(0, names.length - MAX_NAMED_REGIONS),
   )
   const isStranded = ({ region }: DemoPlayer) => names.includes(region)
-  const hasFailedOver = ({ lastMove }: DemoPlayer) =>
+  const hasFailedOver = ({ lastRelocation }: DemoPlayer) =>
     unavailable.some(
       ({ region, unavailableSinceMs = 0 }) =>
-        lastMove?.from === region && lastMove.atMs >= unavailableSinceMs - FAILOVER_LEAD_MS,
+        lastRelocation?.from === region && lastRelocation.atMs >= unavailableSinceMs - FAILOVER_LEAD_MS,
     )
   const affected = players.filter((player) => isStranded(player) || hasFailedOver(player))
-  const moved = affected.filter((player) => !isStranded(player) && player.isLive)
-  const to = [...new Set(moved.map(({ region }) => region))].sort().join(', ')
+  const relocated = affected.filter((player) => !isStranded(player) && player.isLive)
+  const to = [...new Set(relocated.map(({ region }) => region))].sort().join(', ')
   const sentences = [outage]
-  if (affected.length > 0) sentences.push(messages.failover(moved.length, affected.length, to))
+  if (affected.length > 0) sentences.push(messages.failover(relocated.length, affected.length, to))
   // Omit the session count if all of the sessions belong to demo players, because the headline already mentions them.
   const sessions = totalSessions(unavailable)
-  if (sessions !== undefined && (affected.length === 0 || sessions > affected.length - moved.length))
+  if (sessions !== undefined && (affected.length === 0 || sessions > affected.length - relocated.length))
     sentences.push(messages.sessionsStranded(sessions, names.length === 1 ? names[0] : undefined))
   return sentences.join(' ')
 }

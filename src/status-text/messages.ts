@@ -11,7 +11,7 @@ export interface SummaryMessages {
   readonly playersStalled: string
   /** `others` is the number of unavailable regions that are not listed in `regions`. */
   readonly outage: (regions: readonly string[], others: number) => string
-  readonly failover: (moved: number, players: number, to: string) => string
+  readonly failover: (relocated: number, players: number, to: string) => string
   /** `region` is undefined if several regions are unavailable. */
   readonly sessionsStranded: (sessions: number, region: string | undefined) => string
   readonly sessionsLost: (sessions: number) => string
@@ -38,11 +38,11 @@ export const SUMMARY_EN: SummaryMessages = {
   playersStalled: 'Some players have been waiting over a second for a response.',
   outage: (regions, others) =>
     `${listEn.format(others > 0 ? [...regions, `${others} more`] : regions)} ${regions.length === 1 ? 'is' : 'are'} unavailable.`,
-  failover(moved, players, to) {
-    if (moved === 0) return `${players === 1 ? '1 player is' : `${players} players are`} reconnecting.`
-    if (moved === players)
-      return `${players === 1 ? '1 player' : `All ${players} affected players`} moved to ${to}.`
-    return `${moved} of ${players} affected players moved to ${to}.`
+  failover(relocated, players, to) {
+    if (relocated === 0) return `${players === 1 ? '1 player is' : `${players} players are`} reconnecting.`
+    if (relocated === players)
+      return `${players === 1 ? '1 player' : `All ${players} affected players`} relocated to ${to}.`
+    return `${relocated} of ${players} affected players relocated to ${to}.`
   },
   sessionsStranded: (sessions, region = 'those regions') =>
     `${sessions === 0 ? 'No sessions' : pluralize(sessions, 'session')} ${sessions === 1 ? 'remains' : 'remain'} in ${region}.`,
@@ -70,12 +70,12 @@ export const SUMMARY_RU: SummaryMessages = {
     regions.length === 1
       ? `Регион ${regions[0]} недоступен.`
       : `Регионы ${listRu.format(others > 0 ? [...regions, `ещё ${others}`] : regions)} недоступны.`,
-  failover(moved, count, to) {
-    if (moved === 0)
+  failover(relocated, count, to) {
+    if (relocated === 0)
       return `${playersRu(count)} ${pluralFormRu(count, 'переподключается', 'переподключаются')}.`
-    if (moved === count)
+    if (relocated === count)
       return count === 1 ? `Игрок перешёл в ${to}.` : `Все игроки (${count}) перешли в ${to}.`
-    return `В ${to} ${pluralFormRu(moved, 'перешёл', 'перешли')} ${moved} из ${pluralizeRu(count, 'игрока', 'игроков', 'игроков')}.`
+    return `В ${to} ${pluralFormRu(relocated, 'перешёл', 'перешли')} ${relocated} из ${pluralizeRu(count, 'игрока', 'игроков', 'игроков')}.`
   },
   sessionsStranded: (count, region = 'этих регионах') =>
     count === 0

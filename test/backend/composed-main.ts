@@ -34,7 +34,7 @@ const CONFIG: MainConfig = {
   trustedProxies: 0,
   scoreWriters: 'players',
   failoverAfterMs: 300_000,
-  movesPerSecond: 100,
+  relocationsPerSecond: 100,
   maxWebSockets: 20_000,
   logLevel: 'info',
 }

@@ -40,14 +40,14 @@ async function cluster() {
   return {
     app,
     registry,
-    move: (region: string) => post(app, `/game/sessions/${SESSION_ID}/move`, { region }),
+    relocate: (region: string) => post(app, `/game/sessions/${SESSION_ID}/relocate`, { region }),
     drain: (region: string) => post(app, `/api/regions/${region}/drain`, {}),
     release: (region: string) => request(app).delete(`/api/regions/${region}/drain`),
   }
 }
 
 describe('region name validation', () => {
-  it.each(['move', 'drain', 'release'] as const)(
+  it.each(['relocate', 'drain', 'release'] as const)(
     '[DRAIN-8] rejects a %s of an unknown region without side effects, and lists the known regions',
     async (action) => {
       const { app, registry, ...actions } = await cluster()
@@ -63,15 +63,18 @@ describe('region name validation', () => {
     },
   )
 
-  it.each(['asia', 'main', 'us'])('[DRAIN-8] allows a move to %s, which has a server', async (region) => {
-    const { move } = await cluster()
-    expect(await move(region)).toMatchObject({ status: 200, body: { region } })
-  })
+  it.each(['asia', 'main', 'us'])(
+    '[DRAIN-8] allows a relocation to %s, which has a server',
+    async (region) => {
+      const { relocate } = await cluster()
+      expect(await relocate(region)).toMatchObject({ status: 200, body: { region } })
+    },
+  )
 
   it('[DRAIN-8] allows draining an unavailable region until it has no sessions left', async () => {
-    const { drain, move } = await cluster()
+    const { drain, relocate } = await cluster()
     expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 1 })
-    await move('us')
+    await relocate('us')
     expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 0 })
   })
 
@@ -99,9 +102,9 @@ describe('region name validation', () => {
   )
 
   it('[DRAIN-8] responds with 503 instead of 404 when the store cannot be read', async () => {
-    const { registry, move } = await cluster()
+    const { registry, relocate } = await cluster()
     registry.read = () => Promise.reject(new Error('the driver gave up'))
-    expect(await move('us')).toMatchObject({ status: 503, body: { code: 'store_unavailable' } })
+    expect(await relocate('us')).toMatchObject({ status: 503, body: { code: 'store_unavailable' } })
   })
 
   it('[DRAIN-8] falls back to another region if a start request prefers an unknown region', async () => {

@@ -103,9 +103,9 @@ describe('the Sessions page', () => {
 })
 
 describe('a player’s page', () => {
-  it('[CON-54] shows the sessions, moves, score, ticket and match', async () => {
+  it('[CON-54] shows the sessions, relocations, score, ticket and match', async () => {
     const endedId = await start('bob', 'eu')
-    await send('POST', `sessions/${endedId}/move`, { region: 'us' })
+    await send('POST', `sessions/${endedId}/relocate`, { region: 'us' })
     await send('POST', 'exit', { session_id: endedId })
     await start('bob', 'eu')
     await send('PUT', 'players/bob', { score: -1_500, metadata: { team: 'red' } })
@@ -118,7 +118,7 @@ describe('a player’s page', () => {
     await page.getByText('"team": "red"').waitFor()
     await expectColumn(page, 'Status', ['active', 'ended'])
     await page.getByRole('link', { name: endedId.slice(-8) }).click()
-    await page.getByText('moved from eu to us').waitFor()
+    await page.getByText('relocated from eu to us').waitFor()
 
     await send('PUT', 'players/cat/ticket', { queue: 'duel' })
     await eventually('the players are matched', async () => {

@@ -19,7 +19,7 @@ await page.getByRole('button', { name: /Add 24/ }).click()
 await page.getByRole('heading', { name: /^24 players online/ }).waitFor()
 await page.waitForTimeout(ANIMATION_MS)
 cleanup.defer(cluster.freeze('eu'))
-await page.getByRole('heading', { name: /All \d+ affected players moved/ }).waitFor()
+await page.getByRole('heading', { name: /All \d+ affected players relocated/ }).waitFor()
 await page.getByText('of 24 checked').waitFor()
 await page.waitForTimeout(ANIMATION_MS)
 for (const colorScheme of ['light', 'dark'] as const) {

@@ -15,7 +15,7 @@ const SAMPLES = 21
 const NOT_BACKGROUND =
   /^(?!SELECT active_session)\w+ (?!servers$|cluster_values$|match_cursors$|leaderboard_state$)/
 
-it('[LOAD-10] a start, an exit, a score, a match move and a moved player each cost only a few statements', async () => {
+it('[LOAD-10] a start, an exit, a score, a match move and a relocated player each cost only a few statements', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-statements-'))
   await using deployment = await startDeployment(directory.path, { size: 2, isIdle: true })
   const { proxy, population, eu } = deployment
@@ -47,6 +47,8 @@ it('[LOAD-10] a start, an exit, a score, a match move and a moved player each co
   const stranded = population.players.filter(({ home }) => home === 'eu')
   takeCount()
   await eu.stop()
-  await eventually('every player has moved', async () => stranded.every(({ movedAtMs }) => movedAtMs))
+  await eventually('every player has relocated', async () =>
+    stranded.every(({ relocatedAtMs }) => relocatedAtMs),
+  )
   expect(takeCount() / stranded.length).toBeLessThanOrEqual(12)
 })

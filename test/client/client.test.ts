@@ -237,7 +237,7 @@ describe('the client', () => {
     other.close()
   })
 
-  it('[CLIENT-3] does not undo a move when a server reports stale data', async () => {
+  it('[CLIENT-3] does not undo a relocation when a server reports stale data', async () => {
     const received = await play()
     await eventually('the connection', () => received.includes('live') || undefined)
     const state = (version: number, region: string): Message => ({
@@ -247,7 +247,7 @@ describe('the client', () => {
       status: 'active',
     })
     for (const message of [state(2, 'us'), state(1, 'eu'), state(3, 'asia')]) server.broadcast(message)
-    await eventually('the last move', () => received.includes('asia') || undefined)
+    await eventually('the last relocation', () => received.includes('asia') || undefined)
     expect(received).toEqual(['live', 'us', 'asia'])
   })
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from '@jest/globals'
 import type { Deadline, Runtime } from '../../src/base/runtime-port.ts'
-import type { MoveCommand, StartCommand } from '../../src/backend/sessions/decide.ts'
+import type { RelocationCommand, StartCommand } from '../../src/backend/sessions/decide.ts'
 import type {
   ActiveSessionsQuery,
   ListPosition,
@@ -55,9 +55,9 @@ export class Server {
     this.#call((deadline) => this.store.exit(id, nowMs, deadline, owner))
   keepAlive = (id: string, nowMs: number, owner?: string) =>
     this.#call((deadline) => this.store.keepAlive(id, nowMs, deadline, owner))
-  move = (id: string, to: string, overrides: Partial<MoveCommand> = {}) =>
-    this.#call((deadline) => this.store.move(id, { to, nowMs: this.#nowMs(), ...overrides }, deadline))
-  listMoves = (id: string) => this.#call((deadline) => this.store.listMoves(id, deadline))
+  relocate = (id: string, to: string, overrides: Partial<RelocationCommand> = {}) =>
+    this.#call((deadline) => this.store.relocate(id, { to, nowMs: this.#nowMs(), ...overrides }, deadline))
+  listRelocations = (id: string) => this.#call((deadline) => this.store.listRelocations(id, deadline))
   find = (id: string, nowMs = this.#nowMs(), owner?: string) =>
     this.#call((deadline) => this.store.find(id, nowMs, deadline, owner))
   listByUser = (query: WithoutTime<UserSessionsQuery>) =>

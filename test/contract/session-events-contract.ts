@@ -22,19 +22,20 @@ export function sessionEventsContract(storeVariables: () => Promise<Record<strin
     return { api, events, start }
   }
 
-  it('[EXT-4] emits one event when a session is started, replaced, moved or ended, even if requests are retried', async () => {
+  it('[EXT-4] emits one event when a session is started, replaced, relocated or ended, even if requests are retried', async () => {
     const { api, events, start } = await serve({ ACTIVE_SESSION_POLICY: 'replace' })
     const first = await start('first')
     await start('first')
     const second = await start('second')
     await api.post('/api/regions/register').send({ region: 'eu', base_url: 'http://127.0.0.1:1' }).expect(200)
-    for (const _ of [1, 2]) await api.post(`/game/sessions/${second}/move`).send({ region: 'eu' }).expect(200)
+    for (const _ of [1, 2])
+      await api.post(`/game/sessions/${second}/relocate`).send({ region: 'eu' }).expect(200)
     for (const _ of [1, 2]) await api.post('/game/exit').send({ session_id: second }).expect(200)
     expect(events).toEqual([
       `started ${first} main active`,
       `ended ${first} main exited`,
       `started ${second} main active`,
-      `moved ${second} eu active`,
+      `relocated ${second} eu active`,
       `ended ${second} eu exited`,
     ])
   })

@@ -5,7 +5,7 @@ import { expiryRules } from './rules/expiry.ts'
 import { policyRules } from './rules/policies.ts'
 import { rejectionRules } from './rules/rejections.ts'
 import { listRules } from './rules/lists.ts'
-import { moveRules } from './rules/moves.ts'
+import { relocationRules } from './rules/relocations.ts'
 import { ownerRules } from './rules/owners.ts'
 import { raceRules } from './rules/races.ts'
 import { startAndExitRules } from './rules/start-and-exit.ts'
@@ -30,7 +30,7 @@ export function sessionStoreContract(name: string, open: OpenStores): void {
     rejectionRules(servers)
     policyRules(open)
     expiryRules(open)
-    moveRules(open)
+    relocationRules(open)
     deletionRules(open)
   })
 }

@@ -107,11 +107,11 @@ describe('the crash history checker', () => {
     expect(kinds(later.endsWith(session('a')))).toContain('changed')
   })
 
-  it('[SIM-13] allows a session to change region only through a move', () => {
+  it('[SIM-13] allows a session to change region only through a relocation', () => {
     const builder = new HistoryBuilder()
       .start(created(session('a')))
       .start(repeated(session('a', { region: 'us' })))
-    expect(builder.endsWith(session('a', { region: 'us', hasMoved: true }))).toEqual([])
+    expect(builder.endsWith(session('a', { region: 'us', hasRelocated: true }))).toEqual([])
     expect(kinds(builder.endsWith(session('a', { region: 'us' })))).toEqual(['changed'])
   })
 

@@ -65,8 +65,8 @@ function* differences(
 ): Findings {
   for (const field of ['sessionId', 'userId', 'region', 'startedAt'] as const) {
     if (acknowledged[field] === other[field]) continue
-    // A start can move a session from a failed region to another region.
-    if (field === 'region' && history.hasMoved(acknowledged.sessionId)) continue
+    // A start can relocate a session from a failed region to another region.
+    if (field === 'region' && history.hasRelocated(acknowledged.sessionId)) continue
     yield [
       'changed',
       `${field} of ${acknowledged.sessionId}: answered ${acknowledged[field]}, ${where} ${other[field]}`,

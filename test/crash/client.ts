@@ -141,7 +141,7 @@ function parseSession(body: Readonly<Record<string, unknown>>): ReportedSession 
     startedAt: stringField(body, 'started_at'),
     status: stringField(body, 'status'),
     ...(typeof exitedAt === 'string' && { exitedAt }),
-    ...(body['epoch'] !== undefined && { hasMoved: true }),
+    ...(body['epoch'] !== undefined && { hasRelocated: true }),
   }
 }
 

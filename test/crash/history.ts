@@ -7,7 +7,7 @@ export interface ReportedSession {
   readonly startedAt: string
   readonly status: string
   readonly exitedAt?: string
-  readonly hasMoved?: boolean
+  readonly hasRelocated?: boolean
 }
 
 /** The call got no response or a 503, so it may or may not have taken effect. */

@@ -36,8 +36,8 @@ export class UserHistory {
   }
 
   /** Whether the session has been in several regions. */
-  hasMoved(sessionId: string): boolean {
-    return this.found(sessionId).some((session) => session?.hasMoved)
+  hasRelocated(sessionId: string): boolean {
+    return this.found(sessionId).some((session) => session?.hasRelocated)
   }
 
   /** The earliest time at which the session may have ended. */

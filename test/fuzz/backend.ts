@@ -197,9 +197,9 @@ export const backend: Suite<Backend> = {
       const body = toJson(mutate({ session_id: await newSession(eu, id) }))
       return isStored(main, await eu('POST /game/exit', body), () => ({ status: 'exited' }))
     },
-    async 'POST /game/sessions/:session_id/move'({ main, eu }, mutate, id) {
+    async 'POST /game/sessions/:session_id/relocate'({ main, eu }, mutate, id) {
       const body = toJson(mutate({ region: 'main' }))
-      const response = await main(`POST /game/sessions/${await newSession(eu, id)}/move`, body)
+      const response = await main(`POST /game/sessions/${await newSession(eu, id)}/relocate`, body)
       return isStored(eu, response, () => ({ region: JSON.parse(body).region }))
     },
     async 'POST /game/sessions/:session_id/heartbeat'({ main, eu }, mutate, id) {
@@ -207,7 +207,7 @@ export const backend: Suite<Backend> = {
       return isStored(main, await eu(`POST /game/sessions/${session}/heartbeat`))
     },
     async 'POST /api/regions/:region/drain'({ main }, mutate) {
-      // Draining eu would move the sessions of other targets.
+      // Draining eu would relocate the sessions of other targets.
       const asia = { region: 'asia', base_url: 'http://127.0.0.1:1', draining: true }
       bodyOf(await main('POST /api/regions/register', toJson(asia)))
       const [[, region] = []] = toParameters(mutate({ region: 'asia' }))

@@ -328,7 +328,7 @@ const targets: Record<string, Target<Main>> = {
       removed: [[`removed ${id}`, '1']],
       tickets: [['watcher', [1, 1]]],
       writes: [['00000000-0000-4000-8000-000000000000', 1.5, true]],
-      moves: [['eu', 'us', 1]],
+      relocations: [['eu', 'us', 1]],
     })
     await Promise.all([main.peer.broadcast('changes', Buffer.from(toJson(batch))), main.advance(300)])
     return main.feed().some(({ removed }) => removed)

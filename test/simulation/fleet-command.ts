@@ -37,11 +37,12 @@ export function checkSeed(seed: number, { seconds, once }: FleetOptions): Promis
 }
 
 function summaryLines(summary: FleetSummary, options: FleetOptions, elapsedSeconds: number): string[] {
-  const { seeds, operations, responded, sessions, deleted, moves, virtualMs, faults, crashPoints } = summary
+  const { seeds, operations, responded, sessions, deleted, relocations, virtualMs, faults, crashPoints } =
+    summary
   const perMinute = (seeds / elapsedSeconds) * 60
   return [
     `${options.seconds} s of faults per seed; ${Math.round(virtualMs / 1000)} s of virtual time in total`,
-    `${operations} operations (${responded} with a response), ${sessions} sessions, ${moves} moves, ${deleted} deletions`,
+    `${operations} operations (${responded} with a response), ${sessions} sessions, ${relocations} relocations, ${deleted} deletions`,
     `faults, ${formatCounts(faults, FAULT_KINDS)}`,
     `crash points, ${formatCounts(crashPoints, ALL_CRASH_POINTS)}`,
     `matchmaking, ${formatCounts(summary.matchmaking, SITUATIONS)}`,

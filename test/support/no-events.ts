@@ -7,7 +7,7 @@ export const noSessionEvents: SessionEvents = {
   sessionStarted: () => {},
   sessionExited: () => {},
   sessionReplaced: () => {},
-  sessionMoved: () => {},
+  sessionRelocated: () => {},
 }
 
 /** All regions have available servers. */

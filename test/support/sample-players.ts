@@ -24,7 +24,7 @@ export async function* samplePlayers(count: number): AsyncGenerator<StoreRecord>
       version: 1,
     }
     const ended = { ...active, status: 'exited', exitedAtMs: nowMs, version: 2 } as const
-    yield { kind: 'sessions', session: isActive ? active : ended, holdsSlot: isActive, moves: [] }
+    yield { kind: 'sessions', session: isActive ? active : ended, holdsSlot: isActive, relocations: [] }
 
     const timestamp = msToNanos(startedAtMs)
     const metadata = `{"name":"Player ${player}"}`

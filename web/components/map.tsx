@@ -41,7 +41,9 @@ interface Flight {
   readonly startedMs: number
 }
 
-/** A world map of the regions. Each player is a dot, which flies to the new region when the player's session moves. */
+/**
+ * A world map of the regions. Each player is a dot, which flies to the new region when the player's session relocates.
+ */
 export function WorldMap({ regions: allRegions, players, label }: MapProps) {
   // Unavailable regions come first, so that they are the last to be omitted or to lose their labels.
   const regions = allRegions

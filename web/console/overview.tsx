@@ -203,7 +203,7 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
         note: stats.outOf(formatCount(demoState.scores)),
         state: stateOf(demoState.unacknowledged, demoState.scores),
       },
-      { name: stats.sessionsMoved, value: String(demoState.moved) },
+      { name: stats.sessionsRelocated, value: String(demoState.relocated) },
       {
         name: stats.longestInterruption,
         value: strings.matches.duration(demoState.longestPauseMs),

@@ -170,11 +170,15 @@ function SessionHistory({ id }: { readonly id: string }) {
   const path = `game/sessions/${encodeURIComponent(id)}`
   const { data: session, error } = usePolling<Session>(path)
   if (!session) return <LoadError error={error} />
-  const { user_id: userId, region, started_at: startedAt, status, moves = [], epoch = 0 } = session
-  const hasAllMoves = moves.length >= epoch
+  const { user_id: userId, region, started_at: startedAt, status, relocations = [], epoch = 0 } = session
+  const hasAllRelocations = relocations.length >= epoch
   const entries = [
-    ...(hasAllMoves ? [{ at: startedAt, text: labels.startedIn(moves.at(-1)?.from ?? region) }] : []),
-    ...moves.toReversed().map(({ from, to, moved_at: at }) => ({ at, text: labels.movedBetween(from, to) })),
+    ...(hasAllRelocations
+      ? [{ at: startedAt, text: labels.startedIn(relocations.at(-1)?.from ?? region) }]
+      : []),
+    ...relocations
+      .toReversed()
+      .map(({ from, to, relocated_at: at }) => ({ at, text: labels.relocatedBetween(from, to) })),
     ...(status === 'active'
       ? []
       : [{ at: session.exited_at ?? startedAt, text: strings.sessions.statuses[status] }]),
@@ -199,8 +203,8 @@ function SessionHistory({ id }: { readonly id: string }) {
       {status === 'active' && (
         <div class="buttons">
           {destinations.map(({ region: to }) => (
-            <Action key={to} act={() => callApi('POST', `${path}/move`, { region: to })}>
-              {labels.moveTo(to)}
+            <Action key={to} act={() => callApi('POST', `${path}/relocate`, { region: to })}>
+              {labels.relocateTo(to)}
             </Action>
           ))}
           <Action

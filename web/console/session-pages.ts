@@ -7,9 +7,13 @@ export interface Session {
   readonly started_at: string
   readonly status: 'active' | 'exited' | 'expired'
   readonly exited_at?: string
-  /** The total number of moves. The `moves` list contains only the most recent moves. */
+  /** The total number of relocations. The `relocations` list contains only the most recent relocations. */
   readonly epoch?: number
-  readonly moves?: readonly { readonly from: string; readonly to: string; readonly moved_at: string }[]
+  readonly relocations?: readonly {
+    readonly from: string
+    readonly to: string
+    readonly relocated_at: string
+  }[]
 }
 
 export interface SessionPage {
@@ -43,7 +47,7 @@ export function mergePages(pages: readonly SessionPage[], size = PAGE_SIZE): Ses
     .flatMap(({ next_cursor: cursor }) => (cursor ? [decodeCursor(cursor)] : []))
     .sort()
     .at(-1)
-  // A session can appear in two regions if it moves between the requests.
+  // A session can appear in two regions if it relocates between the requests.
   const byPosition = new Map(pages.flatMap(({ sessions }) => sessions.map((one) => [toPosition(one), one])))
   const entries = [...byPosition]
     .filter(([position]) => end === undefined || position >= end)

@@ -9,16 +9,16 @@ using Gamemesh.Internal;
 namespace Gamemesh
 {
     /// <summary>
-    /// A player's live session. It reconnects automatically, including when it moves to another
+    /// A player's live session. It reconnects automatically, including when it relocates to another
     /// region.
     /// </summary>
     public sealed class GameSession : IDisposable
     {
         /// <summary>
-        /// If the session moves this soon after a reconnect, the disconnect counts as part of the
-        /// move.
+        /// If the session relocates this soon after a reconnect, the disconnect counts as part of the
+        /// relocation.
         /// </summary>
-        private const int MoveWindowMs = 30_000;
+        private const int RelocationWindowMs = 30_000;
 
         /// <summary>
         /// All players of a server learn of its recovery at once, so their resends are spread over
@@ -37,7 +37,7 @@ namespace Gamemesh
         private readonly Scores _scores = new();
         private readonly Signal _scoreSettled = new();
         private readonly Event<ConnectionStatus> _connectionChanged;
-        private readonly Event<SessionMove> _moved;
+        private readonly Event<SessionRelocation> _moved;
         private readonly Event<GamemeshException> _scoreRejected;
         private readonly Event<SessionEndReason> _ended;
         private long? _generation;
@@ -55,7 +55,7 @@ namespace Gamemesh
 
             _events = new Dispatcher(servers.Platform.GameContext);
             _connectionChanged = new Event<ConnectionStatus>(_events);
-            _moved = new Event<SessionMove>(_events);
+            _moved = new Event<SessionRelocation>(_events);
             _scoreRejected = new Event<GamemeshException>(_events);
             _ended = new Event<SessionEndReason>(_events);
 
@@ -79,8 +79,8 @@ namespace Gamemesh
             remove => _connectionChanged.Remove(value);
         }
 
-        /// <summary>The session moved to another region.</summary>
-        public event Action<SessionMove> Moved
+        /// <summary>The session relocated to another region.</summary>
+        public event Action<SessionRelocation> Moved
         {
             add => _moved.Add(value);
             remove => _moved.Remove(value);
@@ -291,7 +291,7 @@ namespace Gamemesh
             _isLive = true;
             _reconnectedAtMs = Time.NowMs;
             _connectionChanged.Set(ConnectionStatus.Live);
-            // Reconnects are already spread out, so more jitter would only delay the move.
+            // Reconnects are already spread out, so more jitter would only delay the relocation.
             HandleRecovery(0);
         }
 
@@ -443,14 +443,14 @@ namespace Gamemesh
             _api.Servers.Discover(session.Url, Region);
             if (Region != previousRegion)
             {
-                _moved.Raise(new SessionMove(previousRegion, Region, RecentPause()));
-                _connection.MoveToRegion();
+                _moved.Raise(new SessionRelocation(previousRegion, Region, RecentPause()));
+                _connection.SwitchToRegion();
             }
         }
 
         private TimeSpan RecentPause()
         {
-            if (_disconnectedAtMs == null || Time.NowMs - _reconnectedAtMs >= MoveWindowMs)
+            if (_disconnectedAtMs == null || Time.NowMs - _reconnectedAtMs >= RelocationWindowMs)
             {
                 return TimeSpan.Zero;
             }

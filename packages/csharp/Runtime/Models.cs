@@ -14,10 +14,10 @@ namespace Gamemesh
     public sealed record PlayerScore(string UserId, long Score, string? MetadataJson);
 
     /// <summary>
-    /// A session's move between regions. <c>Pause</c> is how long this client was disconnected
+    /// A session's relocation. <c>Pause</c> is how long this client was disconnected
     /// during it.
     /// </summary>
-    public sealed record SessionMove(string From, string To, TimeSpan Pause);
+    public sealed record SessionRelocation(string From, string To, TimeSpan Pause);
 
     /// <summary>
     /// A match's state or, with rules, this player's view of it. <c>Left</c> lists who left after

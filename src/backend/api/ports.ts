@@ -25,8 +25,8 @@ export type SessionsPort = Pick<
   | 'exit'
   | 'keepAlive'
   | 'find'
-  | 'move'
-  | 'listMoves'
+  | 'relocate'
+  | 'listRelocations'
   | 'listByUser'
   | 'listActive'
   | 'countActive'
@@ -45,7 +45,7 @@ export interface RegionDirectory {
 /** This server's view of the mesh. */
 export interface ServerDirectory {
   members(): readonly MeshMember[]
-  /** A drained region accepts no new sessions, and its current sessions move to other regions. */
+  /** A drained region accepts no new sessions, and its current sessions relocate to other regions. */
   drain(region: string, isDrained: boolean): Promise<void>
 }
 

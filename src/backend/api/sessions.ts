@@ -12,8 +12,8 @@ import {
   exitRequest,
   exitView,
   heartbeatView,
-  movedSessionView,
-  moveRequest,
+  relocatedSessionView,
+  relocationRequest,
   sessionParams,
   sessionView,
 } from '../schemas/session.ts'
@@ -56,13 +56,13 @@ export function sessionsRouter(
     .all(methodNotAllowed)
 
   router
-    .route('/game/sessions/:session_id/move')
+    .route('/game/sessions/:session_id/relocate')
     .post(allow('operator'), noQuery, json, shedLoad, async (req, res) => {
       const { context } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
-      const { region } = validate(moveRequest, req.body)
+      const { region } = validate(relocationRequest, req.body)
       await regionNames.assertKnown(region, context.deadline)
-      await sendSession(res, await sessions.move(id, region, context))
+      await sendSession(res, await sessions.relocate(id, region, context))
     })
     .all(methodNotAllowed)
 
@@ -96,9 +96,9 @@ export function sessionsRouter(
 
   async function sendSession(res: Response, session: Session): Promise<void> {
     res.locals.userId = session.userId
-    // `epoch` counts the session's moves between regions. If it is 0, skip reading the move history.
-    const moves = session.epoch > 0 && (await sessions.listMoves(session, res.locals.context))
-    res.json(moves ? movedSessionView(session, moves) : sessionView(session))
+    // `epoch` counts the session's relocations. If it is 0, skip reading the relocation history.
+    const relocations = session.epoch > 0 && (await sessions.listRelocations(session, res.locals.context))
+    res.json(relocations ? relocatedSessionView(session, relocations) : sessionView(session))
   }
 
   return router

@@ -154,7 +154,7 @@ function commonConfig(env: CleanEnv) {
     }),
     registerIntervalMs: toMs(env.REGISTER_INTERVAL_SECONDS),
     failoverAfterMs: toMs(env.FAILOVER_AFTER_SECONDS),
-    movesPerSecond: env.MOVES_PER_SECOND,
+    relocationsPerSecond: env.RELOCATIONS_PER_SECOND,
     maxWebSockets: env.MAX_WEBSOCKETS,
     requestTimeoutMs: toMs(env.REQUEST_TIMEOUT_SECONDS ?? env.CASSANDRA_TIMEOUT_SECONDS),
     shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),

@@ -42,7 +42,7 @@ const sessionTtl = seconds({ min: 1, max: 30 * DAY_SECONDS, allowZero: true })
 const capacity = integer({ min: 1, max: MAX_CAPACITY })
 const socketLimit = integer({ min: 1, max: 1_000_000 })
 const proxyCount = integer({ min: 0, max: 10 })
-const moveRate = integer({ min: 1, max: 10_000 })
+const relocationRate = integer({ min: 1, max: 10_000 })
 
 const STORED_WITH_DATA =
   'This setting is saved in the store, and a server that is configured with a different value does not start. To change the stored value, run `gamemesh settings --apply`.'
@@ -72,11 +72,11 @@ const common = {
   }),
   FAILOVER_AFTER_SECONDS: failoverDelay({
     default: 300,
-    desc: 'How long a region must be unavailable before its sessions move to other regions. Set it to 0 to turn off automatic failover. A session then moves only when its player reconnects or sends another start request.',
+    desc: 'How long a region must be unavailable before its sessions relocate to other regions. Set it to 0 to turn off automatic failover. A session then relocates only when its player reconnects or sends another start request.',
   }),
-  MOVES_PER_SECOND: moveRate({
+  RELOCATIONS_PER_SECOND: relocationRate({
     default: 100,
-    desc: 'Maximum number of sessions per second that this server moves out of draining or unavailable regions.',
+    desc: 'Maximum number of sessions per second that this server relocates out of draining or unavailable regions.',
   }),
   MAX_WEBSOCKETS: socketLimit({
     default: 16_000,

@@ -43,7 +43,7 @@ export class ClusterObserver {
   /** The number of active sessions in each unavailable region, according to the store. */
   #strandedSessions = new Map<string, number>()
   #nextCountAtMs = 0
-  /** When the cached session counts expire. Moving a session invalidates the counts immediately. */
+  /** When the cached session counts expire. Relocating a session invalidates the counts immediately. */
   #countsExpireAtMs = 0
   #unavailableSinceMs = new Map<string, number>()
 
@@ -86,7 +86,7 @@ export class ClusterObserver {
       runGuarded(runtime, () => this.#countStrandedSessions())
   }
 
-  sessionsMoved(): void {
+  sessionsRelocated(): void {
     this.#countsExpireAtMs = 0
   }
 

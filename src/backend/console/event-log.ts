@@ -2,8 +2,8 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { ConsoleEvent, ConsoleRegion } from './state.ts'
 
 const MAX_EVENTS = 500
-/** Session moves between the same two regions within this window are combined into one event. */
-const MOVE_WINDOW_MS = 1_000
+/** Session relocations between the same two regions within this window are combined into one event. */
+const RELOCATION_WINDOW_MS = 1_000
 
 type WithoutTime<E> = E extends { readonly atMs: number } ? Omit<E, 'atMs'> : never
 
@@ -14,8 +14,8 @@ export class EventLog {
   /** The total number of events, including those that have been dropped from the log. */
   #count = 0
   #statuses: ReadonlyMap<string, ConsoleRegion['status']> | undefined
-  readonly #moves = new Map<string, { from: string; to: string; sessions: number }>()
-  #movesSinceMs = 0
+  readonly #relocations = new Map<string, { from: string; to: string; sessions: number }>()
+  #relocationsSinceMs = 0
   #lostSessions = new Set<string>()
 
   constructor(runtime: Runtime) {
@@ -38,14 +38,14 @@ export class EventLog {
     return missedCount === 0 ? [] : this.#events.slice(-missedCount)
   }
 
-  moved(from: string, to: string, sessions: number): void {
-    if (this.#moves.size === 0) this.#movesSinceMs = this.#runtime.monotonicNowMs()
+  relocated(from: string, to: string, sessions: number): void {
+    if (this.#relocations.size === 0) this.#relocationsSinceMs = this.#runtime.monotonicNowMs()
     const key = `${from} ${to}`
-    const before = this.#moves.get(key)?.sessions ?? 0
-    this.#moves.set(key, { from, to, sessions: before + sessions })
+    const before = this.#relocations.get(key)?.sessions ?? 0
+    this.#relocations.set(key, { from, to, sessions: before + sessions })
   }
 
-  /** Records the region status changes and session moves since the last call. */
+  /** Records the region status changes and session relocations since the last call. */
   recordChanges(regions: readonly ConsoleRegion[]): void {
     const before = this.#statuses
     this.#statuses = new Map(regions.map(({ region, status }) => [region, status]))
@@ -54,9 +54,9 @@ export class EventLog {
       for (const region of before.keys())
         if (!this.#statuses.has(region)) this.add({ kind: 'removed', region })
     }
-    if (this.#runtime.monotonicNowMs() - this.#movesSinceMs < MOVE_WINDOW_MS) return
-    for (const move of this.#moves.values()) this.add({ kind: 'moved', ...move })
-    this.#moves.clear()
+    if (this.#runtime.monotonicNowMs() - this.#relocationsSinceMs < RELOCATION_WINDOW_MS) return
+    for (const relocation of this.#relocations.values()) this.add({ kind: 'relocated', ...relocation })
+    this.#relocations.clear()
   }
 
   /** Adds an event for each session that was lost since the previous call. */

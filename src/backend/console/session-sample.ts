@@ -11,8 +11,8 @@ const MAX_REPORT_BYTES = 16_000
 export type SampledSession = readonly [sessionId: string, userId: string, startedAtMs: number]
 
 /**
- * A sample of the active sessions whose start or move this server has recently acknowledged. Every server copies the
- * sample into its `SessionAudit`, so the sessions can still be checked after this server has crashed.
+ * A sample of the active sessions whose start or relocation this server has recently acknowledged. Every server copies
+ * the sample into its `SessionAudit`, so the sessions can still be checked after this server has crashed.
  */
 export class SessionSample {
   readonly #clock: Pick<Runtime, 'wallNowMs' | 'monotonicNowMs'>

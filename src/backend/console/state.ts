@@ -102,7 +102,7 @@ export type ConsoleEvent = { readonly atMs: number } & (
       readonly kind: 'unavailable' | 'recovered' | 'draining' | 'drainCanceled' | 'joined' | 'removed'
       readonly region: string
     }
-  | { readonly kind: 'moved'; readonly from: string; readonly to: string; readonly sessions: number }
+  | { readonly kind: 'relocated'; readonly from: string; readonly to: string; readonly sessions: number }
   | { readonly kind: 'sessionLost'; readonly sessionId: string }
   | DemoEvent
 )
@@ -127,7 +127,7 @@ export interface DemoState {
   readonly scores: number
   /** The number of scores that were not acknowledged within ten seconds. */
   readonly unacknowledged: number
-  readonly moved: number
+  readonly relocated: number
   readonly longestPauseMs: number
   /** The median and maximum response time for each second, oldest first. */
   readonly responseTimes: readonly ResponseTimes[]
@@ -143,7 +143,7 @@ export interface DemoPlayer {
   readonly startRegion: string
   readonly region: string
   readonly isLive: boolean
-  readonly lastMove?: { readonly from: string; readonly atMs: number }
+  readonly lastRelocation?: { readonly from: string; readonly atMs: number }
 }
 
 export type ResponseTimes = readonly [atMs: number, medianMs: number, longestMs: number]

@@ -16,8 +16,8 @@ const MAX_BATCH_BYTES = 30_000
  * the store.
  */
 const MAX_PENDING = 10_000
-/** A batch counts moved sessions by source and destination region. This is the maximum number of region pairs. */
-const MAX_MOVES_PER_BATCH = 100
+/** A batch counts relocated sessions by source and destination region. This is the maximum number of region pairs. */
+const MAX_RELOCATIONS_PER_BATCH = 100
 
 export type ChangeKind = 'session' | 'ticket' | 'write_notice' | 'removal' | 'score' | 'score_route'
 
@@ -29,7 +29,7 @@ export interface ChangeMetrics {
 export interface ChangeListener extends Pick<PlayerListener, 'playerRemoved'> {
   /** Called when a session has changed. The session's version is now at least `version`. */
   sessionChanged(sessionId: string, version: number): void
-  sessionsMoved(from: string, to: string, sessions: number): void
+  sessionsRelocated(from: string, to: string, sessions: number): void
   ticketChanged(userId: string, position: TicketPosition): void
   writeDelayed(notice: WriteNotice): void
 }
@@ -42,8 +42,8 @@ const changeBatch = z.object({
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
   tickets: z.array(ticketChangeSchema),
   writes: z.array(z.tuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly()),
-  /** The source region, the destination region, and the number of sessions that moved. */
-  moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
+  /** The source region, the destination region, and the number of sessions that relocated. */
+  relocations: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
 })
 
 /**
@@ -58,7 +58,7 @@ export class ChangePublisher {
   readonly #removed = new Map<string, string>()
   readonly #tickets = new Map<string, TicketPosition>()
   readonly #writes = new Map<string, WriteNotice>()
-  readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
+  readonly #relocations = new Map<string, [from: string, to: string, sessions: number]>()
 
   /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
   constructor(
@@ -71,11 +71,11 @@ export class ChangePublisher {
     this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
-  sessionChanged({ sessionId, version, status, lastMove }: Session): void {
-    if (status === 'active' && lastMove) {
-      const { from, to } = lastMove
-      const [, , count] = this.#moves.get(`${from} ${to}`) ?? [from, to, 0]
-      this.#moves.set(`${from} ${to}`, [from, to, count + 1])
+  sessionChanged({ sessionId, version, status, lastRelocation }: Session): void {
+    if (status === 'active' && lastRelocation) {
+      const { from, to } = lastRelocation
+      const [, , count] = this.#relocations.get(`${from} ${to}`) ?? [from, to, 0]
+      this.#relocations.set(`${from} ${to}`, [from, to, count + 1])
     }
     this.#enqueue('session', this.#sessions, sessionId, version)
   }
@@ -119,11 +119,11 @@ export class ChangePublisher {
       tickets: take(this.#tickets, () => 40),
       writes: take(this.#writes, () => 0).map(([, notice]) => notice),
       removed: take(this.#removed, () => 30),
-      moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
+      relocations: [...this.#relocations.values()].slice(0, MAX_RELOCATIONS_PER_BATCH),
     }
-    this.#moves.clear()
-    // Even a server without feeds counts moved sessions, and holds recent scores.
-    this.#send(JSON.stringify(batch), batch.moves.length > 0 || batch.removed.length > 0)
+    this.#relocations.clear()
+    // Even a server without feeds counts relocated sessions, and holds recent scores.
+    this.#send(JSON.stringify(batch), batch.relocations.length > 0 || batch.removed.length > 0)
     const pending = [this.#sessions, this.#tickets, this.#writes, this.#removed]
     if (pending.some(({ size }) => size > 0)) this.#throttle.schedule()
   }
@@ -133,10 +133,10 @@ export class ChangePublisher {
 export function dispatchChanges(json: string, listener: ChangeListener): void {
   const batch = changeBatch.safeParse(tryParseJson(json)).data
   if (!batch) return
-  const { sessions, removed, moves, tickets, writes } = batch
+  const { sessions, removed, relocations, tickets, writes } = batch
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
   for (const notice of writes) listener.writeDelayed(notice)
-  for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
+  for (const [from, to, count] of relocations) listener.sessionsRelocated(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
 }

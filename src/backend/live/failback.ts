@@ -11,16 +11,18 @@ import type { FollowedTickets } from './tickets/followed-tickets.ts'
 /** The pause begins when a round has ended, so a slow store slows the returns. */
 const PAUSE_MS = 1_000
 const RETURN_TIMEOUT_MS = 5_000
-/** A random sample spreads out even a few players, and keeps a session that cannot move from blocking the others. */
+/**
+ * A random sample spreads out even a few players, and keeps a session that cannot relocate from blocking the others.
+ */
 const SHARE_PER_ROUND = 1 / 4
 
 export interface FailbackDeps {
-  readonly store: Pick<SessionStore, 'move'>
+  readonly store: Pick<SessionStore, 'relocate'>
   readonly tickets?: Pick<FollowedTickets, 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
   /** Returns the servers that accept sessions and can reach the store. */
   readonly availableServers: () => readonly ServerDescriptor[]
   readonly isSilent: (region: string) => Promise<boolean>
-  readonly events: Pick<SessionEvents, 'sessionMoved'>
+  readonly events: Pick<SessionEvents, 'sessionRelocated'>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -68,7 +70,7 @@ export class Failback {
     const servers = availableServers()
     const availableMs = this.#trackAvailability(home, servers)
     const random = runtime.random('failback')
-    // Random rounding keeps many servers with small shares from all moving a session in the same second.
+    // Random rounding keeps many servers with small shares from all relocating a session in the same second.
     const limit = Math.floor(returnsPerSecond(home, servers) + random.next())
 
     return sessions
@@ -103,8 +105,8 @@ export class Failback {
     if (await tickets?.readHasOpenTicket(session.userId, deadline)) return
 
     const command = { from: session.region, to: home, nowMs: runtime.wallNowMs() }
-    const result = await store.move(session.sessionId, command, deadline, session)
-    if (result?.hasMoved) events.sessionMoved(result.session)
+    const result = await store.relocate(session.sessionId, command, deadline, session)
+    if (result?.hasRelocated) events.sessionRelocated(result.session)
     if (result) this.#sessions.update(result.session)
   }
 }

@@ -7,33 +7,33 @@ import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
 
-const MOVE_TIMEOUT_MS = 5_000
+const RELOCATION_TIMEOUT_MS = 5_000
 /**
- * For this long after a session moves, its player's reports of an unreachable region are ignored. This keeps the
+ * For this long after a session relocates, its player's reports of an unreachable region are ignored. This keeps the
  * session from flapping between two regions during a network partition.
  */
-const MOVE_COOLDOWN_MS = 10_000
+const RELOCATION_COOLDOWN_MS = 10_000
 /**
- * While this many moves are in flight, players' reports of an unreachable region are dropped. The affected sessions
- * still move after the mesh detects the outage.
+ * While this many relocations are in flight, players' reports of an unreachable region are dropped. The affected
+ * sessions still relocate after the mesh detects the outage.
  */
-const MAX_MOVES_IN_FLIGHT = 512
+const MAX_RELOCATIONS_IN_FLIGHT = 512
 
 export interface FailoverDeps {
-  readonly store: Pick<SessionStore, 'move'>
+  readonly store: Pick<SessionStore, 'relocate'>
   readonly chooseRegion: Relocate
   /** Resolves with true if this server cannot reach the region. */
   readonly isSilent: (region: string) => Promise<boolean>
-  readonly events: Pick<SessionEvents, 'sessionMoved'>
+  readonly events: Pick<SessionEvents, 'sessionRelocated'>
   readonly runtime: Runtime
   readonly log: Logger
 }
 
-/** Moves a connected player's session to the nearest available region. */
+/** Relocates a connected player's session to the nearest available region. */
 export class Failover {
   readonly #deps: FailoverDeps
   readonly #onUpdate: (session: Session) => void
-  readonly #movingSessionIds = new Set<string>()
+  readonly #relocatingSessionIds = new Set<string>()
 
   constructor(deps: FailoverDeps, onUpdate: (session: Session) => void) {
     this.#deps = deps
@@ -41,50 +41,54 @@ export class Failover {
   }
 
   /**
-   * Moves the session out of its region. Does nothing if the session is already moving or no other region can accept
-   * the session.
+   * Relocates the session out of its region. Does nothing if the session is already relocating or no other region can
+   * accept the session.
    */
-  async move(session: Session, feeds: Iterable<Feed>): Promise<void> {
+  async relocate(session: Session, feeds: Iterable<Feed>): Promise<void> {
     const { store, chooseRegion, events, runtime } = this.#deps
     const { sessionId, region: from } = session
-    if (this.#movingSessionIds.has(sessionId)) return
+    if (this.#relocatingSessionIds.has(sessionId)) return
     const nearest = [...feeds].findLast((feed) => feed.nearest.length > 0)?.nearest ?? []
     const to = chooseRegion(session, nearest)
     if (to === undefined || to === from) return
-    this.#movingSessionIds.add(sessionId)
+    this.#relocatingSessionIds.add(sessionId)
     try {
-      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, (deadline) => {
-        // A match continues in any region, so its moves must not wait for this one.
+      const result = await withDeadline(runtime, RELOCATION_TIMEOUT_MS, (deadline) => {
+        // A match continues in any region, so its moves must not wait for the relocation.
         if ([...feeds].some(({ resumesMatch }) => resumesMatch)) deadline.priority = 'low'
-        return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
+        return store.relocate(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
       })
-      if (result?.hasMoved) events.sessionMoved(result.session)
+      if (result?.hasRelocated) events.sessionRelocated(result.session)
       if (result) this.#onUpdate(result.session)
     } finally {
-      this.#movingSessionIds.delete(sessionId)
+      this.#relocatingSessionIds.delete(sessionId)
     }
   }
 
   /**
-   * Handles a player's report that the session's region is unreachable. Moves the session if this server cannot reach
-   * the region either. A report affects only the player's own session.
+   * Handles a player's report that the session's region is unreachable. Relocates the session if this server cannot
+   * reach the region either. A report affects only the player's own session.
    */
   async handleReport(followed: { readonly session: Session }, feed: Feed): Promise<void> {
     const { isSilent, runtime, log } = this.#deps
-    const { region, status, lastMove, version } = followed.session
+    const { region, status, lastRelocation, version } = followed.session
     const { unreachable } = feed
     feed.unreachable = undefined
     if (status !== 'active' || unreachable !== region) return
     if (isReadOnly(feed.caller)) return
-    if (lastMove && runtime.wallNowMs() - lastMove.atMs < MOVE_COOLDOWN_MS) return
-    if (!(await isSilent(region)) || !feed.isOpen || this.#movingSessionIds.size >= MAX_MOVES_IN_FLIGHT)
+    if (lastRelocation && runtime.wallNowMs() - lastRelocation.atMs < RELOCATION_COOLDOWN_MS) return
+    if (
+      !(await isSilent(region)) ||
+      !feed.isOpen ||
+      this.#relocatingSessionIds.size >= MAX_RELOCATIONS_IN_FLIGHT
+    )
       return
-    // The session may have moved or ended during the probe.
+    // The session may have relocated or ended during the probe.
     if (followed.session.version !== version) return
     try {
-      await this.move(followed.session, [feed])
+      await this.relocate(followed.session, [feed])
     } catch (error) {
-      log.debug('failed to move a session out of a silent region', { error: errorMessage(error) })
+      log.debug('failed to relocate a session out of a silent region', { error: errorMessage(error) })
     }
   }
 }

@@ -18,12 +18,12 @@ const POLLS_PER_TTL = 3
  * that opens before then is polled a second time after this delay, and so is a feed whose first poll failed.
  */
 export const SECOND_POLL_MS = 2_000
-/** Starting the moves of a full server all at once would delay its pongs, and its players would reconnect. */
-const MAX_MOVES_PER_TICK = 4_000
+/** Starting the relocations of a full server all at once would delay its pongs, and its players would reconnect. */
+const MAX_RELOCATIONS_PER_TICK = 4_000
 const CALL_TIMEOUT_MS = 5_000
 
 export interface FollowedSessionsDeps extends FailoverDeps {
-  readonly store: Pick<SessionStore, 'keepAlive' | 'move'>
+  readonly store: Pick<SessionStore, 'keepAlive' | 'relocate'>
   readonly generation: number
   readonly regions: KnownRegions
   /** Returns the URL that players use to reach a region, or undefined if the region has no such URL. */
@@ -46,7 +46,7 @@ interface FollowedSession {
 
 /**
  * Tracks the sessions that have live feeds on this server. A session is read from the store after each change
- * event, and is also polled in case an event was lost. Each read extends the session's TTL. A session moves
+ * event, and is also polled in case an event was lost. Each read extends the session's TTL. A session relocates
  * if its region is unavailable.
  */
 export class FollowedSessions {
@@ -140,13 +140,14 @@ export class FollowedSessions {
    */
   tick(nowMs: number): void {
     const unavailable = new Map<string, boolean>()
-    let moves = 0
+    let relocations = 0
     for (const [sessionId, followedSession] of this.#sessionsById) {
       const { region } = followedSession.session
       const isUnavailable = unavailable.get(region) ?? this.#deps.regions.isUnavailable(region)
       unavailable.set(region, isUnavailable)
-      const shouldMove = isUnavailable && !followedSession.isPolling && moves++ < MAX_MOVES_PER_TICK
-      if (shouldMove || needsRead(followedSession, nowMs)) this.#requestPoll(sessionId)
+      const shouldRelocate =
+        isUnavailable && !followedSession.isPolling && relocations++ < MAX_RELOCATIONS_PER_TICK
+      if (shouldRelocate || needsRead(followedSession, nowMs)) this.#requestPoll(sessionId)
     }
   }
 
@@ -181,10 +182,10 @@ export class FollowedSessions {
     followedSession.isPolling = true
     try {
       if (needsRead(followedSession, runtime.monotonicNowMs())) await this.#keepAlive(followedSession)
-      // Move the session only now. A concurrent keep-alive could make the move's conditional write fail.
+      // Relocate the session only now. A concurrent keep-alive could make the relocation's conditional write fail.
       const { session, feeds } = followedSession
       if (session.status === 'active' && regions.isUnavailable(session.region))
-        await this.#failover.move(session, feeds)
+        await this.#failover.relocate(session, feeds)
       for (const feed of feeds) runGuarded(runtime, () => this.#failover.handleReport(followedSession, feed))
     } catch (error) {
       log.debug('failed to poll a session for live updates', { error: errorMessage(error) })

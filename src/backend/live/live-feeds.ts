@@ -30,7 +30,7 @@ const DRAIN_STEP_MS = 100
 
 export interface LiveFeedsDeps
   extends FailbackDeps, FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
-  readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
+  readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'relocate'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly tickets?:
     | Pick<FollowedTickets, 'add' | 'remove' | 'hasOpenTicket' | 'readHasOpenTicket'>

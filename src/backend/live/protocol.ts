@@ -120,7 +120,7 @@ export function toPlayerWrite(message: ScoreMessage, { startedAtMs }: Session): 
 
 /** `url` is the address that players use to reach the session's region. */
 export function sessionMessage(session: Session, generation: number, url: string | undefined): string {
-  // `version` already counts the session's moves, so the message omits `epoch`.
+  // `version` already counts the session's relocations, so the message omits `epoch`.
   return JSON.stringify({
     type: 'session',
     generation,

@@ -7,9 +7,9 @@ import {
   type EndedSession,
   exceedsUserIdLength,
   isSessionId,
-  MAX_MOVES_KEPT,
+  MAX_RELOCATIONS_KEPT,
   MAX_USER_ID_LENGTH,
-  type Move,
+  type Relocation,
   type Session,
   SESSION_STATUSES,
 } from '../sessions/session.ts'
@@ -166,16 +166,16 @@ export const liveQuery = z.strictObject({
     }),
   nearest: nearestRegions.optional().meta({
     description:
-      'The regions in order of the player’s latency, nearest first. A failover or drain moves the session to the first one that can accept it.',
+      'The regions in order of the player’s latency, nearest first. A failover or drain relocates the session to the first one that can accept it.',
     example: 'us,eu,asia',
   }),
   unreachable: baseRegionName.optional().meta({
     description:
-      'The session’s region, if the client cannot reach it. If this server cannot reach it either, the session moves at once.',
+      'The session’s region, if the client cannot reach it. If this server cannot reach it either, the session relocates at once.',
   }),
   playing: z.literal('true', 'must be true').optional().meta({
     description:
-      'Send it while the player is in a running match. An overloaded server then resumes the match before it moves the session.',
+      'Send it while the player is in a running match. An overloaded server then resumes the match before it relocates the session.',
   }),
 })
 
@@ -244,7 +244,7 @@ const sessionResponse = startResponse
   .extend({
     epoch: z.int().min(1).optional().meta({
       description:
-        'The number of times the session has moved to another region. Absent if it has never moved.',
+        'The number of times the session has relocated to another region. Absent if it has never relocated.',
     }),
     exited_at: timestamp.optional().meta({ description: 'Present once the session has ended.' }),
   })
@@ -258,25 +258,30 @@ export function sessionView(session: Session): z.infer<typeof sessionResponse> {
   }
 }
 
-export const moveRequest = z
+export const relocationRequest = z
   .strictObject({ region: regionName.meta({ description: 'The destination region.' }) })
-  .meta({ id: 'MoveRequest' })
+  .meta({ id: 'RelocationRequest' })
 
-export const sessionWithMoves = sessionResponse
+export const sessionWithRelocations = sessionResponse
   .extend({
-    moves: boundedArray(
-      z.strictObject({ from: regionName, to: regionName, moved_at: timestamp }),
-      MAX_MOVES_KEPT,
+    relocations: boundedArray(
+      z.strictObject({ from: regionName, to: regionName, relocated_at: timestamp }),
+      MAX_RELOCATIONS_KEPT,
     )
       .optional()
-      .meta({ description: 'The most recent moves, newest first. Absent if the session has never moved.' }),
+      .meta({
+        description: 'The most recent relocations, newest first. Absent if the session has never relocated.',
+      }),
   })
-  .meta({ id: 'SessionWithMoves' })
+  .meta({ id: 'SessionWithRelocations' })
 
-export function movedSessionView(session: Session, moves: readonly Move[]): z.infer<typeof sessionWithMoves> {
+export function relocatedSessionView(
+  session: Session,
+  relocations: readonly Relocation[],
+): z.infer<typeof sessionWithRelocations> {
   return {
     ...sessionView(session),
-    moves: moves.map(({ from, to, atMs }) => ({ from, to, moved_at: rfc3339(atMs) })),
+    relocations: relocations.map(({ from, to, atMs }) => ({ from, to, relocated_at: rfc3339(atMs) })),
   }
 }
 

@@ -55,8 +55,8 @@ export class ActiveCount {
   }
 
   /**
-   * `count` is the last successful count. `addedSince` is the number of sessions that this server has created or moved
-   * into the region since that count started.
+   * `count` is the last successful count. `addedSince` is the number of sessions that this server has created or
+   * relocated into the region since that count started.
    */
   get baseline(): { readonly count: number; readonly addedSince: number } {
     return { count: this.#baseline.count, addedSince: this.#addedCount - this.#baseline.added }

@@ -159,45 +159,45 @@ export function decideKeepAlive(
   return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, nowMs) }
 }
 
-export interface MoveCommand {
+export interface RelocationCommand {
   /** The destination region. */
   readonly to: string
   /**
-   * Set for an automatic move, which applies only if the session is currently in this region. Any other move makes `to`
-   * the session's home region.
+   * Set for an automatic relocation, which applies only if the session is currently in this region. Any other
+   * relocation makes `to` the session's home region.
    */
   readonly from?: string
   readonly nowMs: number
 }
 
-type MoveDecision =
-  | { readonly kind: 'move'; readonly session: ActiveSession }
+type RelocationDecision =
+  | { readonly kind: 'relocate'; readonly session: ActiveSession }
   /** The session is already in the destination region, or is no longer in the `from` region. */
   | { readonly kind: 'stay'; readonly session: ActiveSession }
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'ended'; readonly session: EndedSession }
 
-export function decideMove(
+export function decideRelocation(
   tracked: TrackedSession,
-  { to, from, nowMs }: MoveCommand,
+  { to, from, nowMs }: RelocationCommand,
   expiryNowMs: number,
   settings: SessionSettings,
-): MoveDecision {
+): RelocationDecision {
   if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
   const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session } = tracked
-  const { region, epoch, version, startedAtMs, lastMove, homeRegion = region } = session
+  const { region, epoch, version, startedAtMs, lastRelocation, homeRegion = region } = session
   if (region === to || (from !== undefined && region !== from)) return { kind: 'stay', session }
-  const atMs = Math.max(nowMs, lastMove?.atMs ?? startedAtMs)
-  const movedFields = {
+  const atMs = Math.max(nowMs, lastRelocation?.atMs ?? startedAtMs)
+  const relocatedFields = {
     region: to,
     epoch: epoch + 1,
     version: version + 1,
-    lastMove: { from: region, to, atMs },
+    lastRelocation: { from: region, to, atMs },
     homeRegion: from === undefined ? to : homeRegion,
   }
-  return { kind: 'move', session: { ...session, ...movedFields } }
+  return { kind: 'relocate', session: { ...session, ...relocatedFields } }
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Deadline } from '../../base/runtime-port.ts'
-import type { MoveCommand, StartCommand } from './decide.ts'
-import type { ActiveSession, EndedSession, Move, Session, SessionStatus } from './session.ts'
+import type { RelocationCommand, StartCommand } from './decide.ts'
+import type { ActiveSession, EndedSession, Relocation, Session, SessionStatus } from './session.ts'
 
 export interface StartResult {
   readonly outcome: 'created' | 'repeated' | 'resumed'
@@ -22,11 +22,11 @@ export interface KeepAliveResult {
   readonly expiresAtMs?: number
 }
 
-export interface MoveResult {
+export interface RelocationResult {
   /**
    * False if the session had ended, was already in the destination region, or was not in the `from` region.
    */
-  readonly hasMoved: boolean
+  readonly hasRelocated: boolean
   /** The session's current state. */
   readonly session: Session
 }
@@ -116,16 +116,16 @@ export interface SessionStore {
     owner?: string,
     known?: Session,
   ): Promise<KeepAliveResult | undefined>
-  /** Moves a session to another region with `decideMove`. Returns undefined if the session does not exist. */
-  move(
+  /** Relocates a session to another region with `decideRelocation`. Returns undefined if the session does not exist. */
+  relocate(
     sessionId: string,
-    command: MoveCommand,
+    command: RelocationCommand,
     deadline: Deadline,
     known?: Session,
-  ): Promise<MoveResult | undefined>
+  ): Promise<RelocationResult | undefined>
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined>
-  /** Returns the session's last `MAX_MOVES_KEPT` moves between regions, newest first. */
-  listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]>
+  /** Returns the session's last `MAX_RELOCATIONS_KEPT` relocations, newest first. */
+  listRelocations(sessionId: string, deadline: Deadline): Promise<readonly Relocation[]>
   /** Lists a user's sessions, newest first. Ties are sorted by descending ID. */
   listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage>
   /** Lists a region's active sessions, newest first. Ties are sorted by descending ID. */
@@ -140,7 +140,7 @@ export interface SessionStore {
    */
   activeRegions(deadline: Deadline): Promise<readonly string[]>
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep>
-  /** Deletes ended sessions together with their moves and list entries. */
+  /** Deletes ended sessions together with their relocations and list entries. */
   deleteEnded(query: RetentionQuery, deadline: Deadline): Promise<RetentionStep>
   /**
    * Deletes all of the user's sessions, and returns the sessions that were active. If the call fails, some sessions may
@@ -187,7 +187,7 @@ export interface SessionEvents {
   sessionExited(outcome: ExitResult['outcome'], session: Session): void
   /** Called when a new session ends the user's previous session under the `replace` policy. */
   sessionReplaced(ended: Session): void
-  sessionMoved(session: Session): void
+  sessionRelocated(session: Session): void
 }
 
 /** Events that the store emits. The store must report expiry itself, because any read can expire a session. */

@@ -1,9 +1,9 @@
 import type { SessionEvents } from './ports.ts'
 import type { Session } from './session.ts'
 
-export type SessionListener = (type: 'started' | 'moved' | 'ended', session: Session) => void
+export type SessionListener = (type: 'started' | 'relocated' | 'ended', session: Session) => void
 
-/** Forwards every event to `events`, and also calls `listener` when a session starts, moves or ends. */
+/** Forwards every event to `events`, and also calls `listener` when a session starts, relocates or ends. */
 export function notifyOfChanges(events: SessionEvents, listener: SessionListener): SessionEvents {
   return {
     sessionStarted(outcome, session) {
@@ -18,9 +18,9 @@ export function notifyOfChanges(events: SessionEvents, listener: SessionListener
       events.sessionReplaced(session)
       listener('ended', session)
     },
-    sessionMoved(session) {
-      events.sessionMoved(session)
-      listener('moved', session)
+    sessionRelocated(session) {
+      events.sessionRelocated(session)
+      listener('relocated', session)
     },
   }
 }

@@ -12,7 +12,7 @@ import type {
   StartResult,
   UserSessionsQuery,
 } from './ports.ts'
-import { type EndedSession, MAX_MOVES_KEPT, type Move, type Session } from './session.ts'
+import { type EndedSession, MAX_RELOCATIONS_KEPT, type Relocation, type Session } from './session.ts'
 
 /** Runs before each session start. Throw an error to reject the request. */
 export type StartGuard = (userId: string, context: RequestContext) => Promise<void>
@@ -58,52 +58,57 @@ export class SessionService {
   }
 
   /**
-   * If the user's existing session is in an unavailable region, moves the session to the local region. This lets the
-   * player keep playing.
+   * If the user's existing session is in an unavailable region, relocates the session to the local region. This lets
+   * the player keep playing.
    */
   async #failOver(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
     const { sessionId, region: from, status } = result.session
     if (status !== 'active' || from === this.#region || !this.#knownRegions.isUnavailable(from)) return result
     if (isFull) throw new RegionFullError(this.#region)
-    const session = await this.#moveSession(sessionId, { to: this.#region, from }, context)
-    // If the session ended before the move, return the original result, which was correct when it was read.
+    const session = await this.#relocateSession(sessionId, { to: this.#region, from }, context)
+    // If the session ended before the relocation, return the original result, which was correct when it was read.
     return session?.status === 'active' ? { ...result, session } : result
   }
 
-  /** Moves an active session to the region `to`. Does nothing if the session is already in that region. */
-  async move(sessionId: string, to: string, context: RequestContext): Promise<Session> {
-    const session = await this.#moveSession(sessionId, { to }, context)
+  /** Relocates an active session to the region `to`. Does nothing if the session is already in that region. */
+  async relocate(sessionId: string, to: string, context: RequestContext): Promise<Session> {
+    const session = await this.#relocateSession(sessionId, { to }, context)
     if (!session) throw notFound(sessionId)
     throwIfEnded(session)
     return session
   }
 
-  async #moveSession(
+  async #relocateSession(
     sessionId: string,
     regions: { readonly to: string; readonly from?: string },
     context: RequestContext,
   ): Promise<Session | undefined> {
     const command = { ...regions, nowMs: this.#runtime.wallNowMs() }
-    const result = await this.#store.move(sessionId, command, context.deadline)
-    if (result?.hasMoved) {
-      this.#events.sessionMoved(result.session)
-      const { lastMove } = result.session
-      context.log.info('session moved', {
+    const result = await this.#store.relocate(sessionId, command, context.deadline)
+    if (result?.hasRelocated) {
+      this.#events.sessionRelocated(result.session)
+      const { lastRelocation } = result.session
+      context.log.info('session relocated', {
         session_id: sessionId,
-        from_region: lastMove?.from,
-        to_region: lastMove?.to,
+        from_region: lastRelocation?.from,
+        to_region: lastRelocation?.to,
       })
     }
     return result?.session
   }
 
-  /** Returns the session's most recent moves between regions, newest first. */
-  async listMoves({ sessionId, lastMove }: Session, context: RequestContext): Promise<readonly Move[]> {
-    const moves = await this.#store.listMoves(sessionId, context.deadline)
-    // The stored history can lag behind the session, for example after a move at another site. If the session's last
-    // move is missing from the history, add it.
-    const isCurrent = !lastMove || moves.some(({ to, atMs }) => to === lastMove.to && atMs === lastMove.atMs)
-    return isCurrent ? moves : [lastMove, ...moves].slice(0, MAX_MOVES_KEPT)
+  /** Returns the session's most recent relocations, newest first. */
+  async listRelocations(
+    { sessionId, lastRelocation }: Session,
+    context: RequestContext,
+  ): Promise<readonly Relocation[]> {
+    const relocations = await this.#store.listRelocations(sessionId, context.deadline)
+    // The stored history can lag behind the session, for example after a relocation at another site. If the session's
+    // last relocation is missing from the history, add it.
+    const isCurrent =
+      !lastRelocation ||
+      relocations.some(({ to, atMs }) => to === lastRelocation.to && atMs === lastRelocation.atMs)
+    return isCurrent ? relocations : [lastRelocation, ...relocations].slice(0, MAX_RELOCATIONS_KEPT)
   }
 
   async exit(sessionId: string, context: RequestContext, owner?: string): Promise<EndedSession> {

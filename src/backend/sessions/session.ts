@@ -2,28 +2,28 @@ import { v5 } from 'uuid'
 
 /** The session model, ID validation, and the session settings. All servers that share a store use the same settings. */
 
-/** A session's move from one region to another. */
-export interface Move {
+/** A session's change of region. */
+export interface Relocation {
   readonly from: string
   readonly to: string
   readonly atMs: number
 }
 
-/** The maximum number of region moves in a session's history. */
-export const MAX_MOVES_KEPT = 20
+/** The maximum number of relocations in a session's history. */
+export const MAX_RELOCATIONS_KEPT = 20
 
-/** `version` starts at 1 and increases by one each time the session moves or ends. */
+/** `version` starts at 1 and increases by one each time the session relocates or ends. */
 interface SessionBase {
   readonly sessionId: string
   readonly userId: string
   readonly region: string
   readonly startedAtMs: number
-  /** The number of times the session has moved to another region. */
+  /** The number of times the session has relocated to another region. */
   readonly epoch: number
   readonly version: number
-  /** Omitted if the session has never moved. */
-  readonly lastMove?: Move
-  /** The region to return to after a failover or drain. Omitted if the session has never moved. */
+  /** Omitted if the session has never relocated. */
+  readonly lastRelocation?: Relocation
+  /** The region to return to after a failover or drain. Omitted if the session has never relocated. */
   readonly homeRegion?: string
 }
 

@@ -4,7 +4,7 @@ import type { ClusterValues, HasClusterValues } from '../regions/cluster-secret.
 import type { HasServerRegistry, RegistryRow } from '../regions/discovery/server-registry.ts'
 import type { TrackedSession } from '../sessions/decide.ts'
 import { StoreUnavailableError } from '../sessions/errors.ts'
-import type { Move, SessionSettings } from '../sessions/session.ts'
+import type { Relocation, SessionSettings } from '../sessions/session.ts'
 
 /**
  * A store's data in a form that both stores can read and write. Indexes are not records, because each store derives its
@@ -25,7 +25,7 @@ export interface SessionRecord extends TrackedSession {
   readonly kind: 'sessions'
   /** True if this is the active session to which the session policy applies. */
   readonly holdsSlot: boolean
-  readonly moves: readonly (Move & { readonly epoch: number })[]
+  readonly relocations: readonly (Relocation & { readonly epoch: number })[]
 }
 
 /** JSON numbers cannot hold 64-bit integers. */

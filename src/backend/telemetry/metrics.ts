@@ -59,7 +59,10 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     'session_replacements_total',
     'Sessions ended because the same user started a new session, under the "replace" policy.',
   )
-  const moves = counter('session_moves_total', 'Sessions that this server moved to another region.')
+  const relocations = counter(
+    'session_relocations_total',
+    'Sessions that this server relocated to another region.',
+  )
   const expiries = counter('session_expiries_total', 'Expired sessions that this server ended.')
   const forwards = counter(
     'forwarded_starts_total',
@@ -91,7 +94,7 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     sessionStarted: (outcome) => starts.inc({ outcome }),
     sessionExited: (outcome) => exits.inc({ outcome }),
     sessionReplaced: () => replacements.inc(),
-    sessionMoved: () => moves.inc(),
+    sessionRelocated: () => relocations.inc(),
     sessionExpired: () => expiries.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),

@@ -67,9 +67,9 @@ export function composeConsole(
     sample.record(session)
     if (type === 'started') traffic.sessionCreated()
   })
-  events.on('sessionsMoved', (from, to, count) => {
-    feeds.log.moved(from, to, count)
-    observer.sessionsMoved()
+  events.on('sessionsRelocated', (from, to, count) => {
+    feeds.log.relocated(from, to, count)
+    observer.sessionsRelocated()
   })
   return {
     feeds,

@@ -6,7 +6,7 @@ import type { SessionListener } from '../sessions/session-events.ts'
 type Listener = ChangeListener & PlayerListener
 
 type EventArguments = { [Name in keyof Listener]: Parameters<Listener[Name]> } & {
-  /** This server has started, moved or ended a session. */
+  /** This server has started, relocated or ended a session. */
   localSessionChange: Parameters<SessionListener>
 }
 
@@ -16,7 +16,7 @@ type EventArguments = { [Name in keyof Listener]: Parameters<Listener[Name]> } &
  */
 export class ServerEvents extends EventEmitter<EventArguments> implements Listener {
   readonly sessionChanged = this.#emitter('sessionChanged')
-  readonly sessionsMoved = this.#emitter('sessionsMoved')
+  readonly sessionsRelocated = this.#emitter('sessionsRelocated')
   readonly playerChanged = this.#emitter('playerChanged')
   readonly playerRemoved = this.#emitter('playerRemoved')
   readonly ticketChanged = this.#emitter('ticketChanged')

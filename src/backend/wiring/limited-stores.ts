@@ -22,7 +22,7 @@ type Run = <T>(operation: string, priority: Priority, deadline: Deadline, call: 
  * Sends the store calls through one `StoreLimit`, and measures them.
  *
  * The server registry and health checks never wait in its queues. If overload could delay a lease renewal or fail a
- * readiness probe, healthy servers would be taken out of service, and moving their players would add to the load.
+ * readiness probe, healthy servers would be taken out of service, and relocating their players would add to the load.
  */
 export function limitStores(deps: ComposeDeps): LimitedDeps {
   const { config, store, auditStore, players, matchmaking, metrics, runtime, log } = deps
@@ -140,10 +140,10 @@ function limitSessionStore(
       run('keep_alive', 'high', deadline, (waitedMs) =>
         store.keepAlive(sessionId, nowMs + Math.floor(waitedMs), deadline, owner, known),
       ),
-    move: (sessionId, command, deadline, known) =>
-      run('move', 'high', deadline, () => store.move(sessionId, command, deadline, known)),
-    listMoves: (sessionId, deadline) =>
-      run('list_moves', 'normal', deadline, () => store.listMoves(sessionId, deadline)),
+    relocate: (sessionId, command, deadline, known) =>
+      run('relocate', 'high', deadline, () => store.relocate(sessionId, command, deadline, known)),
+    listRelocations: (sessionId, deadline) =>
+      run('list_relocations', 'normal', deadline, () => store.listRelocations(sessionId, deadline)),
     find: (sessionId, nowMs, deadline, owner) =>
       run('find', 'normal', deadline, () => store.find(sessionId, nowMs, deadline, owner)),
     listByUser: (query, deadline) =>

@@ -10,7 +10,7 @@ import type { LimitedDeps } from './limited-stores.ts'
 
 export type SessionsFeature = ReturnType<typeof composeSessions>
 
-/** Builds the session service, and the background work that counts, expires, deletes and moves sessions. */
+/** Builds the session service, and the background work that counts, expires, deletes and relocates sessions. */
 export function composeSessions(
   deps: LimitedDeps,
   events: ServerEvents,
@@ -22,12 +22,12 @@ export function composeSessions(
     sessionSettings: { ttlMs },
     retentionMs,
     failoverAfterMs,
-    movesPerSecond,
+    relocationsPerSecond,
   } = config
   const sessionEvents = notifyOfChanges(deps.metrics, (type, session) => {
     events.emit('localSessionChange', type, session)
-    if (type === 'moved' && session.lastMove)
-      events.sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
+    if (type === 'relocated' && session.lastRelocation)
+      events.sessionsRelocated(session.lastRelocation.from, session.lastRelocation.to, 1)
     deps.emitSessionEvent?.(type, session)
   })
   store.setPolicy({
@@ -39,7 +39,7 @@ export function composeSessions(
   const isRetentionSweeper = () => regionHealth.isRetentionSweeper()
   const published = () => regionHealth.publishedCount(region)
   const activeCount = new ActiveCount({ store, runtime, region, published })
-  events.on('sessionsMoved', (_from, to, count) => {
+  events.on('sessionsRelocated', (_from, to, count) => {
     if (to === region) activeCount.recordAdded(count)
   })
   return {
@@ -54,7 +54,7 @@ export function composeSessions(
         store,
         regions: regionHealth,
         failoverAfterMs,
-        movesPerSecond,
+        relocationsPerSecond,
         storeLimit: deps.storeLimit,
         events: sessionEvents,
         runtime,

@@ -37,7 +37,7 @@ const list = subcommand(LIST, async ({ flags }) => {
 
 const DRAIN = {
   name: 'regions drain',
-  description: 'Stops new sessions in a region and moves its active sessions to other regions.',
+  description: 'Stops new sessions in a region and relocates its active sessions to other regions.',
   args: 'REGION',
   flags: {
     wait: { description: 'wait until the region has no active sessions' },
@@ -95,7 +95,7 @@ function sessionsLeft(count: number): string {
 
 const UNDRAIN = {
   name: 'regions undrain',
-  description: 'Lets a drained region accept sessions again. Sessions that moved away do not move back.',
+  description: 'Lets a drained region accept sessions again. Sessions that were relocated do not return.',
   args: 'REGION',
   flags: COMMON_FLAGS,
   notes: EXIT_STATUS_HELP,
@@ -124,7 +124,7 @@ const remove = subcommand(REMOVE, async ({ flags, args: [argument = ''] }) => {
   printResult(flags.json, result, [
     result.active_sessions === 0
       ? `Region ${region} was removed.`
-      : `Region ${region} was removed with ${sessionsLeft(result.active_sessions)}. To move them now, run "regions drain ${region}".`,
+      : `Region ${region} was removed with ${sessionsLeft(result.active_sessions)}. To relocate them now, run "regions drain ${region}".`,
   ])
   return EXIT_OK
 })

@@ -46,7 +46,7 @@ export async function searchSessions(
     user === undefined
       ? (await regionsToSearch(target, region)).map((name) => ({ region: name, status: 'active' }))
       : [{ user_id: user, ...(status !== undefined && { status }) }]
-  // A session that moves during the search can appear in two regions.
+  // A session that relocates during the search can appear in two regions.
   const byId = new Map<string, ListedSession>()
   for (const query of queries)
     for (const found of await readPages(target, query, search)) byId.set(found.session_id, found)

@@ -93,29 +93,34 @@ function sessionTable(listed: readonly ListedSession[]): string[] {
 
 const SHOW = {
   name: 'sessions show',
-  description: 'Shows a session and its recent moves between regions.',
+  description: 'Shows a session and its recent relocations.',
   args: 'SESSION_ID',
   flags: COMMON_FLAGS,
   notes: EXIT_STATUS_HELP,
 } satisfies Command
 
-const sessionWithMoves = session.extend({
-  moves: z.array(z.looseObject({ from: z.string(), to: z.string(), moved_at: z.string() })).optional(),
+const sessionWithRelocations = session.extend({
+  relocations: z
+    .array(z.looseObject({ from: z.string(), to: z.string(), relocated_at: z.string() }))
+    .optional(),
 })
 
 const show = subcommand(SHOW, async ({ flags, args: [argument = ''] }) => {
   const path = `/game/sessions/${parseInput(parseSessionId, argument)}`
-  const found = await callApi(await findTarget(flags), { path }, sessionWithMoves)
-  const moves = found.moves ?? []
+  const found = await callApi(await findTarget(flags), { path }, sessionWithRelocations)
+  const relocations = found.relocations ?? []
   const rows = [
     ['Session:', found.session_id],
     ['User:', found.user_id],
     ['Status:', found.status],
     ['Region:', found.region],
     ['Started:', formatTime(found.started_at)],
-    ...moves
+    ...relocations
       .toReversed()
-      .map(({ from, to, moved_at }) => ['Moved:', `${formatTime(moved_at)} from ${from} to ${to}`]),
+      .map(({ from, to, relocated_at }) => [
+        'Relocated:',
+        `${formatTime(relocated_at)} from ${from} to ${to}`,
+      ]),
     ...(found.exited_at === undefined ? [] : [['Ended:', formatTime(found.exited_at)]]),
   ]
   printResult(flags.json, found, alignColumns(rows))

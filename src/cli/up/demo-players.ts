@@ -23,17 +23,17 @@ class Player {
   readonly startRegion: string
   isLive = false
   score = 0
-  lastMove: DemoPlayer['lastMove']
+  lastRelocation: DemoPlayer['lastRelocation']
   /** When the player sent the score that is still unacknowledged. */
   pendingSinceMs: number | undefined
 
-  constructor(session: GameSession, onMoved: () => void) {
+  constructor(session: GameSession, onRelocated: () => void) {
     this.session = session
     this.startRegion = session.region
     session.on('connection', ({ status }) => (this.isLive = status === 'live'))
     session.on('moved', ({ from }) => {
-      this.lastMove = { from, atMs: Date.now() }
-      onMoved()
+      this.lastRelocation = { from, atMs: Date.now() }
+      onRelocated()
     })
   }
 
@@ -46,7 +46,7 @@ class Player {
       startRegion: this.startRegion,
       region,
       isLive: this.isLive,
-      ...(this.lastMove && { lastMove: this.lastMove }),
+      ...(this.lastRelocation && { lastRelocation: this.lastRelocation }),
     }
   }
 }
@@ -60,7 +60,7 @@ export class DemoPlayers {
   readonly #timers: readonly ReturnType<typeof setInterval>[]
   #scores = 0
   #unacknowledged = 0
-  #moved = 0
+  #relocated = 0
   #longestPauseMs = 0
   #responseTimes: ResponseTimes[] = []
   #second: number[] = []
@@ -110,7 +110,7 @@ export class DemoPlayers {
     const home = client.regions[Math.floor(Math.random() * client.regions.length)]
     const player = new Player(
       await client.start(userId, home && { region: home.region }),
-      () => (this.#moved += 1),
+      () => (this.#relocated += 1),
     )
     player.session.on('ended', () => this.#players.delete(player))
     this.#players.add(player)
@@ -144,7 +144,7 @@ export class DemoPlayers {
   }
 
   #resetStats(): void {
-    this.#scores = this.#unacknowledged = this.#moved = this.#longestPauseMs = 0
+    this.#scores = this.#unacknowledged = this.#relocated = this.#longestPauseMs = 0
     this.#responseTimes = []
     this.#second = []
   }
@@ -170,7 +170,7 @@ export class DemoPlayers {
       players: [...this.#players].map((player) => player.snapshot()),
       scores: this.#scores,
       unacknowledged: this.#unacknowledged,
-      moved: this.#moved,
+      relocated: this.#relocated,
       longestPauseMs: Math.round(this.#longestPauseMs),
       responseTimes: this.#responseTimes,
     }

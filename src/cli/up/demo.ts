@@ -25,7 +25,7 @@ export class SupervisedDemo {
   #players: ChildProcess | undefined
   #state: DemoState = NO_DEMO
   #kill: Kill | undefined
-  #hasReportedMove = false
+  #hasReportedRelocation = false
   /** The requested number of players. Cleared once all of them have joined. */
   #expected: number | undefined
 
@@ -52,7 +52,7 @@ export class SupervisedDemo {
     if (isStopped) {
       const inRegion = players.filter((player) => player.region === region).map(({ id }) => id)
       this.#kill = { region, atMs: Date.now(), players: inRegion }
-      this.#hasReportedMove = inRegion.length === 0
+      this.#hasReportedRelocation = inRegion.length === 0
       this.#players?.send({ forgetPauses: true } satisfies PlayersCommand)
       this.#event({ kind: 'killed', region, players: inRegion.length })
     }
@@ -106,13 +106,13 @@ export class SupervisedDemo {
         players: Object.fromEntries([...regions].map(([region, inRegion]) => [region, inRegion.length])),
       })
     }
-    this.#reportMove()
+    this.#reportRelocation()
   }
 
   /** Emits an event once every player from the killed region has reconnected to another region. */
-  #reportMove(): void {
+  #reportRelocation(): void {
     const kill = this.#kill
-    if (!kill || this.#hasReportedMove) return
+    if (!kill || this.#hasReportedRelocation) return
     const { players, longestPauseMs } = this.#state
     const affected = players.filter(({ id }) => kill.players.includes(id))
     if (
@@ -120,11 +120,11 @@ export class SupervisedDemo {
       affected.some(({ region, isLive }) => region === kill.region || !isLive)
     )
       return
-    this.#hasReportedMove = true
+    this.#hasReportedRelocation = true
     const { region } = kill
     this.#event({ kind: 'playersReconnected', region, players: affected.length, longestPauseMs })
     this.#deps.printNotice(
-      `${region} is unavailable; its ${affected.length} players moved to other regions, and the longest interruption was ${longestPauseMs} ms`,
+      `${region} is unavailable; its ${affected.length} players relocated to other regions, and the longest interruption was ${longestPauseMs} ms`,
     )
   }
 

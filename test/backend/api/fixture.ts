@@ -109,13 +109,13 @@ export class FakeDeps {
       if (id === EXPIRED_ID) return endedSession('expired', EXPIRED_ID)
       throw new SessionNotFoundError(`there is no session ${id}`)
     },
-    move: async (id, region) => {
+    relocate: async (id, region) => {
       if (id === EXPIRED_ID) throw new SessionEndedError(`session ${id} has ended: it is expired`)
       if (id !== SESSION_ID) throw new SessionNotFoundError(`there is no session ${id}`)
-      const lastMove = { from: 'eu', to: region, atMs: EXITED_AT_MS }
-      return { ...activeSession, region, epoch: 1, version: 2, lastMove }
+      const lastRelocation = { from: 'eu', to: region, atMs: EXITED_AT_MS }
+      return { ...activeSession, region, epoch: 1, version: 2, lastRelocation }
     },
-    listMoves: async () => [{ from: 'eu', to: 'us', atMs: EXITED_AT_MS }],
+    listRelocations: async () => [{ from: 'eu', to: 'us', atMs: EXITED_AT_MS }],
     listByUser: async (query) => {
       this.listQueries.push(query)
       return {

@@ -83,7 +83,7 @@ describe('the log line of a request for a session', () => {
     ['an exit', (app, id) => post(app, '/game/exit', { session_id: id })],
     ['a lookup', (app, id) => get(app, `/game/sessions/${id}`)],
     ['a heartbeat', (app, id) => post(app, `/game/sessions/${id}/heartbeat`, {})],
-    ['a move', (app, id) => post(app, `/game/sessions/${id}/move`, { region: 'main' })],
+    ['a relocation', (app, id) => post(app, `/game/sessions/${id}/relocate`, { region: 'main' })],
   ]
 
   it.each(REQUESTS)('[TEL-3] includes the user and session IDs for %s', async (_what, send) => {

@@ -88,10 +88,10 @@ describe('GET /game/sessions/{session_id}', () => {
   })
 })
 
-describe('POST /game/sessions/{session_id}/move', () => {
-  const path = (sessionId: string) => `/game/sessions/${sessionId}/move`
+describe('POST /game/sessions/{session_id}/relocate', () => {
+  const path = (sessionId: string) => `/game/sessions/${sessionId}/relocate`
 
-  it('[SES-31] moves the session and returns it with its moves', async () => {
+  it('[SES-31] relocates the session and returns it with its relocations', async () => {
     const { status, body } = await post(main.app, path(SESSION_ID), { region: 'us' })
     expect(status).toBe(200)
     expect(body).toEqual({
@@ -101,7 +101,7 @@ describe('POST /game/sessions/{session_id}/move', () => {
       started_at: '2024-01-15T10:30:00.000Z',
       status: 'active',
       epoch: 1,
-      moves: [{ from: 'eu', to: 'us', moved_at: '2024-01-15T10:35:00.000Z' }],
+      relocations: [{ from: 'eu', to: 'us', relocated_at: '2024-01-15T10:35:00.000Z' }],
     })
   })
 

@@ -22,7 +22,7 @@ const ROUTES: [method: 'get' | 'put' | 'post' | 'delete', path: string, body?: o
   ['get', '/game/sessions'],
   ['get', `/game/sessions/${ID}`],
   ['post', `/game/sessions/${ID}/heartbeat`],
-  ['post', `/game/sessions/${ID}/move`, { region: 'main' }],
+  ['post', `/game/sessions/${ID}/relocate`, { region: 'main' }],
 ]
 
 describe('over HTTP', () => {

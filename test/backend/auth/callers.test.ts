@@ -120,7 +120,7 @@ describe('every route of a protected server', () => {
             players: [],
             scores: 0,
             unacknowledged: 0,
-            moved: 0,
+            relocated: 0,
             longestPauseMs: 0,
             responseTimes: [],
           },
@@ -204,7 +204,8 @@ describe('a game server', () => {
   it('[ACC-36] is allowed only on the routes for sessions, players and matches', () => {
     const allowed = operations.filter(({ callers }) => callers?.includes('game-server'))
     const unexpected = allowed.filter(
-      ({ path }) => !/^\/game\/(start|exit|sessions|players|matches)/.test(path) || path.endsWith('/move'),
+      ({ path }) =>
+        !/^\/game\/(start|exit|sessions|players|matches)/.test(path) || path.endsWith('/relocate'),
     )
     expect(unexpected).toEqual([])
   })
@@ -298,11 +299,11 @@ describe('an open cluster', () => {
     ['0.0.0.0', credentials.issue('game-server', 'arena'), 403],
     ['0.0.0.0', credentials.issue('operator', 'bob'), 404],
   ])(
-    '[ACC-20] restricts moves to operators: a request to %s with the token %s returns %d',
+    '[ACC-20] restricts relocations to operators: a request to %s with the token %s returns %d',
     async (host, token, status) => {
       const { app } = newMain({ host })
       const headers = bearer(token)
-      const path = '/game/sessions/550e8400-e29b-41d4-a716-446655440000/move'
+      const path = '/game/sessions/550e8400-e29b-41d4-a716-446655440000/relocate'
       expect((await post(app, path, { region: 'main' }, headers)).status).toBe(status)
     },
   )

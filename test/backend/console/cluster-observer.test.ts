@@ -254,7 +254,7 @@ describe('removing a region', () => {
     eu.simProcess.kill()
     await world.play(10_000)
     expect(await remove(world, main, 'eu')).toBe('removed')
-    // The drain continues until then, because the region may still have sessions to move.
+    // The drain continues until then, because the region may still have sessions to relocate.
     expect(main.regionHealth.drained).toEqual(['eu'])
     world.start('eu')
     await world.play(15_000)

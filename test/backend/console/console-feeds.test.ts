@@ -71,15 +71,15 @@ describe('the console feed', () => {
     await advance(1_500)
     servers[0] = regionServer('eu', { liveness: 'unavailable' })
     await advance(1_500)
-    feeds.log.moved('eu', 'us', 2)
-    feeds.log.moved('eu', 'us', 3)
+    feeds.log.relocated('eu', 'us', 2)
+    feeds.log.relocated('eu', 'us', 3)
     await advance(3_000)
     const page = await open()
     const kinds = () =>
       page.take('events').flatMap(({ events }) => events as { kind: string; sessions?: number }[])
     expect(kinds()).toEqual([
       expect.objectContaining({ kind: 'unavailable', region: 'eu' }),
-      expect.objectContaining({ kind: 'moved', sessions: 5 }),
+      expect.objectContaining({ kind: 'relocated', sessions: 5 }),
     ])
     servers[0] = regionServer('eu')
     await advance(1_500)

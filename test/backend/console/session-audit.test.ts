@@ -58,11 +58,11 @@ describe('the session audit', () => {
     expect(await watch(3)).toEqual({ checked: 24, lost: [] })
   })
 
-  it('[CON-44] does not count an exit, a move, a deliberate deletion or a store error as a loss', async () => {
+  it('[CON-44] does not count an exit, a relocation, a deliberate deletion or a store error as a loss', async () => {
     const { state, start, watch } = createAudit()
-    const [exited, moved, erased] = [start(), start(), start(), start()]
+    const [exited, relocated, erased] = [start(), start(), start(), start()]
     state.stored.set(exited.sessionId, exitSession(exited, 1))
-    state.stored.set(moved.sessionId, { ...moved, region: 'us', epoch: 1 })
+    state.stored.set(relocated.sessionId, { ...relocated, region: 'us', epoch: 1 })
     state.stored.delete(erased.sessionId)
     state.deleted.add(erased.sessionId)
     expect(await watch(10)).toEqual({ checked: 2, lost: [] })

@@ -21,7 +21,7 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
     expect(Buffer.byteLength(text)).toBeLessThan(32_768)
     dispatchChanges(text, {
       sessionChanged: (id, version) => received.sessions.push([id, version]),
-      sessionsMoved: () => {},
+      sessionsRelocated: () => {},
       ticketChanged: () => {},
       writeDelayed: () => {},
       playerRemoved: (id, timestamp) => received.removed.set(id, timestamp),
@@ -63,7 +63,7 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"removed":[["a"
       dispatchChanges(text, {
         sessionChanged: fail,
         playerRemoved: fail,
-        sessionsMoved: fail,
+        sessionsRelocated: fail,
         ticketChanged: fail,
         writeDelayed: fail,
       }),

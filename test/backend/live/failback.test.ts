@@ -4,7 +4,7 @@ import type { ServerDescriptor } from '../../../src/backend/regions/discovery/se
 import { returnsPerSecond, returnWaitMs } from '../../../src/backend/regions/failover/return-pace.ts'
 import { createFeeds } from './feeds-fixture.ts'
 
-/** Connects a player in eu, and fails that region, so that the session moves to us. */
+/** Connects a player in eu, and fails that region, so that the session relocates to us. */
 async function failOver(deps: Partial<LiveFeedsDeps> = {}) {
   const server = await createFeeds(deps)
   const { connect, advance, find, unavailable } = server
@@ -66,9 +66,9 @@ describe('a session that has failed over', () => {
     expect(await regionAfter(55_000)).toBe('eu')
   })
 
-  it('[DRAIN-484] stays where a request has moved it since', async () => {
-    const { move, regionAfter } = await failOver()
-    await move('asia')
+  it('[DRAIN-484] stays where a request has relocated it since', async () => {
+    const { relocate, regionAfter } = await failOver()
+    await relocate('asia')
     expect(await regionAfter(90_000)).toBe('asia')
   })
 })

@@ -11,7 +11,7 @@ const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =
 
 describe('a report that a region is unreachable', () => {
   it.each([
-    ['moves the session if the server cannot reach the region either', 'eu', true, 'asia'],
+    ['relocates the session if the server cannot reach the region either', 'eu', true, 'asia'],
     ['is ignored if the server reaches the region', 'eu', false, 'eu'],
     ['is ignored if the session is in another region', 'us', true, 'eu'],
   ])('[CLIENT-2] %s', async (_title, unreachable, isSilent, expected) => {
@@ -20,7 +20,7 @@ describe('a report that a region is unreachable', () => {
     expect((await find())?.region).toBe(expected)
   })
 
-  it('[CLIENT-2] does not move a session that has just moved', async () => {
+  it('[CLIENT-2] does not relocate a session that has just relocated', async () => {
     const { connect, find, advance } = await createFeeds({
       chooseRegion: toNearest,
       isSilent: async () => true,
@@ -35,11 +35,11 @@ describe('a report that a region is unreachable', () => {
   })
 })
 
-it('[MATCH-428] the session of a player who resumes a match moves with low priority', async () => {
+it('[MATCH-428] the session of a player who resumes a match relocates with low priority', async () => {
   const { connect, store, find } = await createFeeds({ isSilent: async () => true })
-  const move = jest.spyOn(store, 'move')
+  const relocate = jest.spyOn(store, 'relocate')
   await connect({ unreachable: 'eu', playing: 'true' })
-  expect([(await find())?.region, move.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
+  expect([(await find())?.region, relocate.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
 })
 
 it('[SITE-34] a failover uses the latest region ranking that the player has sent', async () => {
@@ -62,8 +62,8 @@ it('[LOAD-10] a session that has nowhere to go is not read again while it waits'
   expect(keepAlive).not.toHaveBeenCalled()
 })
 
-it('[LIVE-4] a full server moves all of its sessions, but not in one burst', async () => {
-  let moved = 0
+it('[LIVE-4] a full server relocates all of its sessions, but not in one burst', async () => {
+  let relocated = 0
   const { runtime, advance } = manualRuntime()
   const inEu = { region: 'eu', startedAtMs: 0, status: 'active', epoch: 0, version: 1 } as const
   const sessionOf = (sessionId: string) => ({ ...inEu, sessionId, userId: sessionId })
@@ -72,14 +72,17 @@ it('[LIVE-4] a full server moves all of its sessions, but not in one burst', asy
     generation: 0,
     store: {
       keepAlive: async (id) => ({ session: sessionOf(id) }),
-      move: async (id) => ({ hasMoved: true, session: { ...sessionOf(id), region: 'us', version: 2 } }),
+      relocate: async (id) => ({
+        hasRelocated: true,
+        session: { ...sessionOf(id), region: 'us', version: 2 },
+      }),
     },
     regions: { isUnavailable: (region) => isEuUnavailable && region === 'eu' },
     chooseRegion: () => 'us',
     isSilent: async () => false,
     regionUrl: () => undefined,
     ttlMs: 0,
-    events: { sessionMoved: () => void moved++ },
+    events: { sessionRelocated: () => void relocated++ },
     runtime,
     log: silentLogger,
   })
@@ -90,6 +93,6 @@ it('[LIVE-4] a full server moves all of its sessions, but not in one burst', asy
   for (const expected of [4_000, 4_100]) {
     sessions.tick(runtime.monotonicNowMs())
     await advance(1)
-    expect(moved).toBe(expected)
+    expect(relocated).toBe(expected)
   }
 })

@@ -80,12 +80,12 @@ describe('a live feed with limits', () => {
   })
 
   it('[LIVE-6] buffers only the newest state for a client that is not reading', async () => {
-    const { connect, move, feeds, sessionId, advance } = await createFeeds()
+    const { connect, relocate, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()
     client.take('session')
     client.unsentBytes = 100_000
     for (const [index, region] of ['us', 'eu', 'us'].entries()) {
-      await move(region)
+      await relocate(region)
       feeds.sessionChanged(sessionId, index + 2)
       await advance(1_000)
     }

@@ -37,11 +37,11 @@ describe('a bug that affects one socket', () => {
   })
 
   it('[BUG-2] closes that socket if it occurs during a notification, and other sockets are still notified', async () => {
-    const { connect, advance, runtime, move, feeds, sessionId } = await createFeeds()
+    const { connect, advance, runtime, relocate, feeds, sessionId } = await createFeeds()
     runtime.reportError = () => {}
     const [broken, healthy] = [await connect(), await connect()]
     broken.send = bug
-    await move('us')
+    await relocate('us')
     feeds.sessionChanged(sessionId, 2)
     await advance(0)
     expect(broken.closed).toMatchObject({ code: 1011 })

@@ -97,7 +97,7 @@ export async function createFeeds(
     allowsGuests: false,
     maxFeeds: Infinity,
     ttlMs: sessionSettings.ttlMs,
-    events: { sessionMoved: () => {} },
+    events: { sessionRelocated: () => {} },
     runtime,
     log: silentLogger,
     ...deps,
@@ -141,8 +141,8 @@ export async function createFeeds(
     await advance(0)
     return client
   }
-  const move = (to: string) =>
-    withTimeout((deadline) => store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, deadline))
+  const relocate = (to: string) =>
+    withTimeout((deadline) => store.relocate(sessionId, { to, nowMs: runtime.wallNowMs() }, deadline))
   const exit = () => withTimeout((deadline) => store.exit(sessionId, runtime.wallNowMs(), deadline))
   const find = () => withTimeout((deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
   return {
@@ -153,7 +153,7 @@ export async function createFeeds(
     unavailable,
     advance,
     connect,
-    move,
+    relocate,
     exit,
     find,
     runtime,

@@ -20,12 +20,12 @@ const scores = (client: Client) =>
 
 describe('a live feed', () => {
   it('[LIVE-2] starts with the current state, and sends each newer state once', async () => {
-    const { connect, move, feeds, sessionId, advance } = await createFeeds()
+    const { connect, relocate, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()
     expect(client.take('session')).toEqual([
       expect.objectContaining({ version: 1, session_id: sessionId, region: 'eu', url: 'http://eu' }),
     ])
-    await move('us')
+    await relocate('us')
     feeds.sessionChanged(sessionId, 2)
     feeds.sessionChanged(sessionId, 2)
     await advance(0)
@@ -33,10 +33,10 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-2] never sends an older state after a newer one', async () => {
-    const { connect, move, feeds, find, advance } = await createFeeds()
+    const { connect, relocate, feeds, find, advance } = await createFeeds()
     const client = await connect()
     const before = await find()
-    await move('us')
+    await relocate('us')
     const after = await find()
     if (!before || !after) throw new Error('the session is there')
     feeds.sessionUpdated(after)
@@ -53,7 +53,7 @@ describe('a live feed', () => {
 
   it("[LIVE-2] sends a new client the latest known state, even if that client's own read was older", async () => {
     let isSlow = false
-    const { connect, move, feeds, find, store, advance } = await createFeeds()
+    const { connect, relocate, feeds, find, store, advance } = await createFeeds()
     const keepAlive = store.keepAlive.bind(store)
     store.keepAlive = async (...args) => {
       const result = await keepAlive(...args)
@@ -64,7 +64,7 @@ describe('a live feed', () => {
     isSlow = true
     await advance(2_000)
     const before = await find()
-    await move('us')
+    await relocate('us')
     const after = await find()
     if (!before || !after) throw new Error('the session is there')
     feeds.sessionUpdated(after)
@@ -74,11 +74,11 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-3] detects a change whose change event was lost', async () => {
-    const { connect, move, advance } = await createFeeds()
+    const { connect, relocate, advance } = await createFeeds()
     const client = await connect()
     await advance(5_000)
     regions(client)
-    await move('us')
+    await relocate('us')
     await advance(31_000)
     expect(regions(client)).toEqual(['us 2'])
   })
@@ -114,14 +114,14 @@ describe('a live feed', () => {
     expect(new Set(delaysMs).size).toBeGreaterThan(2)
   })
 
-  it('[LIVE-4] moves its session when the region is unavailable', async () => {
+  it('[LIVE-4] relocates its session when the region is unavailable', async () => {
     const { connect, unavailable, advance, find } = await createFeeds()
     const client = await connect()
     await advance(5_000)
     unavailable.add('eu')
     await advance(1_000)
     expect(regions(client)).toEqual(['eu 1', 'us 2'])
-    expect((await find())?.lastMove).toMatchObject({ from: 'eu', to: 'us' })
+    expect((await find())?.lastRelocation).toMatchObject({ from: 'eu', to: 'us' })
   })
 
   it('[LIVE-9] closes when the session ends', async () => {
@@ -151,12 +151,12 @@ describe('a live feed', () => {
   it('[LIVE-3] receives a change within 3 s, even if other servers did not yet know that this server had feeds', async () => {
     const store = memoryPlayers()
     const players = new PlayerService(store, manualRuntime().runtime, [])
-    const { connect, move, advance, runtime } = await createFeeds({ players })
+    const { connect, relocate, advance, runtime } = await createFeeds({ players })
     await advance(20_500)
     const client = await connect()
     client.say({ type: 'watch', players: ['bob'] })
     await advance(600)
-    await move('us')
+    await relocate('us')
     await store.write('bob', { score: 7n, metadata: 'keep' }, 1_000n, runtime.deadline(1_000))
     await advance(2_400)
     expect(client.messages).toMatchObject([{ region: 'eu' }, { region: 'us' }, { players: [{ score: 7 }] }])

@@ -28,7 +28,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
     if (mesh.isLossy) return
     dispatchChanges(json, {
       sessionChanged: () => {},
-      sessionsMoved: () => {},
+      sessionsRelocated: () => {},
       ticketChanged: () => {},
       writeDelayed: () => {},
       playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
@@ -128,8 +128,8 @@ describe.each([['top'], ['all'], [['bob']]])('a client that watches %j', (player
 
 describe('a session that reuses the ID of an erased session', () => {
   it('[DEL-5] closes the old feeds and gets a new feed, even if the server missed the erasure', async () => {
-    const { store, sessionId, runtime, withTimeout, connect, move, advance } = await createFeeds()
-    await move('us')
+    const { store, sessionId, runtime, withTimeout, connect, relocate, advance } = await createFeeds()
+    await relocate('us')
     const oldClient = await connect()
     await advance(10)
     await withTimeout((deadline) => store.eraseUser(USER, deadline))

@@ -22,7 +22,7 @@ function createService(
     sessionStarted: (outcome: string) => recorded.push(`started: ${outcome}`),
     sessionExited: (outcome: string) => recorded.push(`exited: ${outcome}`),
     sessionReplaced: () => recorded.push('replaced'),
-    sessionMoved: () => recorded.push('moved'),
+    sessionRelocated: () => recorded.push('relocated'),
   }
   const knownRegions = { isUnavailable: (name: string) => unavailable.has(name) }
   const service = new SessionService(store, runtime, region, events, knownRegions)
@@ -50,13 +50,16 @@ describe('the session service', () => {
     })
   })
 
-  it('[SITE-2] lists the last move even if the stored history lags', async () => {
+  it('[SITE-2] lists the last relocation even if the stored history lags', async () => {
     const { service, start, context } = createService()
     const { session } = await start('ann')
-    const moved = await service.move(session.sessionId, 'us', context())
-    expect(await service.listMoves(moved, context())).toEqual([moved.lastMove])
-    const lastMove = { from: 'us', to: 'asia', atMs: session.startedAtMs + 1 }
-    expect(await service.listMoves({ ...moved, lastMove }, context())).toEqual([lastMove, moved.lastMove])
+    const relocated = await service.relocate(session.sessionId, 'us', context())
+    expect(await service.listRelocations(relocated, context())).toEqual([relocated.lastRelocation])
+    const lastRelocation = { from: 'us', to: 'asia', atMs: session.startedAtMs + 1 }
+    expect(await service.listRelocations({ ...relocated, lastRelocation }, context())).toEqual([
+      lastRelocation,
+      relocated.lastRelocation,
+    ])
   })
 
   it('[SES-23] reports a replaced session to the metrics', async () => {
@@ -108,7 +111,7 @@ describe('the session service', () => {
 })
 
 describe('a session whose region is unavailable', () => {
-  it("[SES-33] moves to the region of the server that handles the user's next start request", async () => {
+  it("[SES-33] relocates to the region of the server that handles the user's next start request", async () => {
     const [eu, us] = newRegions()
     const { session } = await eu.start('ann')
     expect(await us.start('ann')).toEqual({ outcome: 'resumed', session })
@@ -117,10 +120,10 @@ describe('a session whose region is unavailable', () => {
     expect(failedOver).toMatchObject({ outcome: 'resumed', session: { region: 'us', epoch: 1 } })
     expect(await eu.service.find(session.sessionId, eu.context())).toEqual(failedOver.session)
     expect(await eu.start('ann')).toEqual(failedOver)
-    expect(us.recorded).toEqual(['started: resumed', 'moved', 'started: resumed'])
+    expect(us.recorded).toEqual(['started: resumed', 'relocated', 'started: resumed'])
   })
 
-  it('[SES-4] also moves when its start request is retried, unless the session has ended', async () => {
+  it('[SES-4] also relocates when its start request is retried, unless the session has ended', async () => {
     const [eu, us] = newRegions({ policy: 'replace', ttlMs: 0 })
     const { session } = await eu.start('ann')
     us.unavailable.add('eu')

@@ -157,11 +157,15 @@ describe('the limit', () => {
   it('[LOAD-1] keeps an overloaded store busy and its queue short, so that high-priority calls stay fast', async () => {
     const { advance, traffic, measure, queueMs } = cluster(900)
     const scores = traffic(50, THREE_NEARBY)
-    const moves = traffic(50, THREE_NEARBY, { limit: scores.limit, operation: 'move', priority: 'high' })
+    const relocations = traffic(50, THREE_NEARBY, {
+      limit: scores.limit,
+      operation: 'relocate',
+      priority: 'high',
+    })
     await advance(2_000)
     scores.rate = 550
     await advance(5_000)
-    const [normal, high] = await measure(10, scores, moves)
+    const [normal, high] = await measure(10, scores, relocations)
     expect(normal?.rate).toBeGreaterThan(0.95 * 250)
     expect(high?.rate).toBeCloseTo(50, -1)
     expect(high?.maxMs).toBeLessThan(1_000)

@@ -26,28 +26,28 @@ async function expectDeleted({ first, eventually }: Servers, sessions: readonly 
   }
   const leftovers = sessions.map(async ({ sessionId }) => [
     (await first.find(sessionId)) ?? [],
-    await first.listMoves(sessionId),
+    await first.listRelocations(sessionId),
   ])
   expect((await Promise.all(leftovers)).flat(2)).toEqual([])
 }
 
 function erasureRules(servers: () => Servers): void {
-  it("[DEL-1] deletes a user's ended, moved and active sessions, and returns the active one", async () => {
+  it("[DEL-1] deletes a user's ended, relocated and active sessions, and returns the active one", async () => {
     const { first, second, command, newRegion, newUser } = servers()
     const userId = newUser()
     const { session: ended } = await first.start(command({ userId }))
-    await first.move(ended.sessionId, newRegion())
+    await first.relocate(ended.sessionId, newRegion())
     await first.exit(ended.sessionId, ended.startedAtMs + 1)
     const { session: started } = await first.start(command({ userId }))
     const { sessionId, startedAtMs } = started
-    const active = (await first.move(sessionId, newRegion()))?.session ?? started
+    const active = (await first.relocate(sessionId, newRegion()))?.session ?? started
     await first.keepAlive(sessionId, startedAtMs + 1)
 
     expect(await second.eraseUser(userId)).toMatchObject([{ sessionId, region: active.region, epoch: 1 }])
     await expectDeleted(servers(), [ended, started, active])
     expect(await first.userSessions(userId)).toEqual([])
     expect(await first.keepAlive(sessionId, startedAtMs + 2)).toBeUndefined()
-    expect(await first.move(sessionId, newRegion())).toBeUndefined()
+    expect(await first.relocate(sessionId, newRegion())).toBeUndefined()
     expect(await first.exit(sessionId, startedAtMs + 2)).toBeUndefined()
   })
 
@@ -65,22 +65,25 @@ function erasureRules(servers: () => Servers): void {
 }
 
 function erasureRaces(servers: () => Servers): void {
-  it.each(['move', 'exit', 'erasure'])('[DEL-2] deletes a session despite a concurrent %s', async (rival) => {
-    const { first, second, command, newRegion } = servers()
-    const [region, to] = [newRegion(), newRegion()]
-    const races = times(RACES, async () => {
-      const { session } = await first.start(command({ region }))
-      const { userId, sessionId, startedAtMs } = session
-      await Promise.all([
-        second.eraseUser(userId),
-        rival === 'move' && first.move(sessionId, to),
-        rival === 'exit' && first.exit(sessionId, startedAtMs + 1),
-        rival === 'erasure' && first.eraseUser(userId),
-      ])
-      return [session, { ...session, region: to }]
-    })
-    await expectDeleted(servers(), (await Promise.all(races)).flat())
-  })
+  it.each(['relocate', 'exit', 'erasure'])(
+    '[DEL-2] deletes a session despite a concurrent %s',
+    async (rival) => {
+      const { first, second, command, newRegion } = servers()
+      const [region, to] = [newRegion(), newRegion()]
+      const races = times(RACES, async () => {
+        const { session } = await first.start(command({ region }))
+        const { userId, sessionId, startedAtMs } = session
+        await Promise.all([
+          second.eraseUser(userId),
+          rival === 'relocate' && first.relocate(sessionId, to),
+          rival === 'exit' && first.exit(sessionId, startedAtMs + 1),
+          rival === 'erasure' && first.eraseUser(userId),
+        ])
+        return [session, { ...session, region: to }]
+      })
+      await expectDeleted(servers(), (await Promise.all(races)).flat())
+    },
+  )
 
   it('[DEL-2] either deletes a concurrently started session or leaves it usable', async () => {
     const { first, second, command } = servers()
@@ -108,7 +111,7 @@ export function restartAfterErasureRules(servers: () => Servers): void {
     const [userId, region] = [newUser(), newRegion()]
     const key = hasKey && { sessionId: sessionIdForKey(userId, 'key'), mayRepeat: true }
     const { session: erased } = await first.start(command({ userId, region, ...key }))
-    await first.move(erased.sessionId, newRegion())
+    await first.relocate(erased.sessionId, newRegion())
     await second.eraseUser(userId)
 
     const restart = command({ userId, region, nowMs: erased.startedAtMs + 1, ...key })
@@ -121,7 +124,7 @@ export function restartAfterErasureRules(servers: () => Servers): void {
     expect(await second.find(session.sessionId)).toEqual(session)
     expect(await second.userSessions(userId)).toEqual([session])
     expect(await second.activeSessions(region)).toEqual([session])
-    expect(await second.listMoves(session.sessionId)).toEqual([])
+    expect(await second.listRelocations(session.sessionId)).toEqual([])
     expect(await second.exit(session.sessionId, restart.nowMs)).toMatchObject({ outcome: 'ended' })
   })
 }
@@ -150,15 +153,15 @@ function retentionRules(servers: () => Servers): void {
   it('[DEL-6] deletes only the sessions that ended before the cutoff, page by page', async () => {
     const { first, second, command, newRegion } = servers()
     const due = await Promise.all(times(7, () => startAndExit(cutoffMs - 1)))
-    const { session: moved } = await first.start(command({ nowMs: cutoffMs - 10 }))
-    await first.move(moved.sessionId, newRegion(), { nowMs: cutoffMs - 9 })
-    await first.exit(moved.sessionId, cutoffMs - 8)
-    const recent = await startAndExit(cutoffMs, { userId: moved.userId, nowMs: cutoffMs - 20 })
+    const { session: relocated } = await first.start(command({ nowMs: cutoffMs - 10 }))
+    await first.relocate(relocated.sessionId, newRegion(), { nowMs: cutoffMs - 9 })
+    await first.exit(relocated.sessionId, cutoffMs - 8)
+    const recent = await startAndExit(cutoffMs, { userId: relocated.userId, nowMs: cutoffMs - 20 })
     const { session: active } = await first.start(command({ nowMs: cutoffMs - 10 }))
 
     expect(await second.deleteEnded(cutoffMs, 2)).toBe(8)
-    await expectDeleted(servers(), [...due, moved])
-    expect(await first.userSessions(moved.userId)).toEqual([recent])
+    await expectDeleted(servers(), [...due, relocated])
+    expect(await first.userSessions(relocated.userId)).toEqual([recent])
     expect(await first.find(active.sessionId, cutoffMs)).toEqual(active)
     expect(await second.deleteEnded(cutoffMs)).toBe(0)
   })

@@ -49,15 +49,15 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       expect(await readView(other.session, sessionId)).toEqual({ slot, rows: [row] })
     })
 
-    it('[SIM-10] a moved session keeps its slot and records its previous region', async () => {
+    it('[SIM-10] a relocated session keeps its slot and records its previous region', async () => {
       const row = await started()
       const { session } = row
-      const lastMove = { from: session.region, to: 'elsewhere', atMs: session.startedAtMs + 5 }
-      const moved = { ...session, region: 'elsewhere', epoch: 1, version: 2, lastMove }
-      const to = { ...row, session: moved, endedBy: newOperation() }
-      const move = { to, ifVersion: 1, slot: { kind: 'keep' } } as const
-      expect(await call((tables) => tables.decide(move))).toEqual({ kind: 'applied' })
-      expect(await call((tables) => tables.decide(move))).toMatchObject({ kind: 'rejected' })
+      const lastRelocation = { from: session.region, to: 'elsewhere', atMs: session.startedAtMs + 5 }
+      const relocated = { ...session, region: 'elsewhere', epoch: 1, version: 2, lastRelocation }
+      const to = { ...row, session: relocated, endedBy: newOperation() }
+      const relocation = { to, ifVersion: 1, slot: { kind: 'keep' } } as const
+      expect(await call((tables) => tables.decide(relocation))).toEqual({ kind: 'applied' })
+      expect(await call((tables) => tables.decide(relocation))).toMatchObject({ kind: 'rejected' })
       const { sessionId } = session
       const slot = { activeSessionId: sessionId, lastSessionId: sessionId }
       expect(await readView(session)).toEqual({ slot, rows: [to] })

@@ -89,30 +89,35 @@ export function deletionRules({ call, newSession, newOperation }: Tables): void 
     })
 
     it("[DEL-5] hides a session's rows up to the deletion timestamp", async () => {
-      const session = { ...newSession({ epoch: 1 }), lastMove: { from: 'eu', to: 'us', atMs: 1_000 } }
+      const session = { ...newSession({ epoch: 1 }), lastRelocation: { from: 'eu', to: 'us', atMs: 1_000 } }
       const { userId, sessionId } = session
       const writeRows = (timestampUs: number) =>
         write(
           timestampUs,
           { table: 'sessions', session },
-          { table: 'session_moves', session },
+          { table: 'session_relocations', session },
           { table: 'session_owners', sessionId, userId },
           { table: 'session_keep_alives', sessionId, seenAtMs: timestampUs / 1_000, ttlSeconds: 600 },
         )
       const read = async () => ({
         ids: await call((tables) => tables.deletions.readPublicIds(userId, 10)),
         owners: await call((tables) => tables.deletions.readOwnerRows(userId, 10)),
-        moves: (await call((tables) => tables.readMoves(sessionId, 10))).length,
+        relocations: (await call((tables) => tables.readRelocations(sessionId, 10))).length,
         keepAlives: (await call((tables) => tables.readKeepAlives([sessionId], 'quorum'))).size,
       })
       await writeRows(1_000)
-      for (const table of ['sessions', 'session_moves', 'session_owners', 'session_keep_alives'] as const)
+      for (const table of [
+        'sessions',
+        'session_relocations',
+        'session_owners',
+        'session_keep_alives',
+      ] as const)
         await write(2_000, { table, deletedId: sessionId })
       await writeRows(2_000)
-      expect(await read()).toEqual({ ids: [], owners: [], moves: 0, keepAlives: 0 })
+      expect(await read()).toEqual({ ids: [], owners: [], relocations: 0, keepAlives: 0 })
       await writeRows(3_000)
       const owners = [{ sessionId, writtenAtUs: 3_000 }]
-      expect(await read()).toEqual({ ids: [sessionId], owners, moves: 1, keepAlives: 1 })
+      expect(await read()).toEqual({ ids: [sessionId], owners, relocations: 1, keepAlives: 1 })
     })
 
     it("[DEL-9] deletes a range of a user's list, excluding the bounds and newer writes", async () => {

@@ -43,24 +43,24 @@ export function listRules({ call, newSession }: Tables): void {
       })
     })
 
-    it("[SIM-10] a session's moves are listed newest first, excluding removed moves", async () => {
+    it("[SIM-10] a session's relocations are listed newest first, excluding removed relocations", async () => {
       const { sessionId } = newSession()
-      const moves = [1, 2, 3].map((epoch) => ({
+      const relocations = [1, 2, 3].map((epoch) => ({
         from: `r${epoch - 1}`,
         to: `r${epoch}`,
         atMs: epoch * 1_000,
       }))
-      for (const [index, lastMove] of moves.entries()) {
-        const session = { ...newSession({ sessionId, epoch: index + 1 }), lastMove }
-        await call((tables) => tables.write([{ table: 'session_moves', session }], 100))
+      for (const [index, lastRelocation] of relocations.entries()) {
+        const session = { ...newSession({ sessionId, epoch: index + 1 }), lastRelocation }
+        await call((tables) => tables.write([{ table: 'session_relocations', session }], 100))
       }
-      const list = (limit: number) => call((tables) => tables.readMoves(sessionId, limit))
-      expect(await list(10)).toEqual(moves.toReversed())
-      expect(await list(1)).toEqual([moves[2]])
+      const list = (limit: number) => call((tables) => tables.readRelocations(sessionId, limit))
+      expect(await list(10)).toEqual(relocations.toReversed())
+      expect(await list(1)).toEqual([relocations[2]])
       await call((tables) =>
-        tables.write([{ table: 'session_moves', deleted: { sessionId, epoch: 1 } }], 101),
+        tables.write([{ table: 'session_relocations', deleted: { sessionId, epoch: 1 } }], 101),
       )
-      expect(await list(10)).toEqual([moves[2], moves[1]])
+      expect(await list(10)).toEqual([relocations[2], relocations[1]])
     })
 
     it("[SIM-10] a user's list is paged newest first, excluding removed entries", async () => {

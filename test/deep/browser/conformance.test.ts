@@ -83,7 +83,7 @@ itWithDotnet(
     await waitForRegions(2)
     cluster.kill('eu')
     await page.getByText('Moved from eu to us').waitFor()
-    await eventually("the bot's session has moved", async () => (await regionOf('bot')) === 'us')
+    await eventually("the bot's session has relocated", async () => (await regionOf('bot')) === 'us')
     for (let turn = 3; turn <= 5; turn++) await count()
 
     await page.getByText('Finished: 10').waitFor()

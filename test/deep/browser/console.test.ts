@@ -51,7 +51,7 @@ describe('the overview', () => {
     await press(/Kill eu/)
     await waitForHeadline(
       page,
-      new RegExp(`^eu is unavailable\\. All ${inEu} affected players moved to us\\.$`),
+      new RegExp(`^eu is unavailable\\. All ${inEu} affected players relocated to us\\.$`),
     )
     expect(await countActiveSessions('us')).toBe(24)
     expect(await countActiveSessions('eu')).toBe(0)
@@ -109,8 +109,8 @@ describe('the other pages', () => {
     await page.getByRole('searchbox').fill(user)
     await page.keyboard.press('Enter')
     await page.getByRole('link', { name: user }).click()
-    await page.getByRole('button', { name: `Move to ${to}` }).click()
-    await page.getByText(`moved from ${from} to ${to}`).waitFor()
+    await page.getByRole('button', { name: `Relocate to ${to}` }).click()
+    await page.getByText(`relocated from ${from} to ${to}`).waitFor()
     expect(await region()).toBe(to)
     await page.getByRole('button', { name: 'End session' }).click()
     await page.getByRole('button', { name: 'Yes' }).click()

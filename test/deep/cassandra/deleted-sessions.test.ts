@@ -7,7 +7,7 @@ import { writeDuplicateStart } from './stray-rows.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const DAY_MS = 86_400_000
-const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_moves)/
+const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_relocations)/
 
 const { keyspace, open, findTraces } = useInterceptedServers()
 
@@ -73,12 +73,12 @@ describe('an erasure', () => {
     expect(await findTraces(sessionId)).toContain('session_keep_alives')
   })
 
-  it('[DEL-2] deletes the rows of a move that happens during the erasure', async () => {
+  it('[DEL-2] deletes the rows of a relocation that happens during the erasure', async () => {
     const { intercept, reached, release } = delayStatements(/^INSERT INTO \w+\.deleted_sessions/)
     const { userId, sessionId } = (await open().start(newStart())).session
     const erasure = open({ intercept }).eraseUser(userId)
     await reached
-    for (const region of ['us', 'asia']) await open().move(sessionId, region)
+    for (const region of ['us', 'asia']) await open().relocate(sessionId, region)
     release()
     expect(await erasure).toMatchObject([{ region: 'asia' }])
     expect(await findTraces(userId, sessionId)).toEqual([])
@@ -109,7 +109,7 @@ describe('an erased session', () => {
     const server = open({ policy: 'allow', consistency: 'LOCAL_QUORUM', intercept })
     const { userId, sessionId, startedAtMs } = (await server.start(newStart())).session
     await server.keepAlive(sessionId, startedAtMs + 1)
-    await server.move(sessionId, 'us')
+    await server.relocate(sessionId, 'us')
     await server.exit(sessionId, startedAtMs + 2)
     await open().eraseUser(userId)
     await replay()
@@ -193,7 +193,7 @@ describe('retention', () => {
     const nowMs = Date.now() - 10 * DAY_MS
     const { userId, sessionId } = (await server.start(newStart({ nowMs }))).session
     await server.keepAlive(sessionId, nowMs + 1)
-    await server.move(sessionId, 'us', { nowMs })
+    await server.relocate(sessionId, 'us', { nowMs })
     await server.exit(sessionId, nowMs + 2)
     await server.deleteEnded(nowMs + 3)
     expect(await findTraces(userId, sessionId)).toEqual([])

@@ -24,7 +24,7 @@ const USER_TABLES = [
   'players_by_score',
   'protected_metadata',
   'session_keep_alives',
-  'session_moves',
+  'session_relocations',
   'session_owners',
   'sessions',
   'sessions_by_region_and_user',

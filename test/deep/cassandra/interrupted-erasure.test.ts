@@ -58,7 +58,7 @@ describe('an erasure that is interrupted at any write', () => {
     const server = open({ consistency: 'LOCAL_QUORUM' })
     const users = await crashAtEveryWrite(async () => {
       const { userId, sessionId, startedAtMs } = (await server.start(newStart())).session
-      await server.move(sessionId, 'us')
+      await server.relocate(sessionId, 'us')
       await server.keepAlive(sessionId, startedAtMs + 1)
       await writeDuplicateStart(keyspace(), { userId, sessionId }, 'asia')
       const strayIds = [

@@ -26,7 +26,7 @@ it('[LOAD-22] a cluster at 75% load recovers from a killed region, without disco
   await eu.kill()
   const killedAtMs = performance.now()
 
-  await eventually("eu's players have moved to us", () =>
+  await eventually("eu's players have relocated to us", () =>
     stranded.every(({ session }) => session.region === 'us'),
   )
   await eventually("eu's players have saved a new score", () =>

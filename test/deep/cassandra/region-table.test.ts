@@ -32,13 +32,13 @@ describe('sessions_by_region_and_user', () => {
     )
   })
 
-  it('[CAS-41] gets no tombstones from moves and deletions by default', async () => {
+  it('[CAS-41] gets no tombstones from relocations and deletions by default', async () => {
     const store = await keyspace.open()
     const start = newStart()
     const { sessionId, userId, region, nowMs } = start
     await inTime(DEADLINE_MS, async (deadline) => {
       await store.start(start, deadline)
-      await store.move(sessionId, { to: 'elsewhere', nowMs }, deadline)
+      await store.relocate(sessionId, { to: 'elsewhere', nowMs }, deadline)
       await store.eraseUser(userId, deadline)
     })
     // A tombstone would hide a row with such a low timestamp.

@@ -54,10 +54,10 @@ describe('the schema', () => {
   })
 
   it('[CAS-1] is completed at the next startup if its creation was interrupted', async () => {
-    await keyspace.cql('DROP TABLE KS.session_moves')
+    await keyspace.cql('DROP TABLE KS.session_relocations')
     await keyspace.cql('DELETE FROM KS.schema_steps WHERE step = 1')
     await closed(keyspace.open())
-    expect(await keyspace.cql('SELECT * FROM KS.session_moves')).toEqual([])
+    expect(await keyspace.cql('SELECT * FROM KS.session_relocations')).toEqual([])
     expect(await keyspace.cql('SELECT step FROM KS.schema_steps')).toMatchObject([{ step: 1 }])
   })
 

@@ -10,7 +10,7 @@ const startCluster = ({ together, cleanup }: Context) =>
   together(async () => cleanup.use(await Cluster.start()))
 
 scenario(
-  '[CLIENT-2, CLIENT-3, CLIENT-16] Killed region: moves once and keeps the latest score',
+  '[CLIENT-2, CLIENT-3, CLIENT-16] Killed region: relocates once and keeps the latest score',
   async (context) => {
     const cluster = await startCluster(context)
     const player = await context.join(cluster.url, { region: 'eu' })
@@ -38,7 +38,7 @@ scenario(
 )
 
 scenario(
-  '[CLIENT-2, CLIENT-3] Frozen region: an idle player notices, reports the region and moves',
+  '[CLIENT-2, CLIENT-3] Frozen region: an idle player notices, reports the region and relocates',
   async (context) => {
     const cluster = await startCluster(context)
     const network = await cluster.openNetwork(context.cleanup)
@@ -55,7 +55,7 @@ scenario(
   },
 )
 
-scenario('[CLIENT-3] Drained region: moves without an interruption', async (context) => {
+scenario('[CLIENT-3] Drained region: relocates without an interruption', async (context) => {
   const cluster = await startCluster(context)
   const player = await context.join(cluster.url, { region: 'eu' })
   await context.together(() => fetch(`${cluster.url}/api/regions/eu/drain`, { method: 'POST' }))

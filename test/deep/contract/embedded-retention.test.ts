@@ -31,7 +31,7 @@ async function measureGrowth(retentionDays: number): Promise<number> {
       const play = async () => {
         const ids = { sessionId: runtime.newId(), userId: runtime.newId() }
         await server.start({ ...ids, region: 'eu', nowMs, idFrom: 'here', mayRepeat: false })
-        await server.move(ids.sessionId, 'us', { nowMs })
+        await server.relocate(ids.sessionId, 'us', { nowMs })
         await server.exit(ids.sessionId, nowMs)
       }
       await Promise.all(times(SESSIONS_PER_DAY, play))

@@ -109,7 +109,7 @@ describe('without a .env file', () => {
     })
   })
 
-  it('[OPS-9] keeps a player online while the main server is down, and moves the player when the region is killed', async () => {
+  it('[OPS-9] keeps a player online while the main server is down, and relocates the player when the region is killed', async () => {
     expect(await stack.regions()).toEqual([
       { region: 'eu', url: stack.url('eu') },
       { region: 'us', url: stack.url('us') },

@@ -52,13 +52,13 @@ const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
 
 /**
  * Creates a user with a score, an ended session, an active session, and a ticket that waits with a party. Both
- * sessions move and send a heartbeat.
+ * sessions relocate and send a heartbeat.
  */
 export async function createUser({ main }: Cluster, userId: string): Promise<TestUser> {
   const play = async (key: string): Promise<string> => {
     const start = request(main).post('/game/start').set('idempotency-key', key)
     const { session_id: id } = (await start.send({ user_id: userId, region: 'eu' }).expect(201)).body
-    await request(main).post(`/game/sessions/${id}/move`).send({ region: 'us' }).expect(200)
+    await request(main).post(`/game/sessions/${id}/relocate`).send({ region: 'us' }).expect(200)
     await request(main).post(`/game/sessions/${id}/heartbeat`).expect(200)
     return id
   }

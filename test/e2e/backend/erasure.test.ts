@@ -27,11 +27,11 @@ it('[DEL-4, MATCH-35] an erasure leaves no trace of the user in the embedded sto
     'last-seen',
     'match-expiry',
     'match-rows',
-    'moves',
     'players',
     'protected-metadata',
     'ranking',
     'regions',
+    'relocations',
     'sessions',
     'users',
   ]

@@ -34,14 +34,14 @@ async function start(userId: string, region: string): Promise<string> {
 describe('gamemesh sessions', () => {
   it('[CLI-27] lists, shows and ends a session', async () => {
     const id = await start('alice & bob', 'eu')
-    await post(`/game/sessions/${id}/move`, { region: 'us' })
+    await post(`/game/sessions/${id}/relocate`, { region: 'us' })
     const listed = await run(['sessions', 'list', '--user', 'alice & bob'])
     expect(listed).toMatchObject({ status: 0, stderr: '' })
     expect(listed.stdout).toMatch(
       new RegExp(`^SESSION +STATUS +REGION +STARTED +USER\n${id} +active +us +\\S+Z +alice & bob\n$`),
     )
     expect((await run(['sessions', 'show', id])).stdout).toMatch(
-      /^Region: +us\n.*\nMoved: +\S+ from eu to us\n$/m,
+      /^Region: +us\n.*\nRelocated: +\S+ from eu to us\n$/m,
     )
 
     const ended = await run(['sessions', 'end', id, '--json'])

@@ -19,8 +19,8 @@ export function requestFor(input: Input, userId: string, region: string | undefi
       return postJson('/game/exit', { session_id: input.sessionId })
     case 'heartbeat':
       return { method: 'POST', path: `/game/sessions/${input.sessionId}/heartbeat`, headers: {} }
-    case 'move':
-      return postJson(`/game/sessions/${input.sessionId}/move`, { region: input.to })
+    case 'relocate':
+      return postJson(`/game/sessions/${input.sessionId}/relocate`, { region: input.to })
     case 'drain': {
       const method = input.isDrained ? 'POST' : 'DELETE'
       return { method, path: `/api/regions/${input.region}/drain`, headers: {} }

@@ -1,6 +1,6 @@
 import {
-  MAX_MOVES_KEPT,
-  type Move,
+  MAX_RELOCATIONS_KEPT,
+  type Relocation,
   type Session,
   type SessionSettings,
 } from '../../../src/backend/sessions/session.ts'
@@ -35,8 +35,8 @@ export class FinalState {
   readonly #partiallyErasedIds = new Set<string>()
   readonly stored: StoredSessions
   readonly sessions = new Map<string, Session>()
-  /** The moves of each session, newest first. */
-  readonly moves = new Map<string, readonly Move[]>()
+  /** The relocations of each session, newest first. */
+  readonly relocations = new Map<string, readonly Relocation[]>()
 
   constructor(database: SimDatabase, plan: FleetPlan, view: ReadView, operations: readonly Operation[]) {
     this.#database = database
@@ -50,7 +50,7 @@ export class FinalState {
       for (const session of this.#findSessions(user)) {
         const { sessionId } = session
         this.sessions.set(sessionId, session)
-        this.moves.set(sessionId, database.moves(sessionId, this.#view))
+        this.relocations.set(sessionId, database.relocations(sessionId, this.#view))
         if (this.#isPartiallyErased(session)) this.#partiallyErasedIds.add(sessionId)
       }
     }
@@ -165,22 +165,22 @@ export class FinalState {
         `${JSON.stringify(production)}; ${JSON.stringify(session)}`,
       ]
     yield* this.#checkExpiry(session)
-    yield* this.#checkMoveHistory(session)
+    yield* this.#checkRelocationHistory(session)
   }
 
   /**
-   * The epoch must equal the number of moves. Each move must start where the previous move ended, and the last move
-   * must end in the current region.
+   * The epoch must equal the number of relocations. Each relocation must start where the previous relocation ended, and
+   * the last relocation must end in the current region.
    */
-  *#checkMoveHistory({ sessionId, region, epoch }: Session): Findings {
-    const moves = this.moves.get(sessionId) ?? []
+  *#checkRelocationHistory({ sessionId, region, epoch }: Session): Findings {
+    const relocations = this.relocations.get(sessionId) ?? []
     const isConsistent =
-      moves.length === Math.min(epoch, MAX_MOVES_KEPT) &&
-      moves.every(({ to }, index) => to === (moves[index - 1]?.from ?? region))
+      relocations.length === Math.min(epoch, MAX_RELOCATIONS_KEPT) &&
+      relocations.every(({ to }, index) => to === (relocations[index - 1]?.from ?? region))
     if (!isConsistent)
       yield [
-        "a session's move history does not match its epoch or region",
-        `${sessionId} in ${region}, epoch ${epoch}: ${JSON.stringify(moves)}`,
+        "a session's relocation history does not match its epoch or region",
+        `${sessionId} in ${region}, epoch ${epoch}: ${JSON.stringify(relocations)}`,
       ]
   }
 

@@ -12,8 +12,8 @@ const LAST_TRIES = 20
 const LATEST_EFFECT_MS = 10_000
 
 /**
- * Simulates an operator who periodically drains regions and moves all of a region's sessions. Some move requests are
- * sent twice to create a race.
+ * Simulates an operator who periodically drains regions and relocates all of a region's sessions. Some relocation
+ * requests are sent twice to create a race.
  */
 export class FleetOperator {
   readonly #world: FleetWorld
@@ -78,8 +78,8 @@ export class FleetOperator {
     for (const { sessionId } of output.sessions) {
       const requests = this.#random.next() < TWICE_SHARE ? 2 : 1
       for (let request = 0; request < requests; request++) {
-        const move = { kind: 'move', sessionId, to: this.#anyServer().region } as const
-        void this.#client.request(move, this.#anyServer())
+        const relocation = { kind: 'relocate', sessionId, to: this.#anyServer().region } as const
+        void this.#client.request(relocation, this.#anyServer())
       }
     }
   }

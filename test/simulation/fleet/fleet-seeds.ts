@@ -66,7 +66,7 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
     responded: total(reports, ({ responded }) => responded),
     sessions: total(reports, ({ sessions }) => sessions),
     deleted: total(reports, ({ deleted }) => deleted),
-    moves: total(reports, ({ moves }) => moves),
+    relocations: total(reports, ({ relocations }) => relocations),
     virtualMs: total(reports, ({ virtualMs }) => virtualMs),
     faults: addCounts(...reports.map(({ faults }) => faults)),
     crashPoints: addCounts(...reports.map(({ crashPoints }) => crashPoints)),

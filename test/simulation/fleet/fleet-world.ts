@@ -48,7 +48,7 @@ export interface FleetResult {
   readonly responses: Counts
   readonly sessions: number
   readonly deleted: number
-  readonly moves: number
+  readonly relocations: number
   /** How often each entry of `SITUATIONS` occurred. */
   readonly matchmaking: Counts
   readonly violations: readonly Violation[]

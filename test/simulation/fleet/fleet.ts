@@ -251,7 +251,7 @@ class SessionFleet {
         operations: history.operations,
         sessionSettings: plan.sessionSettings,
         final: final.sessions,
-        moves: final.moves,
+        relocations: final.relocations,
         stored: final.stored,
         retentionMs: plan.retentionMs,
         live,
@@ -281,7 +281,7 @@ class SessionFleet {
       responses: this.#countResponses(),
       sessions: stored.length,
       deleted: stored.filter(({ deletedMs }) => deletedMs < Infinity).length,
-      moves: stored.reduce((sum, { session }) => sum + session.epoch, 0),
+      relocations: stored.reduce((sum, { session }) => sum + session.epoch, 0),
       matchmaking: {},
       violations: this.#violations,
     }

@@ -63,7 +63,7 @@ function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: Store
   const ownerRows = database.rowsByUser('session_owners', last.session.userId, view)
   const hasRow = {
     sessions: database.publicRow(sessionId, view) !== undefined,
-    session_moves: database.moves(sessionId, view).length > 0,
+    session_relocations: database.relocations(sessionId, view).length > 0,
     // An owner row with a later timestamp belongs to another start attempt.
     session_owners: ownerRows.some(
       (row) =>

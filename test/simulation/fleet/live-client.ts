@@ -177,7 +177,7 @@ export class LiveClient {
     this.#feed = feed
     const url = new URL(`/game/sessions/${sessionId}/live?after=${after}`, server.origin)
     url.searchParams.set('nearest', this.#nearestRegions())
-    // Report the session's region as unreachable. Most of these reports are false, so the server must not move the
+    // Report the session's region as unreachable. Most of these reports are false, so the server must not relocate the
     // session. However, if request faults are enabled, the server's own probe of the region can fail and confirm the
     // report.
     if (this.#region !== undefined && this.#region !== server.region) {

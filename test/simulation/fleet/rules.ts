@@ -61,7 +61,7 @@ type SessionRule =
   | 'a user has two active sessions'
   | 'two sessions of one user were active at the same time'
   | 'the stored times of two sessions of one user overlap'
-  | 'a session moved without a reason'
+  | 'a session relocated without a reason'
   | 'a response showed a session in a region that it had already left'
   | 'a start returned a session in a lost region'
 
@@ -71,7 +71,7 @@ type FeedRule =
   | 'a feed sent an older version after a newer one'
   | 'a feed sent a session state that was never stored'
   | 'a session expired while its feed was open'
-  | 'a feed did not move its session out of a lost region'
+  | 'a feed did not relocate its session out of a lost region'
   | 'a feed sent an older score after a newer one'
   | "a feed did not deliver a player's latest score"
   | 'a client with an active session has no open feed'
@@ -97,7 +97,7 @@ type TableRule =
   | 'a session was kept past the retention period'
   | 'a row in the sessions table does not match its session'
   | 'a row in sessions_by_region_and_user does not match its session'
-  | "a session's move history does not match its epoch or region"
+  | "a session's relocation history does not match its epoch or region"
   | 'an expired session is still active'
   | 'an hour with active sessions is not in the index'
   | 'an active session list has missing or extra entries'

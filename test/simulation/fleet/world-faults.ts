@@ -17,7 +17,7 @@ const TUNNEL_SHARE = 0.3
 const LONGEST_SPLIT_MS = 20_000
 /** A site fault waits at most this long for the site to acknowledge a write. */
 const WRITE_WAIT_MS = 3_000
-const WRITE_KINDS = ['start', 'start', 'exit', 'move', 'heartbeat'] as const
+const WRITE_KINDS = ['start', 'start', 'exit', 'relocate', 'heartbeat'] as const
 const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
 
 interface ConnectedClient {

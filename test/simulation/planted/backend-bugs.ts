@@ -19,7 +19,7 @@ import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
-import { MOVE_BUGS } from './move-bugs.ts'
+import { RELOCATION_BUGS } from './relocation-bugs.ts'
 import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 import { SITE_BUGS } from './site-bugs.ts'
 
@@ -458,7 +458,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
 /** The fleet simulation must detect every one of these bugs. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...DECISION_BUGS,
-  ...MOVE_BUGS,
+  ...RELOCATION_BUGS,
   ...TABLE_BUGS,
   ...SERVER_BUGS,
   ...BATCH_BUGS,

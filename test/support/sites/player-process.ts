@@ -17,7 +17,7 @@ const LIVE_TIMEOUT_MS = 60_000
 export interface Resident {
   readonly sessionId: string
   region: string
-  movedAtMs?: number
+  relocatedAtMs?: number
   /** The reason from the SDK's `ended` event. */
   ended?: string
   readonly scores: { readonly sentAtMs: number; readonly savedAtMs: number }[]
@@ -54,7 +54,7 @@ const commands = {
         }
         const resident: Resident = { sessionId: session.id, region: session.region, scores: [] }
         residents.set(session, resident)
-        session.on('moved', ({ to }) => Object.assign(resident, { region: to, movedAtMs: Date.now() }))
+        session.on('moved', ({ to }) => Object.assign(resident, { region: to, relocatedAtMs: Date.now() }))
         session.on('ended', ({ reason }) => (resident.ended = reason))
         await waitUntilLive(session)
       }

@@ -50,7 +50,7 @@ describe("the overview's headline", () => {
     )
   })
 
-  it('[CON-47] does not count a demo player twice if the regions have not reported its move yet', () => {
+  it('[CON-47] does not count a demo player twice if the regions have not reported its relocation yet', () => {
     expect(headline(twoInUs, withSessions(1, 1))).toBe('2 players online: 2 in us.')
   })
 
@@ -60,28 +60,30 @@ describe("the overview's headline", () => {
       region(name, { sessions, status: 'unavailable', unavailableSinceMs: 60_000 }),
     ),
   })
-  const lastMove = { from: 'eu', atMs: 59_000 }
+  const lastRelocation = { from: 'eu', atMs: 59_000 }
 
   it("[CON-2] follows the failover of the demo's players", () => {
     const headlineWith = (sessions: number, ...players: DemoPlayer[]) =>
       headline({ ...NO_DEMO, players: [...players, player('z', 'us')] }, outage(sessions, 'eu'))
-    const [a, b] = [player('a', 'us', { lastMove }), player('b', 'us', { lastMove })]
+    const [a, b] = [player('a', 'us', { lastRelocation }), player('b', 'us', { lastRelocation })]
     expect(headlineWith(2, player('a', 'eu'), player('b', 'eu'))).toBe(
       'eu is unavailable. 2 players are reconnecting.',
     )
     expect(headlineWith(1, a, player('b', 'eu'))).toBe(
-      'eu is unavailable. 1 of 2 affected players moved to us.',
+      'eu is unavailable. 1 of 2 affected players relocated to us.',
     )
     expect(headlineWith(0, a, { ...b, isLive: false })).toContain('1 of 2')
-    expect(headlineWith(0, a, b)).toBe('eu is unavailable. All 2 affected players moved to us.')
-    expect(headlineWith(105, a)).toBe('eu is unavailable. 1 player moved to us. 105 sessions remain in eu.')
-    expect(headlineWith(0, { ...a, lastMove: { from: 'eu', atMs: 1 } })).toBe(
+    expect(headlineWith(0, a, b)).toBe('eu is unavailable. All 2 affected players relocated to us.')
+    expect(headlineWith(105, a)).toBe(
+      'eu is unavailable. 1 player relocated to us. 105 sessions remain in eu.',
+    )
+    expect(headlineWith(0, { ...a, lastRelocation: { from: 'eu', atMs: 1 } })).toBe(
       'eu is unavailable. No sessions remain in eu.',
     )
   })
 
-  it('[CON-2] does not count a player as moved if the new region is unavailable too', () => {
-    const demo = { ...NO_DEMO, players: [player('a', 'us', { lastMove })] }
+  it('[CON-2] does not count a player as relocated if the new region is unavailable too', () => {
+    const demo = { ...NO_DEMO, players: [player('a', 'us', { lastRelocation })] }
     expect(headline(demo, outage(0, 'eu', 'us'))).toBe('eu and us are unavailable. 1 player is reconnecting.')
   })
 
@@ -163,7 +165,7 @@ describe("the console's messages", () => {
     { atMs: 0, kind: 'sessionLost', sessionId: '1' },
     { atMs: 0, kind: 'draining', region: 'eu' },
     { atMs: 0, kind: 'drainCanceled', region: 'eu' },
-    { atMs: 0, kind: 'moved', from: 'eu', to: 'us', sessions: 3 },
+    { atMs: 0, kind: 'relocated', from: 'eu', to: 'us', sessions: 3 },
     { atMs: 0, kind: 'playersJoined', players: { eu: 12, us: 12 } },
     { atMs: 0, kind: 'playersLeft', players: 24 },
     { atMs: 0, kind: 'killed', region: 'eu', players: 12 },
@@ -177,17 +179,17 @@ describe("the console's messages", () => {
   })
 
   it('[CON-5] use the correct singular and plural forms', () => {
-    const movedOn = {
+    const relocatedOn = {
       atMs: 0,
       kind: 'playersReconnected',
       region: 'eu',
       players: 1,
       longestPauseMs: 360,
     } as const
-    expect(ENGLISH.summary.event(movedOn)).toBe(
+    expect(ENGLISH.summary.event(relocatedOn)).toBe(
       'The player from eu reconnected; the longest interruption was 360 ms',
     )
-    expect(RUSSIAN.summary.event(movedOn)).toMatch(/^Игрок из eu переподключился/)
+    expect(RUSSIAN.summary.event(relocatedOn)).toMatch(/^Игрок из eu переподключился/)
     expect(RUSSIAN.summary.event({ atMs: 0, kind: 'playersLeft', players: 1 })).toBe('Отключился 1 игрок')
     expect(RUSSIAN.summary.playersOnline(1, '1 в eu')).toBe('1 игрок онлайн: 1 в eu.')
     expect(RUSSIAN.summary.failover(2, 24, 'us')).toBe('В us перешли 2 из 24 игроков.')

@@ -98,7 +98,7 @@ namespace Gamemesh.Internal
         /// Switches to a server in the session's region. The current socket stays open until the
         /// new one is ready.
         /// </summary>
-        public void MoveToRegion()
+        public void SwitchToRegion()
         {
             var server = RegionServer;
             if (_state != State.Live || server == null)
@@ -124,7 +124,7 @@ namespace Gamemesh.Internal
             var path = _session.FeedPath;
             if (server.Region != _session.Region && RegionServer != null)
             {
-                // The new server moves the session only if that server also cannot reach the
+                // The new server relocates the session only if that server also cannot reach the
                 // region.
                 path += $"&unreachable={_session.Region}";
             }
@@ -342,7 +342,7 @@ namespace Gamemesh.Internal
                 && !_session.AwaitsMatchUpdates
                 && RegionServer?.HasFailedRecently == false)
             {
-                MoveToRegion();
+                SwitchToRegion();
             }
         }
     }

@@ -4,7 +4,7 @@ using Gamemesh;
 
 var client = await GamemeshClient.ConnectAsync(urls: args[1..]);
 using var session = await client.StartAsync(userId: args[0]);
-session.Moved += move => Console.WriteLine($"Moved from {move.From} to {move.To}");
+session.Moved += relocation => Console.WriteLine($"Moved from {relocation.From} to {relocation.To}");
 
 var match = await session.PlayAsync("duel");
 var mySeat = match.Teams[0][0] == session.UserId ? 0 : 1;

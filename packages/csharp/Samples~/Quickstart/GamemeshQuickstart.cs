@@ -43,7 +43,7 @@ public sealed class GamemeshQuickstart : MonoBehaviour
 
         // The events run on the main thread, so their handlers can use Unity's API.
         _session.ConnectionChanged += status => Debug.Log($"{status} in {_session.Region}");
-        _session.Moved += move => Debug.Log($"Moved from {move.From} to {move.To}");
+        _session.Moved += relocation => Debug.Log($"Moved from {relocation.From} to {relocation.To}");
         _session.PlayerChanged += player => Debug.Log($"{player.UserId} has {player.Score} points");
         _session.WatchTop();
 

@@ -24,7 +24,7 @@ interface AdmissionDeps {
  *
  * A slot is the capacity for one session. Each time the region's sessions are counted, this server gets a share of the
  * free slots, so admission needs no store query. Each start request in flight uses one slot. So does each session that
- * was created or moved here after the last count.
+ * was created or relocated here after the last count.
  */
 export class Admission {
   readonly #deps: AdmissionDeps
@@ -70,8 +70,9 @@ export class Admission {
   }
 
   /**
-   * Reserves capacity for a session that is about to move here, or returns false if the server is full. A reservation
-   * is never released: if the move fails or is counted twice, the next session count corrects the total.
+   * Reserves capacity for a session that is about to relocate here, or returns false if the server is full. A
+   * reservation is never released: if the relocation fails or is counted twice, the next session count corrects the
+   * total.
    */
   tryReserve(): boolean {
     const hasFreeSlot = this.#hasFreeSlot()

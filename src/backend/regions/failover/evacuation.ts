@@ -16,29 +16,29 @@ const ROUND_MS = 1_000
  */
 const POLL_INTERVAL_MS = 10_000
 /**
- * During a drain, the evacuation waits this long so that the region's own servers can move their connected players
+ * During a drain, the evacuation waits this long so that the region's own servers can relocate their connected players
  * first. Only those servers know the players' latencies.
  */
 const CONNECTED_PLAYERS_HEAD_START_MS = 5_000
 const PAGE_SIZE = 200
 /**
- * The timeout for reading one page or moving one session. It is longer than the request timeout, so that the evacuation
- * makes progress even if the store is slow.
+ * The timeout for reading one page or relocating one session. It is longer than the request timeout, so that the
+ * evacuation makes progress even if the store is slow.
  */
 const STORE_TIMEOUT_MS = 15_000
 
 interface EvacuationDeps {
-  readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
+  readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'relocate'>
   readonly regions: Pick<
     RegionHealth,
     'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers' | 'hasFeeds'
   >
-  /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */
+  /** How long a region must be unavailable before its sessions are relocated. 0 disables failover. */
   readonly failoverAfterMs: number
-  readonly movesPerSecond: number
-  /** The number of calls that the store can handle at once. More moves than that would only wait in its queue. */
+  readonly relocationsPerSecond: number
+  /** The number of calls that the store can handle at once. More relocations than that would only wait in its queue. */
   readonly storeLimit: { readonly current: number }
-  readonly events: Pick<SessionEvents, 'sessionMoved'>
+  readonly events: Pick<SessionEvents, 'sessionRelocated'>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -46,34 +46,38 @@ interface EvacuationDeps {
 /** The progress of one region's evacuation. */
 interface Progress {
   readonly startedAtMs: number
-  moved: number
-  /** The pagination cursor. It is kept between rounds, so that failed moves cannot keep later pages from being read. */
+  relocated: number
+  /**
+   * The pagination cursor. It is kept between rounds, so that failed relocations cannot keep later pages from being
+   * read.
+   */
   after?: ListPosition | undefined
   isStuck?: boolean
 }
 
 /**
- * Moves sessions out of draining and unavailable regions.
+ * Relocates sessions out of draining and unavailable regions.
  *
  * The region's list of active sessions serves as the work queue, so another server can take over after a crash. One
- * server is responsible for each region. Even if two servers evacuate the same region, each session moves only once.
+ * server is responsible for each region. Even if two servers evacuate the same region, each session relocates only
+ * once.
  */
 export class Evacuation {
   readonly #deps: EvacuationDeps
   readonly #stop = new AbortController()
   /**
-   * Tracks the moves since the last session count. These moves count as load, so that sessions are spread across the
-   * target regions.
+   * Tracks the relocations since the last session count. These relocations count as load, so that sessions are spread
+   * across the target regions.
    */
   readonly #starts = new RecentStarts()
   readonly #progressByRegion = new Map<string, Progress>()
   /**
    * Session counts from the store, for regions that have a session limit. The counts in the registry are
-   * several seconds old and would miss the latest moves.
+   * several seconds old and would miss the latest relocations.
    */
   readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
-  readonly #movesInFlight = new Set<Promise<void>>()
-  #onMoveFinished: (() => void) | undefined
+  readonly #relocationsInFlight = new Set<Promise<void>>()
+  #onRelocationFinished: (() => void) | undefined
   #countedAtMs = Number.NEGATIVE_INFINITY
   #loop: Promise<void> | undefined
   #regionsWithSessions: readonly string[] = []
@@ -98,14 +102,14 @@ export class Evacuation {
   async stop(): Promise<void> {
     this.#stop.abort()
     await this.#loop
-    await Promise.all(this.#movesInFlight)
+    await Promise.all(this.#relocationsInFlight)
   }
 
   async #runRound(): Promise<void> {
     const regions = await this.#regionsToEvacuate()
     for (const region of this.#progressByRegion.keys())
       if (!regions.includes(region)) this.#progressByRegion.delete(region)
-    let remaining = this.#deps.movesPerSecond
+    let remaining = this.#deps.relocationsPerSecond
     for (const [index, region] of regions.entries()) {
       const share = Math.ceil(remaining / (regions.length - index))
       remaining -= await this.#withFallback(0, () => this.#evacuateRegion(region, share))
@@ -141,11 +145,11 @@ export class Evacuation {
     )
   }
 
-  /** Starts to move up to `limit` sessions out of the region, and returns the number of attempted moves. */
+  /** Starts to relocate up to `limit` sessions out of the region, and returns the number of attempted relocations. */
   async #evacuateRegion(region: string, limit: number): Promise<number> {
     const { store, regions, runtime, log } = this.#deps
     const nowMs = runtime.monotonicNowMs()
-    const progress = this.#progressByRegion.get(region) ?? { startedAtMs: nowMs, moved: 0 }
+    const progress = this.#progressByRegion.get(region) ?? { startedAtMs: nowMs, relocated: 0 }
     this.#progressByRegion.set(region, progress)
     if (nowMs - progress.startedAtMs < CONNECTED_PLAYERS_HEAD_START_MS && regions.hasFeeds(region)) return 0
     let attemptCount = 0
@@ -160,15 +164,15 @@ export class Evacuation {
         break
       }
       progress.after = next
-      await this.#startMoves(sessions, progress)
+      await this.#startRelocations(sessions, progress)
       attemptCount += sessions.length
       if (next) continue
-      // The next pass rereads the list from the beginning. Wait for the moves in flight first, so that their sessions
-      // are no longer in the list.
-      await Promise.all(this.#movesInFlight)
-      if (!after && sessions.length === 0 && progress.moved > 0) {
-        log.info('region evacuation complete', { of_region: region, sessions: progress.moved })
-        progress.moved = 0
+      // The next pass rereads the list from the beginning. Wait for the relocations in flight first, so that their
+      // sessions are no longer in the list.
+      await Promise.all(this.#relocationsInFlight)
+      if (!after && sessions.length === 0 && progress.relocated > 0) {
+        log.info('region evacuation complete', { of_region: region, sessions: progress.relocated })
+        progress.relocated = 0
       }
       break
     }
@@ -176,8 +180,8 @@ export class Evacuation {
   }
 
   /**
-   * Refreshes the session counts of the target regions. It waits for the moves in flight, so that each
-   * move is counted exactly once: either by the store or by `#starts`.
+   * Refreshes the session counts of the target regions. It waits for the relocations in flight, so that each
+   * relocation is counted exactly once: either by the store or by `#starts`.
    */
   async #countTargets(): Promise<void> {
     const { store, regions, runtime } = this.#deps
@@ -185,7 +189,7 @@ export class Evacuation {
     const serversWithCapacityLimit = regions
       .availableServers()
       .filter(({ descriptor }) => descriptor.capacity)
-    if (serversWithCapacityLimit.length > 0) await Promise.all(this.#movesInFlight)
+    if (serversWithCapacityLimit.length > 0) await Promise.all(this.#relocationsInFlight)
     const count = async (region: string) => {
       const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
       this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
@@ -206,38 +210,40 @@ export class Evacuation {
   }
 
   /**
-   * Starts moving the sessions. Resolves as soon as the last move has started, so that the caller can read the next
-   * page while the moves finish.
+   * Starts relocating the sessions. Resolves as soon as the last relocation has started, so that the caller can read
+   * the next page while the relocations finish.
    */
-  async #startMoves(sessions: readonly Session[], progress: Progress): Promise<void> {
+  async #startRelocations(sessions: readonly Session[], progress: Progress): Promise<void> {
     for (const session of sessions) {
-      while (this.#movesInFlight.size >= this.#deps.storeLimit.current)
-        await new Promise<void>((resolve) => (this.#onMoveFinished = resolve))
+      while (this.#relocationsInFlight.size >= this.#deps.storeLimit.current)
+        await new Promise<void>((resolve) => (this.#onRelocationFinished = resolve))
       if (this.#stop.signal.aborted) return
       const targetServer = this.#pickTarget(session.region)
       if (!targetServer) return
-      const move: Promise<void> = this.#moveSession(session, targetServer).then((hasMoved) => {
-        if (hasMoved) progress.moved += 1
-        this.#movesInFlight.delete(move)
-        return this.#onMoveFinished?.()
+      const relocation: Promise<void> = this.#relocateSession(session, targetServer).then((hasRelocated) => {
+        if (hasRelocated) progress.relocated += 1
+        this.#relocationsInFlight.delete(relocation)
+        return this.#onRelocationFinished?.()
       })
-      this.#movesInFlight.add(move)
+      this.#relocationsInFlight.add(relocation)
     }
   }
 
-  /** Returns true if the session has moved. */
-  async #moveSession(session: Session, targetServer: RankedServer): Promise<boolean> {
+  /** Returns true if the session has relocated. */
+  async #relocateSession(session: Session, targetServer: RankedServer): Promise<boolean> {
     const { store, events, runtime, log } = this.#deps
     const { sessionId, region: from } = session
     const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
     const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
     try {
-      const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline, session))
-      if (result?.hasMoved) events.sessionMoved(result.session)
+      const result = await this.#withTimeout((deadline) =>
+        store.relocate(sessionId, command, deadline, session),
+      )
+      if (result?.hasRelocated) events.sessionRelocated(result.session)
       else undo()
-      return result?.hasMoved ?? false
+      return result?.hasRelocated ?? false
     } catch (error) {
-      log.debug('failed to move a session; retrying later', {
+      log.debug('failed to relocate a session; retrying later', {
         session_id: sessionId,
         error: errorMessage(error),
       })

@@ -9,11 +9,11 @@ import type { RegionInstance } from '../region.ts'
 
 /**
  * Chooses a new region for a connected player whose region is draining or unavailable. Returns undefined if the session
- * should not move yet.
+ * should not relocate yet.
  *
- * The player's nearest region is preferred. However, concurrent moves by several servers could exceed a region's
- * session limit, so moves into a region with a limit are restricted. During a drain, only `Evacuation` makes such
- * moves. During a failover, only a main server or the target region's own servers make them.
+ * The player's nearest region is preferred. However, concurrent relocations by several servers could exceed a region's
+ * session limit, so relocations into a region with a limit are restricted. During a drain, only `Evacuation` makes such
+ * relocations. During a failover, only a main server or the target region's own servers make them.
  */
 export type Relocate = (session: Session, nearest: readonly string[]) => string | undefined
 
@@ -26,7 +26,7 @@ type Regions = Pick<RegionHealth, 'drained' | 'availableServers' | 'isUnavailabl
 export function relocateOnMain(placer: Placer, regions: Regions, localRegion: string | undefined): Relocate {
   return ({ region }, nearest) => {
     const { ranked } = placer.place({}, undefined)
-    // A move never contacts its target, so a registration alone does not show that a region can host the session.
+    // A relocation never contacts its target, so a registration alone does not show that a region can host the session.
     const available = new Set(regions.availableServers().map(({ descriptor }) => descriptor.region))
     available.delete(region)
     const candidates = ranked.filter(
@@ -36,8 +36,8 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
     const allowed = regions.drained.includes(region) ? candidates.filter(isUnlimited) : candidates
     const targetServer =
       nearest.map((name) => findServer(allowed, name, regions)).find(Boolean) ?? candidates[0]
-    // Prefer the main server to an unauthenticated server. An unauthenticated server may be fake, and a move cannot
-    // detect that because it never contacts the target server.
+    // Prefer the main server to an unauthenticated server. An unauthenticated server may be fake, and a relocation
+    // cannot detect that because it never contacts the target server.
     if (!targetServer?.instance.isAuthenticated && localRegion !== undefined && localRegion !== region)
       return localRegion
     if (!targetServer || !allowed.includes(targetServer)) return undefined

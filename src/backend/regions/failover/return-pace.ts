@@ -14,8 +14,8 @@ const FILL_SECONDS = 60
  * Returns how long a region must stay available before a session returns to it. The wait doubles with each round trip,
  * so that a region that keeps failing does not keep interrupting the same players.
  */
-export function returnWaitMs(moveCount: number): number {
-  const roundTrips = Math.floor((moveCount - 1) / 2)
+export function returnWaitMs(relocationCount: number): number {
+  const roundTrips = Math.floor((relocationCount - 1) / 2)
   return Math.min(MAX_WAIT_MS, FIRST_WAIT_MS * 2 ** roundTrips)
 }
 

@@ -4,12 +4,12 @@ import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import {
   decideExit,
   decideKeepAlive,
-  decideMove,
+  decideRelocation,
   decideStart,
   EXIT_OUTCOMES,
   expireIfDue,
   expiresAtMs,
-  type MoveCommand,
+  type RelocationCommand,
   ownedBy,
   type TrackedSession,
   START_OUTCOMES,
@@ -22,7 +22,7 @@ import {
   type ExpiryQuery,
   type ExpiryStep,
   type KeepAliveResult,
-  type MoveResult,
+  type RelocationResult,
   type RetentionQuery,
   type RetentionStep,
   type SessionPage,
@@ -38,7 +38,7 @@ import {
   type EndedSession,
   isSessionId,
   isUserId,
-  type Move,
+  type Relocation,
   sameSettings,
   type Session,
   type SessionSettings,
@@ -200,21 +200,30 @@ class EmbeddedSessionStore implements OpenedStore {
     return this.#decide('the keep-alive', deadline, decide)
   }
 
-  async move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
-    const decide = (): SessionDecision<MoveResult | undefined> => {
+  async relocate(
+    sessionId: string,
+    command: RelocationCommand,
+    deadline: Deadline,
+  ): Promise<RelocationResult | undefined> {
+    const decide = (): SessionDecision<RelocationResult | undefined> => {
       this.#ensureSameSettings()
       const tracked = this.#tables.find(sessionId)
       if (!tracked) return { value: undefined }
-      const { kind, session } = decideMove(tracked, command, this.#expiryNowMs(command.nowMs), this.#settings)
-      const value = { hasMoved: kind === 'move', session }
+      const { kind, session } = decideRelocation(
+        tracked,
+        command,
+        this.#expiryNowMs(command.nowMs),
+        this.#settings,
+      )
+      const value = { hasRelocated: kind === 'relocate', session }
       if (kind === 'expire') return this.#expiryDecision(value, session)
-      return kind === 'move' ? { value, write: () => this.#tables.move(session) } : { value }
+      return kind === 'relocate' ? { value, write: () => this.#tables.relocate(session) } : { value }
     }
-    return this.#decide('the move', deadline, decide)
+    return this.#decide('the relocation', deadline, decide)
   }
 
-  async listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]> {
-    return this.#read('the list of moves', deadline, () => this.#tables.listMoves(sessionId))
+  async listRelocations(sessionId: string, deadline: Deadline): Promise<readonly Relocation[]> {
+    return this.#read('the list of relocations', deadline, () => this.#tables.listRelocations(sessionId))
   }
 
   async find(

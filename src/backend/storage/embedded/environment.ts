@@ -4,7 +4,7 @@ import { type Database, open, type RootDatabase } from 'lmdb'
 import { errorMessage, isError, OperatingError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import type { Move, SessionSettings } from '../../sessions/session.ts'
+import type { Relocation, SessionSettings } from '../../sessions/session.ts'
 import { DATA_FILE } from './data-file.ts'
 
 /** A row of the server registry. */
@@ -38,8 +38,8 @@ interface Tables {
   readonly regions: Database<Buffer, Buffer>
   /** Maps an active session's ID to the time of its last keep-alive. */
   readonly lastSeen: Database<number, string>
-  /** Holds each session's moves between regions, keyed by session ID and epoch (the move's number). */
-  readonly moves: Database<Move, [string, number]>
+  /** Holds each session's relocations, keyed by session ID and epoch (the relocation's number). */
+  readonly relocations: Database<Relocation, [string, number]>
   /** Named values shared by all servers that use the folder. */
   readonly clusterValues: Database<string, string>
   /** The server registry, keyed by row name. */
@@ -234,7 +234,7 @@ function openDatabases(root: Tables['root']): Tables {
     users: root.openDB<Buffer, Buffer>('users', { encoding: 'binary', keyEncoding: 'binary' }),
     regions: root.openDB<Buffer, Buffer>('regions', { encoding: 'binary', keyEncoding: 'binary' }),
     lastSeen: root.openDB<number, string>('last-seen', { encoding: 'json' }),
-    moves: root.openDB<Move, [string, number]>('moves', { encoding: 'json' }),
+    relocations: root.openDB<Relocation, [string, number]>('relocations', { encoding: 'json' }),
     clusterValues: root.openDB<string, string>('cluster', { encoding: 'string' }),
     servers: root.openDB<ServerRow, string>('servers', { encoding: 'json' }),
     players: root.openDB<string, string>('players', { encoding: 'string' }),

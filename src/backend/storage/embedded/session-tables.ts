@@ -6,8 +6,8 @@ import {
   type ActiveSession,
   type EndedSession,
   isSessionId,
-  MAX_MOVES_KEPT,
-  type Move,
+  MAX_RELOCATIONS_KEPT,
+  type Relocation,
   type Session,
 } from '../../sessions/session.ts'
 import type { SessionRecord } from '../transfer.ts'
@@ -153,27 +153,27 @@ export class SessionTables {
     void this.#environment.tables.lastSeen.put(sessionId, lastSeenMs)
   }
 
-  /** Moves a session to another region's list. `session.region` must already be the new region. */
-  move(session: ActiveSession): void {
-    const { users, regions, moves } = this.#environment.tables
-    const { sessionId, userId, region, epoch, lastMove } = session
-    assert(lastMove, 'a moved session must have a record of its last move')
+  /** Relocates a session to another region's list. `session.region` must already be the new region. */
+  relocate(session: ActiveSession): void {
+    const { users, regions, relocations } = this.#environment.tables
+    const { sessionId, userId, region, epoch, lastRelocation } = session
+    assert(lastRelocation, 'a relocated session must have a record of its last relocation')
     void users.put(listKey(userId, session), encodeSession(session, 'userId'))
-    void regions.remove(listKey(lastMove.from, session))
-    this.#adjustCount(lastMove.from, -1)
+    void regions.remove(listKey(lastRelocation.from, session))
+    this.#adjustCount(lastRelocation.from, -1)
     void regions.put(listKey(region, session), encodeSession(session, 'region'))
     this.#adjustCount(region, 1)
-    void moves.put([sessionId, epoch], lastMove)
-    if (epoch > MAX_MOVES_KEPT) void moves.remove([sessionId, epoch - MAX_MOVES_KEPT])
+    void relocations.put([sessionId, epoch], lastRelocation)
+    if (epoch > MAX_RELOCATIONS_KEPT) void relocations.remove([sessionId, epoch - MAX_RELOCATIONS_KEPT])
   }
 
-  /** Returns the session's moves between regions, newest first. */
-  listMoves(sessionId: string): Move[] {
-    return Array.from(this.#readMoves(sessionId), ({ value }) => value)
+  /** Returns the session's relocations, newest first. */
+  listRelocations(sessionId: string): Relocation[] {
+    return Array.from(this.#readRelocations(sessionId), ({ value }) => value)
   }
 
-  #readMoves(sessionId: string) {
-    return this.#environment.tables.moves.getRange({
+  #readRelocations(sessionId: string) {
+    return this.#environment.tables.relocations.getRange({
       start: [sessionId, Number.MAX_SAFE_INTEGER],
       end: [sessionId, 0],
       reverse: true,
@@ -201,13 +201,13 @@ export class SessionTables {
 
   /** Deletes the session from every table. */
   delete(session: Session): void {
-    const { sessions, users, moves } = this.#environment.tables
+    const { sessions, users, relocations } = this.#environment.tables
     const { sessionId, userId, epoch } = session
     if (session.status === 'active') this.#deactivate(session)
     void sessions.remove(idKey(sessionId))
     void users.remove(listKey(userId, session))
-    for (let kept = Math.max(1, epoch - MAX_MOVES_KEPT + 1); kept <= epoch; kept++)
-      void moves.remove([sessionId, kept])
+    for (let kept = Math.max(1, epoch - MAX_RELOCATIONS_KEPT + 1); kept <= epoch; kept++)
+      void relocations.remove([sessionId, kept])
   }
 
   /** Returns up to `limit` sessions across all users, sorted by session ID. */
@@ -225,25 +225,26 @@ export class SessionTables {
       const { startedAtMs, name: userId } = decodePointer(value)
       const session = this.#readSession(userId, { startedAtMs, sessionId })
       const slot = users.get(ownerKey(userId))
-      const moves = session.epoch > 0 ? [...this.#readMoves(sessionId)] : []
+      const relocations = session.epoch > 0 ? [...this.#readRelocations(sessionId)] : []
 
       yield {
         kind: 'sessions',
         ...this.#withActivity(session),
         holdsSlot: slot !== undefined && decodePointer(slot).name === sessionId,
-        moves: moves.map(({ key: [, epoch], value: move }) => ({ ...move, epoch })),
+        relocations: relocations.map(({ key: [, epoch], value: relocation }) => ({ ...relocation, epoch })),
       }
     }
   }
 
   /** Skips a session that already exists, so that its region does not count it twice. */
-  putRecord({ session, lastSeenMs, holdsSlot, moves }: SessionRecord): void {
+  putRecord({ session, lastSeenMs, holdsSlot, relocations }: SessionRecord): void {
     const { sessionId } = session
     if (this.find(sessionId)) return
 
     this.create(session, holdsSlot)
     if (lastSeenMs !== undefined) this.keepAlive(sessionId, lastSeenMs)
-    for (const { epoch, ...move } of moves) void this.#environment.tables.moves.put([sessionId, epoch], move)
+    for (const { epoch, ...relocation } of relocations)
+      void this.#environment.tables.relocations.put([sessionId, epoch], relocation)
   }
 
   /** Writes a dummy row to check that the disk accepts writes. */

@@ -12,19 +12,19 @@ const PER_SECOND = 10
 
 type Server = Awaited<ReturnType<typeof fleet>>['main']
 
-/** Starts four servers that can move sessions. The asia server starts later. */
+/** Starts four servers that can relocate sessions. The asia server starts later. */
 async function createFleet(
   sessions: Readonly<Record<string, number>>,
   failoverAfterMs = FAILOVER_MS,
-  { movesPerSecond = PER_SECOND, roundTripMs = 0 } = {},
+  { relocationsPerSecond = PER_SECOND, roundTripMs = 0 } = {},
 ) {
   const { world, main, other, eu, us } = await fleet()
   const tables = new MemoryTables()
-  const moved: string[] = []
+  const relocated: string[] = []
   /** Regions whose lists cannot be read. */
   const unreadable = new Set<string>()
   const createStore = ({ runtime }: Server) => memorySessionStore(runtime, { tables })
-  const moving = (server: Server) => {
+  const relocating = (server: Server) => {
     const store = createStore(server)
     const roundTrips = async (count: number) => {
       if (roundTripMs > 0) await server.runtime.sleep(count * roundTripMs)
@@ -42,25 +42,25 @@ async function createFleet(
           return store.listActive(query, deadline)
         },
         countActive: (region, deadline) => store.countActive(region, deadline),
-        move: (sessionId, command, deadline) =>
-          storeLimit.run('move', 'high', deadline, async () => {
+        relocate: (sessionId, command, deadline) =>
+          storeLimit.run('relocate', 'high', deadline, async () => {
             await roundTrips(7)
-            const result = await store.move(sessionId, command, deadline)
-            if (result?.hasMoved) moved.push(sessionId)
+            const result = await store.relocate(sessionId, command, deadline)
+            if (result?.hasRelocated) relocated.push(sessionId)
             return result
           }),
       },
       storeLimit,
       regions: server.regionHealth,
       failoverAfterMs,
-      movesPerSecond,
-      events: { sessionMoved: () => {} },
+      relocationsPerSecond,
+      events: { sessionRelocated: () => {} },
       runtime: server.runtime,
       log: silentLogger,
     })
     evacuation.start()
   }
-  for (const server of [main, other, eu, us]) moving(server)
+  for (const server of [main, other, eu, us]) relocating(server)
   const { runtime } = main
   const store = createStore(main)
   const begin = async (region: string) => {
@@ -90,7 +90,7 @@ async function createFleet(
     for (const name of running.keys()) {
       const server = world.start(name)
       running.set(name, server)
-      moving(server)
+      relocating(server)
     }
   }
   /** Registers a server without a token, with the longest interval. */
@@ -110,18 +110,18 @@ async function createFleet(
     other,
     eu,
     us,
-    moved,
+    relocated,
     unreadable,
-    moving,
+    relocating,
     begin,
     counts,
   }
 }
 
 describe('draining a region', () => {
-  it('[DRAIN-1] moves each session once at the configured rate, and keeps the other regions balanced', async () => {
-    const { world, main, counts, moved, moving } = await createFleet({ eu: 100, us: 10 })
-    moving(world.start('asia'))
+  it('[DRAIN-1] relocates each session once at the configured rate, and keeps the other regions balanced', async () => {
+    const { world, main, counts, relocated, relocating } = await createFleet({ eu: 100, us: 10 })
+    relocating(world.start('asia'))
     await world.play(6_000)
     void main.discovery.drain('eu', true)
     await world.play(5_000)
@@ -130,35 +130,35 @@ describe('draining a region', () => {
     expect(halfway).toBeLessThanOrEqual(100 - 4 * PER_SECOND)
     await world.play(7_000)
     expect(await counts()).toEqual({ eu: 0, us: 60, asia: 50, main: 0 })
-    expect(new Set(moved).size).toBe(100)
-    expect(moved).toHaveLength(100)
+    expect(new Set(relocated).size).toBe(100)
+    expect(relocated).toHaveLength(100)
   })
 
-  it("[SITE-34] waits 5 s so that the servers with the players' connections can move the sessions first", async () => {
-    const { world, main, moved, moving } = await createFleet({ asia: 10 })
-    moving(world.start('asia', 0, { hasFeeds: true }))
+  it("[SITE-34] waits 5 s so that the servers with the players' connections can relocate the sessions first", async () => {
+    const { world, main, relocated, relocating } = await createFleet({ asia: 10 })
+    relocating(world.start('asia', 0, { hasFeeds: true }))
     await world.play(6_000)
     void main.discovery.drain('asia', true)
     await world.play(4_500)
-    expect(moved).toHaveLength(0)
+    expect(relocated).toHaveLength(0)
     await world.play(3_000)
-    expect(moved).toHaveLength(10)
+    expect(relocated).toHaveLength(10)
   })
 
   it('[DRAIN-4] sustains the configured rate with 220 ms of store latency', async () => {
-    const distant = { movesPerSecond: 100, roundTripMs: 220 }
-    const { world, main, moved } = await createFleet({ eu: 2_000 }, FAILOVER_MS, distant)
+    const distant = { relocationsPerSecond: 100, roundTripMs: 220 }
+    const { world, main, relocated } = await createFleet({ eu: 2_000 }, FAILOVER_MS, distant)
     void main.discovery.drain('eu', true)
     await world.play(8_000)
-    const movedBefore = moved.length
+    const relocatedBefore = relocated.length
     await world.play(10_000)
-    expect(moved.length - movedBefore).toBe(1_000)
+    expect(relocated.length - relocatedBefore).toBe(1_000)
   })
 
-  it('[PLC-17] does not overfill another region when moves take longer than a round', async () => {
-    const distant = { movesPerSecond: PER_SECOND, roundTripMs: 220 }
-    const { world, main, counts, moving } = await createFleet({ eu: 200 }, FAILOVER_MS, distant)
-    moving(world.start('asia', 0, { capacity: 150 }))
+  it('[PLC-17] does not overfill another region when relocations take longer than a round', async () => {
+    const distant = { relocationsPerSecond: PER_SECOND, roundTripMs: 220 }
+    const { world, main, counts, relocating } = await createFleet({ eu: 200 }, FAILOVER_MS, distant)
+    relocating(world.start('asia', 0, { capacity: 150 }))
     await world.play(6_000)
     void main.discovery.drain('us', true)
     void main.discovery.drain('eu', true)
@@ -166,7 +166,7 @@ describe('draining a region', () => {
     expect(await counts()).toEqual({ eu: 0, us: 0, asia: 150, main: 50 })
   })
 
-  it('[DRAIN-1] stops placing sessions in the region until it is released, and moves sessions that start there directly', async () => {
+  it('[DRAIN-1] stops placing sessions in the region until it is released, and relocates sessions that start there directly', async () => {
     const { world, main, other, begin, counts } = await createFleet({})
     void main.discovery.drain('eu', true)
     await world.play(1_000)
@@ -197,7 +197,7 @@ describe('draining a region', () => {
     expect(other.servers.list()[0]).toMatchObject({ region: 'eu', draining: false })
   })
 
-  it("[DRAIN-1] moves sessions to a main server's region when no other region is available", async () => {
+  it("[DRAIN-1] relocates sessions to a main server's region when no other region is available", async () => {
     const { world, main, counts } = await createFleet({ eu: 5, us: 5 })
     void main.discovery.drain('eu', true)
     void main.discovery.drain('us', true)
@@ -216,9 +216,9 @@ describe('draining a region', () => {
     expect(await counts()).toMatchObject({ eu: 5, us: 0, main: 5 })
   })
 
-  it('[PLC-17] fills another region only up to its capacity, and moves the remaining sessions to main', async () => {
-    const { world, main, counts, moving } = await createFleet({ eu: 150, asia: 5 })
-    moving(world.start('asia', 0, { capacity: 30 }))
+  it('[PLC-17] fills another region only up to its capacity, and relocates the remaining sessions to main', async () => {
+    const { world, main, counts, relocating } = await createFleet({ eu: 150, asia: 5 })
+    relocating(world.start('asia', 0, { capacity: 30 }))
     await world.play(6_000)
     void main.discovery.drain('us', true)
     void main.discovery.drain('eu', true)
@@ -227,7 +227,7 @@ describe('draining a region', () => {
   })
 
   it('[DRAIN-3] continues on another server if the evacuating server dies', async () => {
-    const { world, main, other, eu, us, counts, moved } = await createFleet({ eu: 60 })
+    const { world, main, other, eu, us, counts, relocated } = await createFleet({ eu: 60 })
     void main.discovery.drain('eu', true)
     await world.play(2_000)
     const all = [main, other, eu, us]
@@ -236,7 +236,7 @@ describe('draining a region', () => {
     assignee?.simProcess.kill()
     await world.play(12_000)
     expect(await counts()).toMatchObject({ eu: 0 })
-    expect(moved).toHaveLength(60)
+    expect(relocated).toHaveLength(60)
   })
 })
 

@@ -55,7 +55,7 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
     return { add, choose: (...nearest: string[]) => relocate(SESSION, nearest) }
   }
 
-  it('[SITE-34] skips capacity-limited regions during a drain, because the evacuation handles those moves', () => {
+  it('[SITE-34] skips capacity-limited regions during a drain, because the evacuation handles those relocations', () => {
     const { choose } = createRelocation(['us'])
     expect(choose('us', 'eu', 'sa', 'asia')).toBe('sa')
   })

@@ -43,7 +43,7 @@ export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario
       expect(newVisits(outage).length).toBeGreaterThan(0)
     })
 
-    it(`[LOSS-3] the failed site's players continue in ${nearest}, and other players do not move`, () => {
+    it(`[LOSS-3] the failed site's players continue in ${nearest}, and other players do not relocate`, () => {
       const { residents, lostAtMs } = outage
       expect(
         residents.map(({ site, region, ended, scores }) => ({
@@ -113,7 +113,7 @@ function summarize(title: string, lost: Site, outage: Outage): string {
     `${count(sessionIds, (id) => !wrongIds.has(id))} acknowledged sessions were correct at both remaining sites`,
     `${count(visits, ({ error }) => !error)} new players connected, in ${range(visits.map(({ beganAtMs, liveAtMs = Infinity }) => liveAtMs - beganAtMs))}`,
     `its players saved scores again after ${range(recoveryTimes(outage, lost))} (target: 6 s)`,
-    `their sessions moved to ${[...new Set(displaced.map(({ region }) => region))].join(' and ')} after ${range(displaced.map(({ movedAtMs = Infinity }) => movedAtMs - lostAtMs))}`,
+    `their sessions relocated to ${[...new Set(displaced.map(({ region }) => region))].join(' and ')} after ${range(displaced.map(({ relocatedAtMs = Infinity }) => relocatedAtMs - lostAtMs))}`,
     `the other players' scores were saved in ${range(otherScores.map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs))}`,
     `waiting tickets were matched after ${range([...outage.tickets.matchedAfterMs])}`,
     `${count(races, (ids) => new Set(ids).size > 1)} racing users got two sessions`,

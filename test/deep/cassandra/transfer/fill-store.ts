@@ -41,10 +41,10 @@ async function fillSessions(store: OpenedStore, deadline: Deadline): Promise<voi
   await store.exit(await start('alice', 'earlier'), FILLED_AT_MS + 1, deadline)
   await start('bob')
 
-  const moved = await start('alice')
-  await store.move(moved, { to: 'us', nowMs: FILLED_AT_MS + 2 }, deadline)
-  await store.move(moved, { from: 'us', to: 'eu', nowMs: FILLED_AT_MS + 3 }, deadline)
-  await store.keepAlive(moved, FILLED_AT_MS + 4, deadline)
+  const relocated = await start('alice')
+  await store.relocate(relocated, { to: 'us', nowMs: FILLED_AT_MS + 2 }, deadline)
+  await store.relocate(relocated, { from: 'us', to: 'eu', nowMs: FILLED_AT_MS + 3 }, deadline)
+  await store.keepAlive(relocated, FILLED_AT_MS + 4, deadline)
 
   await store.start({ ...startCommand('carol'), region: 'us' }, deadline)
   await start('erased')

@@ -231,7 +231,7 @@ internal static class Driver
     {
         session.ConnectionChanged += status =>
             Print(new { @event = "connection", status = Name(status) });
-        session.Moved += move => Print(new { @event = "moved", from = move.From, to = move.To });
+        session.Moved += relocation => Print(new { @event = "moved", from = relocation.From, to = relocation.To });
         session.ScoreRejected += error => Print(new
         {
             @event = "score_rejected",

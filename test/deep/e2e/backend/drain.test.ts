@@ -4,7 +4,7 @@ import { InProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const SESSIONS = 2_000
-const PER_SECOND = Number(process.env['MOVES_PER_SECOND'] ?? 500)
+const PER_SECOND = Number(process.env['RELOCATIONS_PER_SECOND'] ?? 500)
 const AT_ONCE = 64
 
 interface SessionBody {
@@ -34,8 +34,8 @@ async function forAll<Item, Result>(items: readonly Item[], work: (item: Item) =
   return results
 }
 
-it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate, and none is lost or moved twice`, async () => {
-  await using cluster = new InProcessCluster({ MOVES_PER_SECOND: String(PER_SECOND) })
+it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate, and none is lost or relocated twice`, async () => {
+  await using cluster = new InProcessCluster({ RELOCATIONS_PER_SECOND: String(PER_SECOND) })
   const main = await cluster.addServer()
   const eu = await cluster.addRegion(main, 'eu')
   const us = await cluster.addRegion(main, 'us')
@@ -63,9 +63,9 @@ it(`[DRAIN-1] ${SESSIONS} sessions leave a drained region at the configured rate
   expect(Math.abs(inUs - SESSIONS / 2)).toBeLessThan(SESSIONS / 20)
   const rate = (SESSIONS / tookMs) * 1_000
   process.stderr.write(
-    `${SESSIONS} sessions moved in ${Math.round(tookMs)} ms: ${rate.toFixed(1)} a second\n`,
+    `${SESSIONS} sessions relocated in ${Math.round(tookMs)} ms: ${rate.toFixed(1)} a second\n`,
   )
-  // Exceeding the configured rate is a bug on any machine. The first second's moves are sent at once.
+  // Exceeding the configured rate is a bug on any machine. The first second's relocations are sent at once.
   const minMs = (SESSIONS / PER_SECOND - 1) * 1_000
   expect(tookMs).toBeGreaterThan(minMs * 0.9)
 })

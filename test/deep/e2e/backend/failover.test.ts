@@ -4,7 +4,7 @@ import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 describe('when the only region is killed', () => {
-  it('[DRAIN-6] its sessions move to a main server that starts after its lease has expired', async () => {
+  it('[DRAIN-6] its sessions relocate to a main server that starts after its lease has expired', async () => {
     await using cluster = new ProcessCluster({ FAILOVER_AFTER_SECONDS: '2' })
     const main = await cluster.addServer()
     const eu = await cluster.addRegion(main, 'eu')
@@ -25,10 +25,10 @@ describe('when the only region is killed', () => {
     await new Promise((resolve) => setTimeout(resolve, 21_000))
 
     await cluster.addServer(main.env)
-    const moved = await eventually('the session leaves eu', async () => {
+    const relocated = await eventually('the session leaves eu', async () => {
       const found = await call(`/game/sessions/${session.session_id}`)
       return found.region === 'eu' ? undefined : found
     })
-    expect(moved).toMatchObject({ region: 'main', status: 'active' })
+    expect(relocated).toMatchObject({ region: 'main', status: 'active' })
   })
 })

@@ -64,7 +64,7 @@ async function play(userId: string): Promise<GameSession> {
   return session
 }
 
-/** A drain lets a region move its own connected players only if the region's lease says that it has live feeds. */
+/** A drain lets a region relocate its own connected players only if the region's lease says that it has live feeds. */
 async function waitForFeedsInLease(dataDir: string, region: Name): Promise<void> {
   const options = { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
   const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
@@ -78,7 +78,7 @@ async function waitForFeedsInLease(dataDir: string, region: Name): Promise<void>
   }
 }
 
-function nextMove(session: GameSession): Promise<string> {
+function nextRelocation(session: GameSession): Promise<string> {
   return new Promise((resolve) => session.on('moved', ({ to }) => resolve(to)))
 }
 
@@ -89,11 +89,11 @@ it.each(['SIGSTOP', 'SIGKILL'] as const)(
     const servers = await startServers(cluster)
     const session = await play('ann')
     expect(session.region).toBe('us')
-    const moved = nextMove(session)
+    const relocated = nextRelocation(session)
     const startMs = performance.now()
     for (const server of [servers.us, servers.main]) server.child.kill(signal)
     session.setScore(2)
-    expect(await moved).toBe('eu')
+    expect(await relocated).toBe('eu')
     await session.waitForSave()
     expect(performance.now() - startMs).toBeLessThan(6_000)
     const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
@@ -123,9 +123,9 @@ it('[SITE-30] a full or drained region sends its players to the next nearest reg
   expect((await play('player-0')).id).toBe(players[0]?.id)
 
   await waitForFeedsInLease(cluster.dataDir, 'us')
-  const moves = Promise.all(players.slice(0, US_CAPACITY).map(nextMove))
+  const relocations = Promise.all(players.slice(0, US_CAPACITY).map(nextRelocation))
   await fetch(`${mainUrl}/api/regions/us/drain`, { method: 'POST' })
-  expect(await moves).toEqual(['eu', 'eu', 'eu'])
+  expect(await relocations).toEqual(['eu', 'eu', 'eu'])
   expect((await play('newcomer')).region).toBe('eu')
   const startInUs = (userId: string) =>
     fetch(`${proxies.us.url}/game/start`, {

@@ -18,26 +18,26 @@ const [FROM, ...TO] = ['north', 'south', 'west'] as const
 const ALL = [FROM, ...TO]
 
 export function evacuationTests(): void {
-  it('[DRAIN-1] two servers move each session exactly once, despite concurrent exits and a data center failure', async () => {
+  it('[DRAIN-1] two servers relocate each session exactly once, despite concurrent exits and a data center failure', async () => {
     const stores = [await open({ localDataCenter: 'asia' }), await open({ localDataCenter: 'us' })]
     const [store, other] = stores
     if (!store || !other) throw new Error('there are two')
-    const moves: string[] = []
-    const evacuations = stores.map((each) => createEvacuation(each, moves))
+    const relocations: string[] = []
+    const evacuations = stores.map((each) => createEvacuation(each, relocations))
     try {
       const started = await mapConcurrently(
         Array.from({ length: SESSIONS }, () => 0),
         async () => (await start(store, undefined, FROM)).session,
       )
       for (const evacuation of evacuations) evacuation.start()
-      await eventually('a part has moved', () => moves.length > SESSIONS / 4)
+      await eventually('a part has relocated', () => relocations.length > SESSIONS / 4)
       await rig.kill('us')
       const ended = await mapConcurrently(started.slice(-EXITS), (session) => exit(other, session))
       expect(ended.map((each) => each?.outcome)).toEqual(ended.map(() => 'ended'))
       let left = SESSIONS
       while (left > 0) {
         const before = left
-        await eventually('the next have moved', async () => (await count(store, FROM)) < before)
+        await eventually('the next have relocated', async () => (await count(store, FROM)) < before)
         left = await count(store, FROM)
       }
       await rig.heal()
@@ -49,7 +49,7 @@ export function evacuationTests(): void {
         active.filter((each) => each?.status !== 'active' || each.region === FROM || each.epoch !== 1),
       ).toEqual([])
       expect(now.slice(-EXITS).filter((each) => each?.status !== 'exited' || each.epoch > 1)).toEqual([])
-      expect(new Set(moves).size).toBe(moves.length)
+      expect(new Set(relocations).size).toBe(relocations.length)
       // The node that was killed missed deletes, and its hints have expired. Its stale list rows appear only in
       // quorums that include it, until a read of the list repairs them. So count through both data centers.
       const counts = () =>
@@ -72,15 +72,15 @@ export function evacuationTests(): void {
 }
 
 /** Both servers believe that they are responsible for evacuating the region. */
-function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
+function createEvacuation(store: SessionStore, relocations: string[]): Evacuation {
   return new Evacuation({
     store: {
       activeRegions: (deadline) => store.activeRegions(deadline),
       listActive: (query, deadline) => store.listActive(query, deadline),
       countActive: (region, deadline) => store.countActive(region, deadline),
-      async move(sessionId, command, deadline) {
-        const result = await store.move(sessionId, command, deadline)
-        if (result?.hasMoved) moves.push(sessionId)
+      async relocate(sessionId, command, deadline) {
+        const result = await store.relocate(sessionId, command, deadline)
+        if (result?.hasRelocated) relocations.push(sessionId)
         return result
       },
     },
@@ -94,8 +94,8 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
       availableServers: () => TO.map(regionServer),
     },
     failoverAfterMs: 0,
-    movesPerSecond: PER_SECOND,
-    events: { sessionMoved: () => {} },
+    relocationsPerSecond: PER_SECOND,
+    events: { sessionRelocated: () => {} },
     runtime,
     log: silentLogger,
   })

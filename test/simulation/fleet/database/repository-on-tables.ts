@@ -60,8 +60,8 @@ export function repositoryOnTables(sessionSettings: SessionSettings, consistency
       play,
       /** Starts the repair sweep and lets it finish a pass. */
       sweep: () => play(Promise.resolve(store.run())),
-      move: (sessionId: string, to: string) =>
-        play(store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, runtime.deadline(CALL_MS))),
+      relocate: (sessionId: string, to: string) =>
+        play(store.relocate(sessionId, { to, nowMs: runtime.wallNowMs() }, runtime.deadline(CALL_MS))),
       start: (sessionId: string, overrides?: Partial<StartCommand>) =>
         play(store.start(command(sessionId, overrides), runtime.deadline(CALL_MS))),
       exit: (sessionId: string) =>

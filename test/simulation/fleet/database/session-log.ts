@@ -1,11 +1,11 @@
-import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '../../../../src/backend/sessions/session.ts'
 
 /** One `user_sessions` row, from insert to deletion. Reusing an idempotency key starts a new lifetime. */
 export interface Lifetime {
   /** The latest state. */
   session: Session
   /** Newest first. */
-  readonly moves: Move[]
+  readonly relocations: Relocation[]
   readonly insertedMs: number
   changedMs: number
   /** Infinity while the row exists. */
@@ -30,10 +30,11 @@ export class SessionLog {
     this.lifetimes.set(session.sessionId, lifetimes)
     const current = lifetimes.at(-1)
     if (current?.deletedMs !== Infinity) {
-      lifetimes.push({ session, moves: [], insertedMs: nowMs, changedMs: nowMs, deletedMs: Infinity })
+      lifetimes.push({ session, relocations: [], insertedMs: nowMs, changedMs: nowMs, deletedMs: Infinity })
       return
     }
-    if (session.lastMove && session.epoch > current.session.epoch) current.moves.unshift(session.lastMove)
+    if (session.lastRelocation && session.epoch > current.session.epoch)
+      current.relocations.unshift(session.lastRelocation)
     current.session = session
     current.changedMs = nowMs
   }

@@ -1,6 +1,6 @@
 import { fnv1a } from '../../../../src/base/rng.ts'
 import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
-import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '../../../../src/backend/sessions/session.ts'
 import {
   type ActiveEntry,
   type AuthorityPage,
@@ -36,7 +36,7 @@ export class SimDatabase {
   readonly #hours = new ReplicatedTable()
   readonly #keepAlives = new ReplicatedTable()
   readonly #owners = new ReplicatedTable()
-  readonly #moves = new ReplicatedTable()
+  readonly #relocations = new ReplicatedTable()
   readonly #markers = new ReplicatedTable()
   readonly #markerWrites = new Map<string, { readonly atMs: number; readonly timestampUs: number }[]>()
 
@@ -94,10 +94,10 @@ export class SimDatabase {
         const { userId, startedAtMs, sessionId } = row.session
         return put(this.#active, bucket, positionKey(row.session), { userId, startedAtMs, sessionId })
       }
-      case 'session_moves': {
-        if ('deleted' in row) return put(this.#moves, row.deleted.sessionId, String(row.deleted.epoch))
-        const { sessionId, epoch, lastMove } = row.session
-        return put(this.#moves, sessionId, String(epoch), { epoch, ...lastMove })
+      case 'session_relocations': {
+        if ('deleted' in row) return put(this.#relocations, row.deleted.sessionId, String(row.deleted.epoch))
+        const { sessionId, epoch, lastRelocation } = row.session
+        return put(this.#relocations, sessionId, String(epoch), { epoch, ...lastRelocation })
       }
       default: {
         const { region, hour } = row
@@ -126,7 +126,7 @@ export class SimDatabase {
       sessions: this.#sessions,
       session_owners: this.#owners,
       session_keep_alives: this.#keepAlives,
-      session_moves: this.#moves,
+      session_relocations: this.#relocations,
     }
     tables[row.table].deleteRange(row.deletedId, { includes: () => true, mutation }, nowMs)
   }
@@ -214,9 +214,9 @@ export class SimDatabase {
     return number(this.#keepAlives.get(sessionId, ONLY, replicas, nowMs)?.['seenAtMs'])
   }
 
-  /** Returns a session's moves, newest first. */
-  moves(sessionId: string, { replicas, nowMs }: ReadView): Move[] {
-    const rows = [...this.#moves.rows(sessionId, replicas, nowMs)]
+  /** Returns a session's relocations, newest first. */
+  relocations(sessionId: string, { replicas, nowMs }: ReadView): Relocation[] {
+    const rows = [...this.#relocations.rows(sessionId, replicas, nowMs)]
     rows.sort((a, b) => (number(b['epoch']) ?? 0) - (number(a['epoch']) ?? 0))
     return rows.map(({ from, to, atMs }) => ({
       from: asString(from) ?? '',

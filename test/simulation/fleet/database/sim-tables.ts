@@ -1,5 +1,5 @@
 import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
-import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '../../../../src/backend/sessions/session.ts'
 import {
   type ActiveEntry,
   type AuthorityPage,
@@ -135,8 +135,10 @@ export class SimTables implements TablePort {
     return this.#read('read list rows', 'plain', (view) => this.#database.listRows(session, bucket, view))
   }
 
-  readMoves(sessionId: string, limit: number): Promise<readonly Move[]> {
-    return this.#read('read moves', 'plain', (view) => this.#database.moves(sessionId, view).slice(0, limit))
+  readRelocations(sessionId: string, limit: number): Promise<readonly Relocation[]> {
+    return this.#read('read relocations', 'plain', (view) =>
+      this.#database.relocations(sessionId, view).slice(0, limit),
+    )
   }
 
   readUserPage(
@@ -209,7 +211,7 @@ function describeStatement(statement: Conditional): string {
 
 function decisionStatementName({ to, ifVersion, sessionToEnd }: Decision): StatementName {
   if (ifVersion === undefined) return sessionToEnd ? 'decide replacing start' : 'decide start'
-  return to.session.status === 'active' ? 'decide move' : 'decide end'
+  return to.session.status === 'active' ? 'decide relocation' : 'decide end'
 }
 
 function writeStatementName([first]: readonly PlainWrite[]): StatementName {

@@ -68,13 +68,13 @@ describe('the list rows of a lost site', () => {
     })
   })
 
-  it('[SITE-3] are kept if they cannot be rebuilt, such as the move history and the hour index', async () => {
+  it('[SITE-3] are kept if they cannot be rebuilt, such as the relocation history and the hour index', async () => {
     const { sites, scheduler, database, near, session } = await sessionInFirstSite()
-    await near.move(ID, 'us')
-    await near.move(ID, 'asia')
+    await near.relocate(ID, 'us')
+    await near.relocate(ID, 'asia')
     sites.lose('dc1', scheduler.nowMs)
     const view = { replicas: sites.survivingReplicas, nowMs: scheduler.nowMs }
-    expect(database.moves(ID, view)).toMatchObject([{ to: 'asia' }, { to: 'us' }])
+    expect(database.relocations(ID, view)).toMatchObject([{ to: 'asia' }, { to: 'us' }])
     expect(database.hours('eu', view)).toMatchObject([{ hour: bucketFor(session).hour }])
   })
 })

@@ -183,8 +183,8 @@ export class UserPartition {
 export const nowhere: Delivery = () => ALL_REPLICAS.map(() => Infinity)
 
 /** Converts a session to one cell per column, as the real driver does. The IDs are in the row's key. */
-export function toCells({ userId: _user, sessionId: _session, lastMove, ...fields }: Session): Cells {
-  return { ...fields, movedFrom: lastMove?.from, movedAtMs: lastMove?.atMs }
+export function toCells({ userId: _user, sessionId: _session, lastRelocation, ...fields }: Session): Cells {
+  return { ...fields, relocatedFrom: lastRelocation?.from, relocatedAtMs: lastRelocation?.atMs }
 }
 
 /** Returns the columns that an update writes. The start time is excluded because it never changes. */
@@ -195,14 +195,25 @@ function changedCells({ session, endedBy }: AuthorityRow): Cells {
 
 /** Returns undefined if only part of the row is visible. */
 export function toAuthorityRow(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
-  const { startedBy, endedBy, keptBy, writtenAtUs: _, movedFrom, movedAtMs, exitedAtMs, ...fields } = cells
+  const {
+    startedBy,
+    endedBy,
+    keptBy,
+    writtenAtUs: _,
+    relocatedFrom,
+    relocatedAtMs,
+    exitedAtMs,
+    ...fields
+  } = cells
   // Only the insert writes the start time, and the insert writes every required column.
   if (fields['startedAtMs'] === undefined) return undefined
   const session = {
     ...withoutEmptyCells(fields),
     userId,
     sessionId,
-    ...(movedFrom !== undefined && { lastMove: { from: movedFrom, to: fields['region'], atMs: movedAtMs } }),
+    ...(relocatedFrom !== undefined && {
+      lastRelocation: { from: relocatedFrom, to: fields['region'], atMs: relocatedAtMs },
+    }),
     ...(fields['status'] !== 'active' && { exitedAtMs }),
   } as Session
   return { session, ...withoutEmptyCells({ startedBy, endedBy, keptBy }) }

@@ -47,7 +47,7 @@ const restart: Step = [40, 45, KEYED_START, shown(reused, 201)]
 function stored(session: Session, deletedMs = Infinity, more: Partial<StoredSession> = {}): StoredSession {
   const insertedMs = session.startedAtMs + 1
   const times = { insertedMs, changedMs: insertedMs, deletionStartedMs: deletedMs, deletedMs }
-  return { session, moves: [], ...times, ...more }
+  return { session, relocations: [], ...times, ...more }
 }
 
 function brokenRules(steps: readonly Step[], sessions: readonly StoredSession[]): string[] {
@@ -62,7 +62,7 @@ function brokenRules(steps: readonly Step[], sessions: readonly StoredSession[])
     sessionSettings: DEFAULT_SESSION_SETTINGS,
     tolerance: TOLERANCE,
     final: new Map(remaining.map(({ session }) => [session.sessionId, session])),
-    moves: new Map(),
+    relocations: new Map(),
     live: new LiveHistory(),
     players: new Map(),
     stored: Map.groupBy(sessions, ({ session }) => session.sessionId),

@@ -16,7 +16,7 @@ const session: Session = {
   status: 'active',
   epoch: 1,
   version: 2,
-  lastMove: { from: 'eu', to: 'us', atMs: 30_000 },
+  lastRelocation: { from: 'eu', to: 'us', atMs: 30_000 },
 }
 const tolerance: Tolerance = {
   skewMs: 0,
@@ -73,7 +73,7 @@ function broken(scenario: Scenario = {}) {
     sessionSettings: { policy: 'resume', ttlMs: TTL_MS },
     tolerance: { ...tolerance, ...scenario.tolerance },
     final: new Map([['a', final]]),
-    moves: new Map([['a', final.lastMove ? [final.lastMove] : []]]),
+    relocations: new Map([['a', final.lastRelocation ? [final.lastRelocation] : []]]),
     live,
     players: new Map([
       ['alice', { scores, final: last === undefined ? undefined : { score: last, timestamp: 7n } }],
@@ -104,7 +104,7 @@ describe('the live feed checker', () => {
       { final: { ...session, status: 'expired', exitedAtMs: LATE_MS, version: 3 } },
     ],
     [
-      'a feed did not move its session out of a lost region',
+      'a feed did not relocate its session out of a lost region',
       { tolerance: { lost: { region: 'eu', knownFromMs: 20_000, knownAt: new Set(['eu-1']) } } },
     ],
     [

@@ -35,9 +35,9 @@ const exited = (session: Session, exitedAtMs: number, status: 'exited' | 'expire
   exitedAtMs,
   version: 2,
 })
-const moved = (session: Session, atMs: number): Session => {
-  const lastMove = { from: session.region, to: 'us', atMs }
-  return { ...session, region: 'us', epoch: 1, version: 2, lastMove }
+const relocated = (session: Session, atMs: number): Session => {
+  const lastRelocation = { from: session.region, to: 'us', atMs }
+  return { ...session, region: 'us', epoch: 1, version: 2, lastRelocation }
 }
 const START: Input = { kind: 'start' }
 const keyed = (key: string, idempotentSessionId: string): Input => ({
@@ -48,7 +48,7 @@ const keyed = (key: string, idempotentSessionId: string): Input => ({
 const exit = (sessionId: string): Input => ({ kind: 'exit', sessionId })
 const heartbeat = (sessionId: string): Input => ({ kind: 'heartbeat', sessionId })
 const find = (sessionId: string): Input => ({ kind: 'find', sessionId })
-const move: Input = { kind: 'move', sessionId: 'a', to: 'us' }
+const relocation: Input = { kind: 'relocate', sessionId: 'a', to: 'us' }
 const LIST: Input = { kind: 'user list' }
 const NOTHING: Output = { kind: 'unknown', why: 'timeout' }
 
@@ -90,12 +90,14 @@ function broken(
     operation.output = result
   }
   const sessions = new Map(final.map((session) => [session.sessionId, session]))
-  const moves = new Map(
-    final.map(({ sessionId, lastMove }) => [sessionId, lastMove ? [lastMove] : []] as const),
+  const relocations = new Map(
+    final.map(
+      ({ sessionId, lastRelocation }) => [sessionId, lastRelocation ? [lastRelocation] : []] as const,
+    ),
   )
   const deps = { operations: history.operations, sessionSettings, tolerance }
   const live = { live: new LiveHistory(), players: new Map() }
-  const found = checkHistory({ ...deps, ...live, final: sessions, moves })
+  const found = checkHistory({ ...deps, ...live, final: sessions, relocations })
   return [...new Set(found.map(({ rule }) => rule))]
 }
 
@@ -116,10 +118,10 @@ describe('the history checker', () => {
       )
     const end = exited(a, 7)
     const exitStep: Step = [6, 9, exit('a'), output(end)]
-    const moveStep: Step = [6, 9, move, output(moved(a, 7))]
+    const relocationStep: Step = [6, 9, relocation, output(relocated(a, 7))]
     for (const input of [find('a'), heartbeat('a')]) {
       expect(check(exitStep, end, input, output(a))).toEqual(['an ended session was reported as active'])
-      expect(check(moveStep, moved(a, 7), input, output(a))).toEqual([
+      expect(check(relocationStep, relocated(a, 7), input, output(a))).toEqual([
         'a response showed a session in a region that it had already left',
       ])
       expect(check(exitStep, end, input, rejected(404, 'session_not_found'))).toEqual([
@@ -148,29 +150,29 @@ describe('the history checker', () => {
     expect(broken(steps, [end, b])).toEqual([])
   })
 
-  it('[SIM-13] accepts a session that an operator moves', () => {
+  it('[SIM-13] accepts a session that an operator relocates', () => {
     const steps: Step[] = [
       [0, 5, START, output(a, 201)],
-      [6, 9, move, output(moved(a, 7))],
+      [6, 9, relocation, output(relocated(a, 7))],
       [6, 8, find('a'), output(a)],
-      [10, 12, START, output(moved(a, 7))],
+      [10, 12, START, output(relocated(a, 7))],
     ]
-    expect(broken(steps, [moved(a, 7)])).toEqual([])
+    expect(broken(steps, [relocated(a, 7)])).toEqual([])
   })
 
-  it('[SIM-13] accepts a move out of a drained or failed region, but not after the region is released', () => {
+  it('[SIM-13] accepts a relocation out of a drained or failed region, but not after the region is released', () => {
     const drain = (isDrained: boolean): Input => ({ kind: 'drain', region: 'eu', isDrained })
     const drained: Step[] = [
       [0, 5, START, output(a, 201)],
       [6, 8, drain(true), { kind: 'done' }],
     ]
-    expect(broken(drained, [moved(a, 7)])).toEqual([])
+    expect(broken(drained, [relocated(a, 7)])).toEqual([])
     const released: Step[] = [...drained, [9, 10, drain(false), { kind: 'done' }]]
-    expect(broken(released, [moved(a, 20_000)])).toEqual(['a session moved without a reason'])
+    expect(broken(released, [relocated(a, 20_000)])).toEqual(['a session relocated without a reason'])
     const failed = { ...EXACT, lapsedRegions: new Set(['eu']) }
-    expect(broken([[0, 5, START, output(a, 201)]], [moved(a, 7)], DEFAULT_SESSION_SETTINGS, failed)).toEqual(
-      [],
-    )
+    expect(
+      broken([[0, 5, START, output(a, 201)]], [relocated(a, 7)], DEFAULT_SESSION_SETTINGS, failed),
+    ).toEqual([])
   })
 
   it('[SIM-13] detects a start request that returns a session in a lost region', () => {
@@ -206,15 +208,15 @@ describe('the history checker', () => {
       [[0, 5, START, output(a, 201)]],
       [{ ...a, region: 'us' }],
     ],
-    ['a session moved without a reason', [[0, 5, START, output(a, 201)]], [moved(a, 7)]],
+    ['a session relocated without a reason', [[0, 5, START, output(a, 201)]], [relocated(a, 7)]],
     [
       'a response showed a session in a region that it had already left',
       [
         [0, 5, START, output(a, 201)],
-        [6, 9, move, output(moved(a, 7))],
+        [6, 9, relocation, output(relocated(a, 7))],
         [10, 12, START, output(a)],
       ],
-      [moved(a, 7)],
+      [relocated(a, 7)],
     ],
     [
       'two starts returned 201 for the same session',

@@ -3,7 +3,7 @@ import { checkDeletions } from './deletion-rules.ts'
 import { checkFeeds } from './feed-rules.ts'
 import { describe, type Findings, type Operation } from './history.ts'
 import { indexHistory, type HistoryIndex, type HistoryDeps } from './history-index.ts'
-import { checkMoves } from './move-rules.ts'
+import { checkRelocations } from './relocation-rules.ts'
 import { checkCreation, checkEnds, checkExpiry, checkOneActive } from './session-rules.ts'
 
 const RULES = [
@@ -11,7 +11,7 @@ const RULES = [
   checkEnds,
   checkExpiry,
   checkOneActive,
-  checkMoves,
+  checkRelocations,
   checkFeeds,
   checkResponses,
   checkLists,
@@ -56,7 +56,7 @@ function* checkRejection(history: HistoryIndex, operation: Operation): Findings 
       yield ['an acknowledged session was not found', describe(operation)]
   }
   if (output.code === 'region_not_found') {
-    const region = input.kind === 'move' ? input.to : input.kind === 'drain' ? input.region : undefined
+    const region = input.kind === 'relocate' ? input.to : input.kind === 'drain' ? input.region : undefined
     if (region === undefined || !history.tolerance.lapsedRegions.has(region))
       yield ['a region with a lease was not found', describe(operation)]
   }

@@ -1,4 +1,4 @@
-import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '../../../../src/backend/sessions/session.ts'
 import type { Operation, Output, ObservedSession } from './history.ts'
 
 /** A session as the database recorded it. All times are virtual and have no clock skew. */
@@ -6,7 +6,7 @@ export interface StoredSession {
   /** The session's most recent state, even if it was deleted afterward. */
   readonly session: Session
   /** Newest first. */
-  readonly moves: readonly Move[]
+  readonly relocations: readonly Relocation[]
   readonly insertedMs: number
   readonly changedMs: number
   /**

@@ -2,7 +2,7 @@ import type { Session } from '../../../../src/backend/sessions/session.ts'
 import type { Feed } from './feeds.ts'
 import type { Findings } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
-import { wasDrained } from './move-rules.ts'
+import { wasDrained } from './relocation-rules.ts'
 import { checkScores } from './score-rules.ts'
 
 /** Checks that feeds deliver correct updates in order, keep their sessions alive, and lose no scores. */
@@ -66,22 +66,22 @@ function* checkKeptAlive({ tolerance }: HistoryIndex, feed: Feed, session: Sessi
 }
 
 /** A server must recheck its open feeds within this time. */
-const MOVED_WITHIN_MS = 5_000
+const RELOCATED_WITHIN_MS = 5_000
 
 /**
- * If a session's region is lost, the server with the session's open feed must move the session. The server must not
+ * If a session's region is lost, the server with the session's open feed must relocate the session. The server must not
  * wait for another request or for a failover.
  */
 function* checkLeftLostRegion(history: HistoryIndex, feed: Feed): Findings {
   const { lost, skewMs, jumpMs } = history.tolerance
   if (!lost || !lost.knownAt.has(feed.server)) return
   const { region, knownFromMs } = lost
-  if (feed.openedMs + MOVED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
+  if (feed.openedMs + RELOCATED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
   // The server that hosts the feed cannot take over the session if that server's region is drained.
   if (wasDrained(history, feed.region, knownFromMs, skewMs + jumpMs)) return
   const last = feed.updates.findLast(({ atMs }) => atMs <= knownFromMs)
   if (last?.status === 'active' && last.region === region)
-    yield ['a feed did not move its session out of a lost region', describe(feed)]
+    yield ['a feed did not relocate its session out of a lost region', describe(feed)]
 }
 
 function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {

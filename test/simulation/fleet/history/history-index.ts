@@ -1,4 +1,4 @@
-import type { Move, Session, SessionSettings } from '../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session, SessionSettings } from '../../../../src/backend/sessions/session.ts'
 import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
 import { extractSessions, type Operation, type ObservedSession, type Tolerance } from './history.ts'
@@ -11,8 +11,8 @@ export interface HistoryDeps {
   readonly sessionSettings: SessionSettings
   readonly tolerance: Tolerance
   readonly final: FinalSessions
-  /** The moves of each session, newest first. */
-  readonly moves: ReadonlyMap<string, readonly Move[]>
+  /** The relocations of each session, newest first. */
+  readonly relocations: ReadonlyMap<string, readonly Relocation[]>
   readonly live: LiveHistory
   readonly players: PlayerStates
   /** Every session that was ever stored, including deleted sessions. Omit this field if no sessions were deleted. */
@@ -36,11 +36,11 @@ export function indexHistory(deps: HistoryDeps) {
   const { sessionSettings, tolerance } = deps
   const deletions = new DeletionFilter(deps.stored ?? new Map())
   const operations = deps.operations.map((operation) => deletions.apply(operation))
-  const [final, moves] = [new Map(deps.final), new Map(deps.moves)]
+  const [final, relocations] = [new Map(deps.final), new Map(deps.relocations)]
   for (const [sessionId, stored] of deletions.sessions) {
     if (stored.deletionStartedMs === Infinity) continue
     final.set(sessionId, stored.session)
-    moves.set(sessionId, stored.moves)
+    relocations.set(sessionId, stored.relocations)
   }
   const { skewMs, jumpMs, requestMs } = tolerance
   const allObservations = operations.flatMap((operation): Observation[] =>
@@ -89,7 +89,7 @@ export function indexHistory(deps: HistoryDeps) {
   /** The session's region at each epoch, oldest first. */
   const regionHistory = (sessionId: string) => {
     const { region = '', epoch = 0 } = final.get(sessionId) ?? {}
-    const previous = (moves.get(sessionId) ?? []).map(({ from }, index) => ({
+    const previous = (relocations.get(sessionId) ?? []).map(({ from }, index) => ({
       region: from,
       epoch: epoch - index - 1,
     }))
@@ -126,7 +126,7 @@ export function indexHistory(deps: HistoryDeps) {
     ...ids,
     operations,
     final,
-    moves,
+    relocations,
     deletions,
     observations,
     regionHistory,

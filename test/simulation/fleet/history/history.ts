@@ -16,7 +16,7 @@ export interface ObservedSession {
 export type Input =
   | { readonly kind: 'start'; readonly key?: string; readonly idempotentSessionId?: string }
   | { readonly kind: 'exit' | 'heartbeat' | 'find'; readonly sessionId: string }
-  | { readonly kind: 'move'; readonly sessionId: string; readonly to: string }
+  | { readonly kind: 'relocate'; readonly sessionId: string; readonly to: string }
   | { readonly kind: 'drain'; readonly region: string; readonly isDrained: boolean }
   | { readonly kind: 'erase'; readonly userId: string }
   | { readonly kind: 'user list' }

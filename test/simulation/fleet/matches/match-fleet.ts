@@ -92,7 +92,7 @@ export class MatchFleet {
       responses: counts,
       sessions: 0,
       deleted: 0,
-      moves: 0,
+      relocations: 0,
       matchmaking: history.situations.counts(),
       violations: history.violations,
     }

@@ -33,7 +33,7 @@ export function turnsResult(states: readonly TurnState[], violations: Violation[
     responses: {},
     sessions: 0,
     deleted: 0,
-    moves: 0,
+    relocations: 0,
     matchmaking: {},
     violations,
   }

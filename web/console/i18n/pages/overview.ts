@@ -20,7 +20,7 @@ export interface OverviewMessages {
     readonly unacknowledged: string
     readonly checked: (total: string) => string
     readonly outOf: (total: string) => string
-    readonly sessionsMoved: string
+    readonly sessionsRelocated: string
     readonly longestInterruption: string
     readonly medianResponseTime: string
     readonly sessions: string
@@ -51,14 +51,14 @@ export const OVERVIEW_EN: OverviewMessages = {
   restartRegion: (region) => `Restart ${region}`,
   failoverTitle: 'Test a failover',
   failoverHint:
-    'If you run Gamemesh with Docker Compose, kill a region from your terminal. Its connected players move to another region and keep their sessions.',
+    'If you run Gamemesh with Docker Compose, kill a region from your terminal. Its connected players relocate to another region and keep their sessions.',
   stats: {
     sessionsLost: 'Sessions lost',
     connectedPlayers: 'Connected players',
     checked: (total) => `of ${total} checked`,
     unacknowledged: 'Unacknowledged scores',
     outOf: (total) => `of ${total}`,
-    sessionsMoved: 'Moved to another region',
+    sessionsRelocated: 'Sessions relocated',
     longestInterruption: 'Longest interruption',
     medianResponseTime: 'Median response time',
     sessions: 'Active sessions',
@@ -96,7 +96,7 @@ export const OVERVIEW_RU: OverviewMessages = {
     checked: (total) => `проверено: ${total}`,
     unacknowledged: 'Неподтверждённые очки',
     outOf: (total) => `из ${total}`,
-    sessionsMoved: 'Перенесено сессий',
+    sessionsRelocated: 'Перенесено сессий',
     longestInterruption: 'Самый долгий перерыв',
     medianResponseTime: 'Медиана времени ответа',
     sessions: 'Активные сессии',

@@ -15,8 +15,8 @@ export interface PlayersMessages {
   readonly protectedMetadata: string
   readonly history: string
   readonly startedIn: (region: string) => string
-  readonly movedBetween: (from: string, to: string) => string
-  readonly moveTo: (region: string) => string
+  readonly relocatedBetween: (from: string, to: string) => string
+  readonly relocateTo: (region: string) => string
   readonly endSession: string
   readonly confirmEnd: (user: string) => string
   readonly leaderboardHint: string
@@ -42,8 +42,8 @@ export const PLAYERS_EN: PlayersMessages = {
   protectedMetadata: 'Protected metadata',
   history: 'Session history',
   startedIn: (region) => `started in ${region}`,
-  movedBetween: (from, to) => `moved from ${from} to ${to}`,
-  moveTo: (region) => `Move to ${region}`,
+  relocatedBetween: (from, to) => `relocated from ${from} to ${to}`,
+  relocateTo: (region) => `Relocate to ${region}`,
   endSession: 'End session',
   confirmEnd: (user) => `End the session for ${user}? The player will be disconnected.`,
   leaderboardHint: 'The top 100 players by score. Players with equal scores share a rank.',
@@ -69,8 +69,8 @@ export const PLAYERS_RU: PlayersMessages = {
   protectedMetadata: 'Защищённые метаданные',
   history: 'История сессии',
   startedIn: (region) => `начата в ${region}`,
-  movedBetween: (from, to) => `перенесена из ${from} в ${to}`,
-  moveTo: (region) => `Перенести в ${region}`,
+  relocatedBetween: (from, to) => `перенесена из ${from} в ${to}`,
+  relocateTo: (region) => `Перенести в ${region}`,
   endSession: 'Завершить сессию',
   confirmEnd: (user) => `Завершить сессию игрока ${user}? Игрок будет отключён.`,
   leaderboardHint: '100 лучших игроков по очкам. Игроки с равным числом очков делят место.',

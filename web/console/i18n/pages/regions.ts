@@ -30,7 +30,7 @@ export const REGIONS_EN: RegionsMessages = {
   drain: (region) => `Drain ${region}`,
   stopDraining: (region) => `Stop draining ${region}`,
   confirmDrain: (region) =>
-    `Drain ${region}? It will stop accepting players, and its sessions will move to other regions.`,
+    `Drain ${region}? It will stop accepting players, and its sessions will relocate to other regions.`,
 }
 
 export const REGIONS_RU: RegionsMessages = {

@@ -31,7 +31,7 @@ export interface ConsistencyLevels {
    * - Keep-alives, because another data center may expire the session.
    * - Unconditional session inserts, because a conditional start must detect those sessions.
    * - Session owners, because a lookup treats a missing row as a nonexistent session.
-   * - A moved session's index rows, because they cannot be rebuilt after the session's next move.
+   * - A relocated session's index rows, because they cannot be rebuilt after the session's next relocation.
    * - `active_session_hours`, because a server does not repeat its writes.
    *
    * `active_sessions` is read at this level, because its hints expire within seconds. After a network

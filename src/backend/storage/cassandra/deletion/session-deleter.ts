@@ -137,7 +137,7 @@ export class SessionDeleter {
     const rows: PlainWrite[] = [
       { table: 'sessions', deletedId: key.sessionId },
       { table: 'session_owners', deletedId: key.sessionId },
-      { table: 'session_moves', deletedId: key.sessionId },
+      { table: 'session_relocations', deletedId: key.sessionId },
       ...new Map(listRows.map((row) => [JSON.stringify(row), row])).values(),
       ...mergedTombstones,
     ]
@@ -209,12 +209,12 @@ function tombstoneTimestampFor(locations: readonly IndexRowLocation[]): number {
 
 /**
  * Returns the locations of the session's index rows. The previous region is included, because a crash may have
- * interrupted the session's last move.
+ * interrupted the session's last relocation.
  */
 function findIndexRowLocations(session: Session): IndexRowLocation[] {
-  const { startedAtMs, region, lastMove } = session
+  const { startedAtMs, region, lastRelocation } = session
   const current = { startedAtMs, region, writtenAtUs: derivedTimestampUs(session) }
-  return lastMove ? [current, { ...current, region: lastMove.from }] : [current]
+  return lastRelocation ? [current, { ...current, region: lastRelocation.from }] : [current]
 }
 
 export function markerKey({ userId, sessionId }: SessionKey): string {

@@ -5,7 +5,7 @@ import { SESSION_CQL } from '../sessions/session-columns.ts'
  * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
  * is tagged, edit the one step below and raise this number instead of adding a step.
  */
-export const FORMAT = 9
+export const FORMAT = 10
 
 /**
  * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
@@ -89,8 +89,8 @@ function sessionTables(keyspace: string): string[] {
       'changed_at timestamp, sessions int, counted_at timestamp, ' +
       'PRIMARY KEY (region, hour)) WITH CLUSTERING ORDER BY (hour DESC)',
     `CREATE TABLE IF NOT EXISTS ${keyspace}.session_keep_alives (session_id text PRIMARY KEY, seen_at timestamp)`,
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.session_moves (session_id text, epoch int, moved_from text, ` +
-      'moved_to text, moved_at timestamp, PRIMARY KEY (session_id, epoch)) WITH CLUSTERING ORDER BY (epoch DESC)',
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.session_relocations (session_id text, epoch int, relocated_from text, ` +
+      'relocated_to text, relocated_at timestamp, PRIMARY KEY (session_id, epoch)) WITH CLUSTERING ORDER BY (epoch DESC)',
     `CREATE TABLE IF NOT EXISTS ${keyspace}.session_owners (session_id text PRIMARY KEY, user_id text)`,
     // An erasure uses this index to find orphaned owner rows.
     `CREATE INDEX IF NOT EXISTS ON ${keyspace}.session_owners (user_id)`,

@@ -1,7 +1,7 @@
 import type cassandra from 'cassandra-driver'
 import { assert } from '../../../../base/errors.ts'
 import type { ListPosition } from '../../../sessions/ports.ts'
-import type { Move, Session } from '../../../sessions/session.ts'
+import type { Relocation, Session } from '../../../sessions/session.ts'
 import { deletionWriteStatement } from '../deletion/deletion-cql.ts'
 import { insertParams, parseSession, SESSION_CQL, updateParams } from './session-columns.ts'
 import { OWNER_TTL_SECONDS } from './session-owners.ts'
@@ -91,11 +91,11 @@ export function statements(keyspace: string) {
       `DELETE FROM ${keyspace}.sessions_by_user USING TIMESTAMP ? ` +
       'WHERE user_id = ? AND started_at = ? AND session_id = ?',
 
-    readMoves: `SELECT moved_from, moved_to, moved_at FROM ${keyspace}.session_moves WHERE session_id = ? LIMIT ?`,
-    putMove:
-      `INSERT INTO ${keyspace}.session_moves (session_id, epoch, moved_from, moved_to, moved_at) ` +
+    readRelocations: `SELECT relocated_from, relocated_to, relocated_at FROM ${keyspace}.session_relocations WHERE session_id = ? LIMIT ?`,
+    putRelocation:
+      `INSERT INTO ${keyspace}.session_relocations (session_id, epoch, relocated_from, relocated_to, relocated_at) ` +
       'VALUES (?, ?, ?, ?, ?) USING TIMESTAMP ?',
-    removeMove: `DELETE FROM ${keyspace}.session_moves USING TIMESTAMP ? WHERE session_id = ? AND epoch = ?`,
+    removeRelocation: `DELETE FROM ${keyspace}.session_relocations USING TIMESTAMP ? WHERE session_id = ? AND epoch = ?`,
 
     readUserEntry: `${byUser} ${atPosition}`,
     readActiveEntry: `${activeInBucket} ${atPosition}`,
@@ -178,12 +178,12 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
       const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), ttlSeconds]
       return { query: cql.putKeepAlive, params }
     }
-    case 'session_moves': {
+    case 'session_relocations': {
       if ('deleted' in row)
-        return { query: cql.removeMove, params: [at, row.deleted.sessionId, row.deleted.epoch] }
-      const { sessionId, epoch, lastMove } = row.session
-      const { from, to, atMs } = lastMove
-      return { query: cql.putMove, params: [sessionId, epoch, from, to, new Date(atMs), at] }
+        return { query: cql.removeRelocation, params: [at, row.deleted.sessionId, row.deleted.epoch] }
+      const { sessionId, epoch, lastRelocation } = row.session
+      const { from, to, atMs } = lastRelocation
+      return { query: cql.putRelocation, params: [sessionId, epoch, from, to, new Date(atMs), at] }
     }
     case 'active_session_hours': {
       const { region, hour } = row
@@ -286,9 +286,9 @@ export function parsePublicRow(row: Row): PublicRow | undefined {
   return session && { ...session, writtenAtUs: countColumn(row, 'written_at') }
 }
 
-export function parseMove(row: Row): Move {
-  const [from = '', to = ''] = [stringColumn(row, 'moved_from'), stringColumn(row, 'moved_to')]
-  return { from, to, atMs: timestampColumn(row, 'moved_at') ?? 0 }
+export function parseRelocation(row: Row): Relocation {
+  const [from = '', to = ''] = [stringColumn(row, 'relocated_from'), stringColumn(row, 'relocated_to')]
+  return { from, to, atMs: timestampColumn(row, 'relocated_at') ?? 0 }
 }
 
 export function parsePosition(row: Row): ListPosition {

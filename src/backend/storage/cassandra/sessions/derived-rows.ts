@@ -3,7 +3,7 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import type { RandomStream } from '../../../../base/rng.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
-import { MAX_MOVES_KEPT, type Session } from '../../../sessions/session.ts'
+import { MAX_RELOCATIONS_KEPT, type Session } from '../../../sessions/session.ts'
 import { type ActiveList, bucketFor } from './active-list.ts'
 import { type Call, backoffMs } from '../connection/call.ts'
 import { writeOwners } from './session-owners.ts'
@@ -121,9 +121,10 @@ export class DerivedRows {
         { table: 'sessions_by_user', session },
         await this.#active.buildWrite(session),
         { table: 'sessions_by_region_and_user', session },
-        ...moveWrites(session),
+        ...relocationWrites(session),
       ]
-      if (session.lastMove) await this.#active.recordRemoval({ ...session, region: session.lastMove.from })
+      if (session.lastRelocation)
+        await this.#active.recordRemoval({ ...session, region: session.lastRelocation.from })
       await this.#tables.write(rows, timestampUs)
     }, session)
     await this.#writeWithRetry(
@@ -152,20 +153,20 @@ export class DerivedRows {
 }
 
 /**
- * Returns the writes for the session's last move between regions. The writes add the move to the history,
- * drop the oldest move if the history is full, and delete the session's rows in the previous region.
+ * Returns the writes for the session's last relocation. The writes add the relocation to the history,
+ * drop the oldest relocation if the history is full, and delete the session's rows in the previous region.
  */
-function moveWrites(session: Session): PlainWrite[] {
-  const { sessionId, userId, startedAtMs, epoch, lastMove } = session
-  if (!lastMove) return []
-  const { from: region } = lastMove
+function relocationWrites(session: Session): PlainWrite[] {
+  const { sessionId, userId, startedAtMs, epoch, lastRelocation } = session
+  if (!lastRelocation) return []
+  const { from: region } = lastRelocation
   const rows: PlainWrite[] = [
-    { table: 'session_moves', session: { ...session, lastMove } },
+    { table: 'session_relocations', session: { ...session, lastRelocation } },
     { table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } },
     { table: 'active_sessions', bucket: bucketFor({ sessionId, region, startedAtMs }), deleted: session },
   ]
-  const evictedEpoch = epoch - MAX_MOVES_KEPT
+  const evictedEpoch = epoch - MAX_RELOCATIONS_KEPT
   return evictedEpoch < 1
     ? rows
-    : [...rows, { table: 'session_moves', deleted: { sessionId, epoch: evictedEpoch } }]
+    : [...rows, { table: 'session_relocations', deleted: { sessionId, epoch: evictedEpoch } }]
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../../sessions/ports.ts'
-import type { Move, Session } from '../../../sessions/session.ts'
+import type { Relocation, Session } from '../../../sessions/session.ts'
 import type { Connection } from '../connection/connect.ts'
 import {
   classifyWriteFailure,
@@ -21,7 +21,7 @@ import {
   timestampColumn,
   decisionStatements,
   markKeptStatement,
-  parseMove,
+  parseRelocation,
   plainWriteStatement,
   parsePosition,
   parsePublicRow,
@@ -184,9 +184,13 @@ export class DriverTables implements TablePort {
     }
   }
 
-  async readMoves(sessionId: string, limit: number): Promise<Move[]> {
-    const rows = await this.#readRows(this.#cql.readMoves, [sessionId, limit], this.#levels.read('plain'))
-    return rows.map(parseMove)
+  async readRelocations(sessionId: string, limit: number): Promise<Relocation[]> {
+    const rows = await this.#readRows(
+      this.#cql.readRelocations,
+      [sessionId, limit],
+      this.#levels.read('plain'),
+    )
+    return rows.map(parseRelocation)
   }
 
   async readUserPage(

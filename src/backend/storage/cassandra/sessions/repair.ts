@@ -146,7 +146,7 @@ export class Repair {
     if (rows.length === 0) return
     this.#deps.log.debug('removing rows left by a duplicate start attempt', { session_id: sessionId })
     // A duplicate start request writes only version 1, so delete its rows with the timestamp of version 2. A tombstone
-    // with a higher timestamp would also hide the rows of a future move between regions.
+    // with a higher timestamp would also hide the rows of a future relocation.
     const latest = hasOtherStartTime ? { ...session, startedAtMs, version: 2 } : session
     await this.#deps.tables.write(rows, derivedTimestampUs(latest))
   }

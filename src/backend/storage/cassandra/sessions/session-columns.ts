@@ -7,11 +7,11 @@ import type { EndedSession, Session, SessionStatus } from '../../../sessions/ses
  */
 
 /** A session with one field per column. */
-interface FlatSession extends Omit<EndedSession, 'status' | 'exitedAtMs' | 'lastMove'> {
+interface FlatSession extends Omit<EndedSession, 'status' | 'exitedAtMs' | 'lastRelocation'> {
   readonly status: SessionStatus
   readonly exitedAtMs?: number
-  readonly movedFrom?: string | undefined
-  readonly movedAtMs?: number | undefined
+  readonly relocatedFrom?: string | undefined
+  readonly relocatedAtMs?: number | undefined
 }
 
 interface Column {
@@ -29,8 +29,8 @@ const COLUMNS: Readonly<Record<keyof FlatSession, Column>> = {
   exitedAtMs: { name: 'exited_at', type: 'timestamp', isOptional: true },
   epoch: { name: 'epoch', type: 'int' },
   version: { name: 'version', type: 'bigint' },
-  movedFrom: { name: 'moved_from', type: 'text', isOptional: true },
-  movedAtMs: { name: 'moved_at', type: 'timestamp', isOptional: true },
+  relocatedFrom: { name: 'relocated_from', type: 'text', isOptional: true },
+  relocatedAtMs: { name: 'relocated_at', type: 'timestamp', isOptional: true },
   homeRegion: { name: 'home_region', type: 'text', isOptional: true },
 }
 
@@ -65,8 +65,12 @@ export function updateParams(session: Session): unknown[] {
 
 /** A missing field is bound as undefined, which leaves its column unchanged. Binding null would write a tombstone. */
 function toParams(session: Session, fields: readonly Field[]): unknown[] {
-  const { lastMove } = session
-  const flat: FlatSession = { ...session, movedFrom: lastMove?.from, movedAtMs: lastMove?.atMs }
+  const { lastRelocation } = session
+  const flat: FlatSession = {
+    ...session,
+    relocatedFrom: lastRelocation?.from,
+    relocatedAtMs: lastRelocation?.atMs,
+  }
   return fields.map((field) => {
     const value = flat[field]
     if (typeof value !== 'number') return value
@@ -88,10 +92,10 @@ export function parseSession(row: cassandra.types.Row): Session | undefined {
     if (value !== undefined) fields[field] = type === 'text' ? value : Number(value)
     else if (!isOptional) return undefined
   }
-  const { status, exitedAtMs, movedFrom, movedAtMs, ...rest } = fields as FlatSession
-  const hasMoved = movedFrom !== undefined && movedAtMs !== undefined
-  const session = hasMoved
-    ? { ...rest, lastMove: { from: movedFrom, to: rest.region, atMs: movedAtMs } }
+  const { status, exitedAtMs, relocatedFrom, relocatedAtMs, ...rest } = fields as FlatSession
+  const hasRelocated = relocatedFrom !== undefined && relocatedAtMs !== undefined
+  const session = hasRelocated
+    ? { ...rest, lastRelocation: { from: relocatedFrom, to: rest.region, atMs: relocatedAtMs } }
     : rest
   if (status === 'active') return { ...session, status }
   return exitedAtMs === undefined ? undefined : { ...session, status, exitedAtMs }

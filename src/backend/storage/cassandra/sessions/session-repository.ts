@@ -4,10 +4,10 @@ import { type Deadline, type Runtime, within } from '../../../../base/runtime-po
 import {
   decideExit,
   decideKeepAlive,
-  decideMove,
+  decideRelocation,
   expireIfDue,
   expiresAtMs,
-  type MoveCommand,
+  type RelocationCommand,
   type TrackedSession,
   type StartCommand,
 } from '../../../sessions/decide.ts'
@@ -19,7 +19,7 @@ import {
   type ExpiryQuery,
   type ExpiryStep,
   type KeepAliveResult,
-  type MoveResult,
+  type RelocationResult,
   type RetentionQuery,
   type RetentionStep,
   type SessionPage,
@@ -33,8 +33,8 @@ import {
 import {
   type ActiveSession,
   isUserId,
-  MAX_MOVES_KEPT,
-  type Move,
+  MAX_RELOCATIONS_KEPT,
+  type Relocation,
   type Session,
   type SessionSettings,
 } from '../../../sessions/session.ts'
@@ -204,8 +204,8 @@ export class SessionRepository implements SessionStore {
         const mayBeStale = this.#tables.usesLocalQuorum && !resolved.didChange
         return mayBeStale ? currentState() : { session: decision.session }
       }
-      // A local read may have missed an exit or a move at another site. Confirm the session's state in parallel with
-      // the keep-alive write.
+      // A local read may have missed an exit or a relocation at another site. Confirm the session's state in parallel
+      // with the keep-alive write.
       const [, current] = await Promise.all([
         this.#keepAlives.write(sessionId, decision.lastSeenMs, call),
         this.#tables.usesLocalQuorum ? this.#authority.confirm(row.userId, sessionId, call) : resolved.row,
@@ -218,37 +218,38 @@ export class SessionRepository implements SessionStore {
     })
   }
 
-  move(
+  relocate(
     sessionId: string,
-    command: MoveCommand,
+    command: RelocationCommand,
     deadline: Deadline,
     known?: Session,
-  ): Promise<MoveResult | undefined> {
-    return this.#runCall('moving the session', deadline, async (call) => {
+  ): Promise<RelocationResult | undefined> {
+    return this.#runCall('relocating the session', deadline, async (call) => {
       this.#settingsWatcher?.throwIfChanged()
       const row = await this.#resolver.findRow(sessionId, undefined, call, known)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const move = async (tracked: TrackedSession) => {
-        const { kind, session } = decideMove(tracked, command, expiryNowMs, this.#settings)
-        // Finish writing the previous move's derived rows first. The session stores only its last move, so
-        // those rows could not be rebuilt after another move.
-        if (kind === 'move' && tracked.session.lastMove) await this.#derived.ensure(tracked.session, call)
-        return kind === 'move' || kind === 'expire' ? session : undefined
+      const relocate = async (tracked: TrackedSession) => {
+        const { kind, session } = decideRelocation(tracked, command, expiryNowMs, this.#settings)
+        // Finish writing the previous relocation's derived rows first. The session stores only its last relocation, so
+        // those rows could not be rebuilt after another relocation.
+        if (kind === 'relocate' && tracked.session.lastRelocation)
+          await this.#derived.ensure(tracked.session, call)
+        return kind === 'relocate' || kind === 'expire' ? session : undefined
       }
       const resolved = await this.#queue.run(row.userId, () =>
-        this.#resolver.resolve(row, expiryNowMs, move, call, true),
+        this.#resolver.resolve(row, expiryNowMs, relocate, call, true),
       )
       if (!resolved) return undefined
       const { session, didChange } = resolved
       if (!didChange && isStale(row, session)) await this.#derived.ensure(session, call)
-      return { hasMoved: didChange && session.status === 'active', session }
+      return { hasRelocated: didChange && session.status === 'active', session }
     })
   }
 
-  listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]> {
-    return this.#runCall("listing the session's moves", deadline, (call) =>
-      call.read(() => this.#tables.readMoves(sessionId, MAX_MOVES_KEPT)),
+  listRelocations(sessionId: string, deadline: Deadline): Promise<readonly Relocation[]> {
+    return this.#runCall("listing the session's relocations", deadline, (call) =>
+      call.read(() => this.#tables.readRelocations(sessionId, MAX_RELOCATIONS_KEPT)),
     )
   }
 

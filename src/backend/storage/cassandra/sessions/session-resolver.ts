@@ -182,7 +182,7 @@ export class SessionResolver {
     const checkedSessions = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
       const { userId, sessionId } = entry
       const session = await this.#resolveById({ userId, sessionId }, expiryNowMs, call)
-      if (session?.startedAtMs === entry.startedAtMs && session.lastMove?.from === region) {
+      if (session?.startedAtMs === entry.startedAtMs && session.lastRelocation?.from === region) {
         derived.repair(session)
         return []
       }

@@ -1,5 +1,5 @@
 import type { ListPosition } from '../../../sessions/ports.ts'
-import type { ActiveSession, Move, Session } from '../../../sessions/session.ts'
+import type { ActiveSession, Relocation, Session } from '../../../sessions/session.ts'
 
 /**
  * The statements that the session repository sends to Cassandra. Both `DriverTables` and the simulator implement this
@@ -42,8 +42,8 @@ export interface TablePort {
 
   /** Looks up one session in each list table, using `plain` reads. `bucket` is the bucket that contains the session. */
   readListRows(session: Session, bucket: Bucket): Promise<ListRows>
-  /** Returns the session's moves between regions, newest first. */
-  readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
+  /** Returns the session's relocations, newest first. */
+  readRelocations(sessionId: string, limit: number): Promise<readonly Relocation[]>
   /** Returns the user's sessions newest first, starting after the cursor. The default level is `plain`. */
   readUserPage(
     userId: string,
@@ -95,7 +95,7 @@ export const EMPTY_SLOT: Slot = { activeSessionId: undefined, lastSessionId: und
 export interface AuthorityRow {
   readonly session: Session
   readonly startedBy?: string
-  /** The ID of the operation that ended the session or last moved it to another region. */
+  /** The ID of the operation that ended the session or last relocated it to another region. */
   readonly endedBy?: string
   /** A marker that prevents a race between a last-moment keep-alive and the session's expiry. See `KeepAlives`. */
   readonly keptBy?: string
@@ -210,10 +210,13 @@ export type PlainWrite =
     }
   | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly session: ActiveSession }
   | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly deleted: ListPosition }
-  /** Adds the session's last move between regions to the move history. */
-  | { readonly table: 'session_moves'; readonly session: Session & { readonly lastMove: Move } }
+  /** Adds the session's last relocation to the relocation history. */
   | {
-      readonly table: 'session_moves'
+      readonly table: 'session_relocations'
+      readonly session: Session & { readonly lastRelocation: Relocation }
+    }
+  | {
+      readonly table: 'session_relocations'
       readonly deleted: { readonly sessionId: string; readonly epoch: number }
     }
   /** Saves an hour's session count. The write timestamp is also stored as `counted_at`. */
@@ -235,7 +238,7 @@ const GLOBAL_TABLES: ReadonlySet<PlainWrite['table']> = new Set([
   'user_sessions',
   'session_keep_alives',
   'session_owners',
-  'session_moves',
+  'session_relocations',
   'active_session_hours',
   'deleted_sessions',
 ])
@@ -278,7 +281,7 @@ export type DeletionWrite =
   | { readonly table: 'deleted_sessions'; readonly markerKey: string }
   /** Deletes the session's partition. */
   | {
-      readonly table: 'sessions' | 'session_owners' | 'session_keep_alives' | 'session_moves'
+      readonly table: 'sessions' | 'session_owners' | 'session_keep_alives' | 'session_relocations'
       readonly deletedId: string
     }
   /** Deletes the user's list entries with `afterMs` < start time < `beforeMs`. */

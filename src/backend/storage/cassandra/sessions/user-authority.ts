@@ -39,7 +39,7 @@ export interface ResolvedSession {
   readonly didChange: boolean
 }
 
-/** Returns an active session's new state after an exit, expiry or move. Returns undefined if nothing changes. */
+/** Returns an active session's new state after an exit, expiry or relocation. Returns undefined if nothing changes. */
 export type NextState = (tracked: TrackedSession) => Session | undefined | Promise<Session | undefined>
 
 /** What an earlier call read or wrote. */

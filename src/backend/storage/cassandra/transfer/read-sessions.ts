@@ -1,7 +1,7 @@
 import type { Session } from '../../../sessions/session.ts'
 import type { SessionRecord } from '../../transfer.ts'
 import { markerKey } from '../deletion/session-deleter.ts'
-import { countColumn, parseMove, parseSlot } from '../sessions/cql.ts'
+import { countColumn, parseRelocation, parseSlot } from '../sessions/cql.ts'
 import { parseSession, SESSION_CQL } from '../sessions/session-columns.ts'
 import type { BulkClient } from './bulk-client.ts'
 
@@ -14,9 +14,9 @@ export async function* readSessions(bulk: BulkClient): AsyncGenerator<SessionRec
     const slotHolders = new Set(rows.map((row) => parseSlot(row).activeSessionId))
 
     const activeIds = sessions.flatMap(({ sessionId, status }) => (status === 'active' ? sessionId : []))
-    const movedIds = sessions.flatMap(({ sessionId, epoch }) => (epoch > 0 ? sessionId : []))
+    const relocatedIds = sessions.flatMap(({ sessionId, epoch }) => (epoch > 0 ? sessionId : []))
     const keepAlives = await bulk.lookUp('session_keep_alives', 'session_id', activeIds)
-    const moves = await bulk.lookUp('session_moves', 'session_id', movedIds)
+    const relocations = await bulk.lookUp('session_relocations', 'session_id', relocatedIds)
 
     for (const session of sessions) {
       const { sessionId, status } = session
@@ -26,7 +26,8 @@ export async function* readSessions(bulk: BulkClient): AsyncGenerator<SessionRec
         session,
         ...(keepAlive && { lastSeenMs: Number(keepAlive['seen_at']) }),
         holdsSlot: status === 'active' && slotHolders.has(sessionId),
-        moves: moves.get(sessionId)?.map((row) => ({ ...parseMove(row), epoch: row['epoch'] })) ?? [],
+        relocations:
+          relocations.get(sessionId)?.map((row) => ({ ...parseRelocation(row), epoch: row['epoch'] })) ?? [],
       }
     }
   }

@@ -119,7 +119,7 @@ export class RecordWriter {
     return [row, this.#update('user_sessions', { user_id: session.userId }, slot)]
   }
 
-  #derivedRows({ session, lastSeenMs, moves }: SessionRecord): Statement[] {
+  #derivedRows({ session, lastSeenMs, relocations }: SessionRecord): Statement[] {
     const { regionTable, sessionSettings } = this.#options
     const rows: PlainWrite[] = [
       { table: 'sessions', session },
@@ -128,8 +128,8 @@ export class RecordWriter {
 
     if (regionTable) rows.push({ table: 'sessions_by_region_and_user', session })
     if (lastSeenMs !== undefined) rows.push(keepAliveWrite(session.sessionId, lastSeenMs, sessionSettings))
-    for (const { epoch, ...lastMove } of moves)
-      rows.push({ table: 'session_moves', session: { ...session, epoch, lastMove } })
+    for (const { epoch, ...lastRelocation } of relocations)
+      rows.push({ table: 'session_relocations', session: { ...session, epoch, lastRelocation } })
 
     if (session.status === 'active') {
       const bucket = bucketFor(session)

@@ -71,15 +71,15 @@ describe('the count of a region with one abandoned session in each hour of 30 da
     expect(await count()).toEqual({ sessions: HOURS, reads: 4 * 16 })
   })
 
-  it('[CAS-45] immediately reflects an exit, a move and an erasure in old hours', async () => {
+  it('[CAS-45] immediately reflects an exit, a relocation and an erasure in old hours', async () => {
     const { store, runtime, advance, inTime, count } = await abandonSessions()
     const nowMs = runtime.wallNowMs()
     await inTime((deadline) => store.exit('session-100', nowMs, deadline))
-    await inTime((deadline) => store.move('session-200', { to: 'us', nowMs }, deadline))
+    await inTime((deadline) => store.relocate('session-200', { to: 'us', nowMs }, deadline))
     await inTime((deadline) => store.eraseUser('user-300', deadline))
     expect([await count(), await count('us')]).toMatchObject([{ sessions: HOURS - 3 }, { sessions: 1 }])
     await advance(60_000)
-    await inTime((deadline) => store.move('session-200', { to: 'eu', nowMs }, deadline))
+    await inTime((deadline) => store.relocate('session-200', { to: 'eu', nowMs }, deadline))
     expect([await count(), await count('us')]).toMatchObject([{ sessions: HOURS - 2 }, { sessions: 0 }])
   })
 

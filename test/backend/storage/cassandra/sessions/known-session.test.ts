@@ -20,26 +20,29 @@ async function createServers() {
     previous,
     tables,
     keepAlive: (nowMs = NOW_MS) => repository.keepAlive('s1', nowMs, deadline(), undefined, known),
-    move: (nowMs = NOW_MS, session = known) =>
-      repository.move('s1', { from: 'eu', to: 'us', nowMs }, deadline(), session),
+    relocate: (nowMs = NOW_MS, session = known) =>
+      repository.relocate('s1', { from: 'eu', to: 'us', nowMs }, deadline(), session),
   }
 }
 
 describe('a call with a session that the caller already knows', () => {
-  it('[LOAD-10] needs one read to keep an old session alive and then move it', async () => {
-    const { tables, keepAlive, move } = await createServers()
+  it('[LOAD-10] needs one read to keep an old session alive and then relocate it', async () => {
+    const { tables, keepAlive, relocate } = await createServers()
     const kept = await keepAlive()
-    expect(await move(NOW_MS, kept?.session)).toMatchObject({ hasMoved: true })
+    expect(await relocate(NOW_MS, kept?.session)).toMatchObject({ hasRelocated: true })
     expect(tables.statements.filter((name) => /plain|quorum|serial/.test(name))).toEqual(['sessions plain'])
   })
 
-  it.each(['keepAlive', 'move'] as const)('[CAS-24] %s sees an exit that happened since', async (call) => {
-    const servers = await createServers()
-    await servers.previous.exit('s1', NOW_MS)
-    expect(await servers[call]()).toMatchObject({ session: { status: 'exited', region: 'eu' } })
-  })
+  it.each(['keepAlive', 'relocate'] as const)(
+    '[CAS-24] %s sees an exit that happened since',
+    async (call) => {
+      const servers = await createServers()
+      await servers.previous.exit('s1', NOW_MS)
+      expect(await servers[call]()).toMatchObject({ session: { status: 'exited', region: 'eu' } })
+    },
+  )
 
-  it.each(['keepAlive', 'move'] as const)(
+  it.each(['keepAlive', 'relocate'] as const)(
     '[CAS-31] %s sees a keep-alive that arrived since',
     async (call) => {
       const servers = await createServers()
@@ -48,9 +51,12 @@ describe('a call with a session that the caller already knows', () => {
     },
   )
 
-  it.each(['keepAlive', 'move'] as const)('[SES-25] %s expires the session if it is due', async (call) => {
-    expect(await (await createServers())[call](NOW_MS + TTL_MS)).toMatchObject({
-      session: { status: 'expired' },
-    })
-  })
+  it.each(['keepAlive', 'relocate'] as const)(
+    '[SES-25] %s expires the session if it is due',
+    async (call) => {
+      expect(await (await createServers())[call](NOW_MS + TTL_MS)).toMatchObject({
+        session: { status: 'expired' },
+      })
+    },
+  )
 })

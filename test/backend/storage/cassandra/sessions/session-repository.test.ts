@@ -174,14 +174,14 @@ describe('session repository', () => {
     expect(tables.statements).toEqual(['public plain', 'public quorum', 'owner'])
   })
 
-  it('[SES-31] confirms with a fresh read that a move is a no-op', async () => {
+  it('[SES-31] confirms with a fresh read that a relocation is a no-op', async () => {
     await start('s1')
-    const move = (to: string) =>
-      runToCompletion((deadline) => repository.move('s1', { to, nowMs: 2_000 }, deadline))
+    const relocate = (to: string) =>
+      runToCompletion((deadline) => repository.relocate('s1', { to, nowMs: 2_000 }, deadline))
     tables.statements.length = 0
-    expect((await move('us')).value).toMatchObject({ hasMoved: true })
+    expect((await relocate('us')).value).toMatchObject({ hasRelocated: true })
     expect(tables.statements.filter((statement) => statement.endsWith('serial'))).toEqual([])
-    expect((await move('us')).value).toMatchObject({ hasMoved: false, session: { region: 'us' } })
+    expect((await relocate('us')).value).toMatchObject({ hasRelocated: false, session: { region: 'us' } })
     expect(tables.statements.filter((statement) => statement.endsWith('serial'))).toHaveLength(1)
   })
 

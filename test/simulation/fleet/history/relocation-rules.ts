@@ -1,8 +1,11 @@
 import { type Tolerance, describe, type Findings, mustBeCurrent, type Operation } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
 
-/** Checks that every move has a cause. Also checks that no response shows a session in its old region after a move. */
-export function* checkMoves(history: HistoryIndex): Findings {
+/**
+ * Checks that every relocation has a cause. Also checks that no response shows a session in its old region after a
+ * relocation.
+ */
+export function* checkRelocations(history: HistoryIndex): Findings {
   yield* checkLostRegion(history)
   for (const sessionId of history.sessionIds) {
     yield* checkReasons(history, sessionId)
@@ -14,8 +17,8 @@ export function* checkMoves(history: HistoryIndex): Findings {
 const DRAIN_CACHE_MS = 15_000
 
 /**
- * Every move needs one of these causes:
- * - An operator requested the move or drained the region.
+ * Every relocation needs one of these causes:
+ * - An operator requested the relocation or drained the region.
  * - The region's lease expired.
  * - The region appeared unavailable while the user had a start request in flight or a feed open.
  * - The session had a feed open, and returned to a region that a failover or drain may have taken it from.
@@ -25,24 +28,25 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
   const userId = history.final.get(sessionId)?.userId ?? ''
   const clockMs = tolerance.skewMs + tolerance.jumpMs
   const homes = new Set<string>()
-  for (const move of history.moves.get(sessionId)?.toReversed() ?? []) {
+  for (const relocation of history.relocations.get(sessionId)?.toReversed() ?? []) {
     const isRequested = operations.some(
       ({ input, startedMs }) =>
-        input.kind === 'move' &&
+        input.kind === 'relocate' &&
         input.sessionId === sessionId &&
-        input.to === move.to &&
-        startedMs <= move.atMs + clockMs,
+        input.to === relocation.to &&
+        startedMs <= relocation.atMs + clockMs,
     )
     const isRescued =
-      tolerance.unavailableRegions.has(move.from) &&
-      (history.mayHaveFeed(sessionId, move.atMs, clockMs) ||
-        history.findStarts(userId).some((start) => mayBeInFlight(start, move.atMs, tolerance)))
+      tolerance.unavailableRegions.has(relocation.from) &&
+      (history.mayHaveFeed(sessionId, relocation.atMs, clockMs) ||
+        history.findStarts(userId).some((start) => mayBeInFlight(start, relocation.atMs, tolerance)))
     const isEvacuated =
-      tolerance.lapsedRegions.has(move.from) || wasDrained(history, move.from, move.atMs, clockMs)
-    const isReturn = homes.has(move.to) && history.mayHaveFeed(sessionId, move.atMs, clockMs)
-    if (isRescued || isEvacuated) homes.add(move.from)
+      tolerance.lapsedRegions.has(relocation.from) ||
+      wasDrained(history, relocation.from, relocation.atMs, clockMs)
+    const isReturn = homes.has(relocation.to) && history.mayHaveFeed(sessionId, relocation.atMs, clockMs)
+    if (isRescued || isEvacuated) homes.add(relocation.from)
     else if (!isRequested && !isReturn)
-      yield ['a session moved without a reason', `${sessionId}: ${JSON.stringify(move)}`]
+      yield ['a session relocated without a reason', `${sessionId}: ${JSON.stringify(relocation)}`]
   }
 }
 
@@ -88,7 +92,7 @@ function* checkRegions(history: HistoryIndex, sessionId: string): Findings {
   }
 }
 
-/** If a user's session is in a lost region, the user's next start request must move the session. */
+/** If a user's session is in a lost region, the user's next start request must relocate the session. */
 function* checkLostRegion({ tolerance, operations }: HistoryIndex): Findings {
   const { lost } = tolerance
   for (const operation of operations) {

@@ -13,24 +13,25 @@ function parseHost(nameInRegistry: string): string {
   return nameInRegistry.split(':')[0] ?? ''
 }
 
-const isMove = ({ ifVersion, to }: Decision) => ifVersion !== undefined && to.session.status === 'active'
+const isRelocation = ({ ifVersion, to }: Decision) =>
+  ifVersion !== undefined && to.session.status === 'active'
 
-/** Each crash leaves a move whose rows have not been written. */
-const CRASHES_AFTER_MOVES = Array.from({ length: 12 }, (_, index) => ({
+/** Each crash leaves a relocation whose rows have not been written. */
+const CRASHES_AFTER_RELOCATIONS = Array.from({ length: 12 }, (_, index) => ({
   atMs: index * 1_500,
-  point: 'after decide move',
+  point: 'after decide relocation',
   passes: 0,
 }))
 
-/** Bugs in moves between regions. */
-export const MOVE_BUGS: readonly PlantedBug[] = [
+/** Bugs in relocations. */
+export const RELOCATION_BUGS: readonly PlantedBug[] = [
   {
-    name: 'a move reactivates an ended session',
+    name: 'a relocation reactivates an ended session',
     rule: 'an ended session was reported as active',
     plant: () =>
       onDecision(async (decision, tables) => {
         const outcome = await tables.decide(decision)
-        if (!isMove(decision) || outcome.kind !== 'rejected') return outcome
+        if (!isRelocation(decision) || outcome.kind !== 'rejected') return outcome
         const { userId, sessionId } = decision.to.session
         const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
         if (!row || row.session.status === 'active') return outcome
@@ -40,27 +41,27 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'a moved session leaves its old rows behind',
+    name: 'a relocated session leaves its old rows behind',
     rule: 'a row in sessions_by_region_and_user has no session',
     plant: () =>
       onTables((tables) => ({
         write: (rows, timestampUs) => {
-          const isOfMove = rows.some(({ table }) => table === 'session_moves')
-          return tables.write(isOfMove ? rows.filter((row) => !('deleted' in row)) : rows, timestampUs)
+          const isOfRelocation = rows.some(({ table }) => table === 'session_relocations')
+          return tables.write(isOfRelocation ? rows.filter((row) => !('deleted' in row)) : rows, timestampUs)
         },
       })),
   },
   {
-    name: 'a start does not move the session out of a lost region',
+    name: 'a start does not relocate the session out of a lost region',
     rule: 'a start returned a session in a lost region',
     plan: { ...RACING_CLIENTS, regionCount: 2, clientsPerUser: 1, clientCount: 18, loss: { atMs: 19_000 } },
     plant: () => ({
       store: (store) =>
         withMethods(store, {
-          async move(sessionId, command, deadline, known) {
-            // An operator's move has no source region. Feeds and failovers pass the session that they know.
+          async relocate(sessionId, command, deadline, known) {
+            // An operator's relocation has no source region. Feeds and failovers pass the session that they know.
             const isForStart = command.from !== undefined && !known
-            return isForStart ? undefined : store.move(sessionId, command, deadline, known)
+            return isForStart ? undefined : store.relocate(sessionId, command, deadline, known)
           },
         }),
     }),
@@ -85,10 +86,10 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
     }),
   },
   {
-    name: 'a move does not check the source region',
-    rule: 'a session moved without a reason',
+    name: 'a relocation does not check the source region',
+    rule: 'a session relocated without a reason',
     // The bug appears only if a drain uses a stale session list. Outages are disabled, because an outage would be a
-    // valid reason for the extra move.
+    // valid reason for the extra relocation.
     plan: {
       sessionSettings: { policy: 'allow', ttlMs: 0 },
       consistency: 'ONE',
@@ -101,27 +102,28 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
     plant: () => ({
       store: (store) =>
         withMethods(store, {
-          move: (sessionId, { to, nowMs }, deadline) => store.move(sessionId, { to, nowMs }, deadline),
+          relocate: (sessionId, { to, nowMs }, deadline) =>
+            store.relocate(sessionId, { to, nowMs }, deadline),
         }),
     }),
   },
   {
-    name: "a move does not wait for the previous move's rows",
-    rule: "a session's move history does not match its epoch or region",
-    plan: { ...RACING_CLIENTS, clientsPerUser: 1, crashes: CRASHES_AFTER_MOVES },
+    name: "a relocation does not wait for the previous relocation's rows",
+    rule: "a session's relocation history does not match its epoch or region",
+    plan: { ...RACING_CLIENTS, clientsPerUser: 1, crashes: CRASHES_AFTER_RELOCATIONS },
     plant: () => {
-      /** The moves in flight, keyed by server and session. */
-      const moving = new Set<string>()
+      /** The relocations in flight, keyed by server and session. */
+      const relocating = new Set<string>()
       return {
         store: (store, { name }) =>
           withMethods(store, {
-            async move(sessionId, command, deadline) {
+            async relocate(sessionId, command, deadline) {
               const key = `${name} ${sessionId}`
-              moving.add(key)
+              relocating.add(key)
               try {
-                return await store.move(sessionId, command, deadline)
+                return await store.relocate(sessionId, command, deadline)
               } finally {
-                moving.delete(key)
+                relocating.delete(key)
               }
             },
           }),
@@ -129,10 +131,10 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
           withMethods(tables, {
             async readPublicRow(sessionId, level) {
               const row = await tables.readPublicRow(sessionId, level)
-              const isWaiting = level === 'quorum' && moving.has(`${name} ${sessionId}`)
+              const isWaiting = level === 'quorum' && relocating.has(`${name} ${sessionId}`)
               if (!row || !isWaiting) return row
 
-              // An up-to-date row makes the move believe that the previous move's rows were written.
+              // An up-to-date row makes the relocation believe that the previous relocation's rows were written.
               const current = database.user(row.userId).row(sessionId, ALL_REPLICAS, Infinity)
               return { ...row, ...current?.session }
             },
@@ -142,7 +144,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a mesh failure counts as an expired lease',
-    rule: 'a session moved without a reason',
+    rule: 'a session relocated without a reason',
     plan: { worldFaults: ['split'], worldFaultEveryMs: 6_000, crashes: [] },
     plant: () => {
       const meshes = new WeakMap<SabotagedServer, Mesh>()

@@ -1,4 +1,5 @@
-// Sessions move from `eu`, which has no capacity limit, to `us`, which has a small limit. The rest move to main.
+// Sessions relocate from `eu`, which has no capacity limit, to `us`, which has a small limit. The rest relocate to
+// main.
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -48,7 +49,7 @@ afterEach(async () => {
 
 it('[PLC-17] players who send new start requests after their region is killed do not overfill another region', async () => {
   await eu.kill()
-  await eventually('every player has moved', async () => {
+  await eventually('every player has relocated', async () => {
     for (const user of USERS) await startSession(urls.main, user)
     return (await activeIn('eu')) === 0
   })

@@ -13,7 +13,7 @@ const PLAYERS = 2_500
 const TIMEOUT_MS = 55_000
 const RETRY_DELAY_MS = 1_000
 
-export const massMove: Scenario = async (directory) => {
+export const massRelocation: Scenario = async (directory) => {
   await using cluster = new Cluster(directory, { STORAGE: 'embedded', SESSION_TTL_SECONDS: '300' })
   const { eu, us } = await startServers(cluster)
   const sessionIds: string[] = []
@@ -26,7 +26,7 @@ export const massMove: Scenario = async (directory) => {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   setMaxListeners(0, signal)
   const players = await Promise.all(sessionIds.map((sessionId) => reconnect(us.url, sessionId, signal)))
-  const seconds = (key: 'openedAtMs' | 'movedAtMs') =>
+  const seconds = (key: 'openedAtMs' | 'relocatedAtMs') =>
     (percentile(
       players.map((player) => player[key]),
       0.99,
@@ -37,7 +37,7 @@ export const massMove: Scenario = async (directory) => {
   return {
     checks: [
       report(`${title}: 99% have a socket`, seconds('openedAtMs'), ' s'),
-      atMost(`${title}: 99% have moved`, seconds('movedAtMs'), 45, ' s'),
+      atMost(`${title}: 99% have relocated`, seconds('relocatedAtMs'), 45, ' s'),
       report(
         `${title}: rejected upgrades`,
         players.reduce((sum, { rejections }) => sum + rejections, 0),
@@ -46,9 +46,9 @@ export const massMove: Scenario = async (directory) => {
   }
 }
 
-/** Connects to us and reports eu as unreachable, as the client does. Resolves once the session has moved. */
+/** Connects to us and reports eu as unreachable, as the client does. Resolves once the session has relocated. */
 async function reconnect(url: string, sessionId: string, signal: AbortSignal) {
-  const player = { openedAtMs: Infinity, movedAtMs: Infinity, rejections: 0 }
+  const player = { openedAtMs: Infinity, relocatedAtMs: Infinity, rejections: 0 }
   while (!signal.aborted) {
     const socket = new WebSocket(
       `${url.replace('http', 'ws')}/game/sessions/${sessionId}/live?unreachable=eu`,
@@ -56,7 +56,7 @@ async function reconnect(url: string, sessionId: string, signal: AbortSignal) {
     socket.on('error', () => {}).once('open', () => (player.openedAtMs = performance.now()))
     try {
       for await (const [data] of on(socket, 'message', { signal, close: ['close'] }))
-        if (JSON.parse(String(data)).region === 'us') return { ...player, movedAtMs: performance.now() }
+        if (JSON.parse(String(data)).region === 'us') return { ...player, relocatedAtMs: performance.now() }
     } catch {
       player.rejections++
     }
