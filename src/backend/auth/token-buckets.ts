@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 
 const SWEEP_INTERVAL_MS = 1_000
@@ -14,12 +15,14 @@ export class TokenBuckets {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
   readonly #limits: BucketLimits
   /** The time at which each bucket will be full again. Full buckets are deleted, so only active keys use memory. */
-  readonly #fullAtMs = new Map<string, number>()
+  readonly #fullAtMs: BoundedMap<string, number>
   #sweepAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, limits: BucketLimits) {
     this.#clock = clock
     this.#limits = limits
+    // Evicts old keys, because rejecting new ones would let an attacker with many keys lock everyone out.
+    this.#fullAtMs = new BoundedMap(limits.maxKeys ?? Infinity)
   }
 
   /** Deducts `units` from the bucket. Returns false without deducting if the bucket has too few units. */
@@ -31,28 +34,18 @@ export class TokenBuckets {
     const debtMs = Math.max(0, (this.#fullAtMs.get(key) ?? nowMs) - nowMs) + units * msPerUnit
     if (debtMs > burstUnits * msPerUnit) return false
 
-    this.#set(key, nowMs + debtMs)
+    this.#fullAtMs.set(key, nowMs + debtMs)
     return true
   }
 
   refund(key: string, units: number): void {
     const fullAtMs = this.#fullAtMs.get(key)
-    if (fullAtMs !== undefined) this.#set(key, fullAtMs - units * this.#limits.msPerUnit)
+    if (fullAtMs !== undefined) this.#fullAtMs.set(key, fullAtMs - units * this.#limits.msPerUnit)
   }
 
   drain(key: string): void {
     const { burstUnits, msPerUnit } = this.#limits
-    this.#set(key, this.#clock.monotonicNowMs() + burstUnits * msPerUnit)
-  }
-
-  #set(key: string, fullAtMs: number): void {
-    this.#fullAtMs.set(key, fullAtMs)
-
-    // Rejecting new keys instead would let an attacker with many keys lock everyone out.
-    if (this.#fullAtMs.size > (this.#limits.maxKeys ?? Infinity)) {
-      const [oldest = ''] = this.#fullAtMs.keys()
-      this.#fullAtMs.delete(oldest)
-    }
+    this.#fullAtMs.set(key, this.#clock.monotonicNowMs() + burstUnits * msPerUnit)
   }
 
   #removeFullBuckets(nowMs: number): void {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { every, runGuarded, type Runtime } from '../../base/runtime-port.ts'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
 import type { Mesh } from '../regions/discovery/mesh-port.ts'
@@ -68,7 +69,10 @@ export interface ClusterStatsDeps {
 export class ClusterStats {
   readonly #deps: ClusterStatsDeps
   /** Each server's last report, including all samples received so far. The oldest report comes first. */
-  readonly #servers = new Map<string, { readonly receivedAtMs: number; readonly report: ServerReport }>()
+  readonly #servers = new BoundedMap<
+    string,
+    { readonly receivedAtMs: number; readonly report: ServerReport }
+  >(MAX_SERVERS)
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #polledAtMs = -Infinity
@@ -172,13 +176,10 @@ export class ClusterStats {
     const maxSlot = slotAt(runtime.wallNowMs())
     for (const sample of report.samples)
       if (sample[0] > (samples.at(-1)?.[0] ?? 0) && sample[0] <= maxSlot) samples.push(sample)
-    this.#servers.delete(name)
-    this.#servers.set(name, {
+    this.#servers.setAsNewest(name, {
       receivedAtMs: runtime.monotonicNowMs(),
       // The charts lag by up to one slot, so they need one extra sample.
       report: { ...report, samples: samples.slice(-HISTORY_SLOTS - 1) },
     })
-    const [oldest] = this.#servers.keys()
-    if (this.#servers.size > MAX_SERVERS && oldest !== undefined) this.#servers.delete(oldest)
   }
 }

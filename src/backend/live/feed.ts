@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Caller } from '../../platform/http/callers.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 import {
@@ -71,7 +72,7 @@ export class Feed {
   #slowSinceMs: number | undefined
   /** The backlog for a slow client: the latest message of each type, and the latest state of each player. */
   readonly #queuedMessages = new Map<string, string>()
-  readonly #queuedPlayers = new Map<string, string | undefined>()
+  readonly #queuedPlayers = new BoundedMap<string, string | undefined>(MAX_QUEUED_PLAYERS)
   /** The last message can overdraw the budget. The debt carries over to the next tick. */
   #budgetBytes = PLAYERS_BYTES_PER_TICK
   #closeAfterFlush: (() => void) | undefined
@@ -198,11 +199,6 @@ export class Feed {
   /** A newer state keeps the player's place in the queue, so that a player who changes often is not starved. */
   #queuePlayers(players: SerializedPlayers): void {
     for (const [id, text] of players) this.#queuedPlayers.set(id, text)
-
-    for (const oldest of this.#queuedPlayers.keys()) {
-      if (this.#queuedPlayers.size <= MAX_QUEUED_PLAYERS) return
-      this.#queuedPlayers.delete(oldest)
-    }
   }
 
   #flushPlayers(): void {

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { between } from '../../base/rng.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { MatchFields } from './match.ts'
@@ -13,7 +14,9 @@ const MAX_PLAYERS = 50_000
 export class FailedStarts {
   readonly #runtime: Runtime
   /** Keyed by player, so that a new ticket does not reset the backoff. */
-  readonly #players = new Map<string, { readonly untilMs: number; readonly backoffMs: number }>()
+  readonly #players = new BoundedMap<string, { readonly untilMs: number; readonly backoffMs: number }>(
+    MAX_PLAYERS,
+  )
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
@@ -38,8 +41,5 @@ export class FailedStarts {
     // With a narrower range, the same players would return together and meet again.
     const delayMs = between(this.#runtime.random('failed-starts'), 0, backoffMs)
     this.#players.set(key, { untilMs: this.#runtime.monotonicNowMs() + delayMs, backoffMs })
-
-    const [oldest = ''] = this.#players.keys()
-    if (this.#players.size > MAX_PLAYERS) this.#players.delete(oldest)
   }
 }

@@ -1,3 +1,5 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+
 /** Smoothing factors for the round-trip time and its variation, as in TCP (Jacobson 1988). */
 const SMOOTHING = 1 / 8
 const VARIATION_SMOOTHING = 1 / 4
@@ -16,7 +18,7 @@ interface RoundTrip {
 
 /** Tracks round-trip times for each peer and for the mesh as a whole. */
 export class RoundTrips {
-  readonly #peers = new Map<string, RoundTrip>()
+  readonly #peers = new BoundedMap<string, RoundTrip>(MAX_PEERS)
   readonly #outlierFloorMs: number
   #mesh: RoundTrip | undefined
 
@@ -34,10 +36,8 @@ export class RoundTrips {
     const limitMs = known ? Math.max(this.#outlierFloorMs, OUTLIER_FACTOR * known.boundMs) : Infinity
     const sample = Math.min(Math.max(0, sampleMs), limitMs)
     const next = this.#next(peer, sample)
-    this.#peers.delete(peer)
-    this.#peers.set(peer, next)
+    this.#peers.setAsNewest(peer, next)
     this.#mesh = smooth(this.#mesh, sample)
-    if (this.#peers.size > MAX_PEERS) this.#removeOldest()
   }
 
   get(peer: string): RoundTrip | undefined {
@@ -51,11 +51,6 @@ export class RoundTrips {
 
   forget(peer: string): void {
     this.#peers.delete(peer)
-  }
-
-  #removeOldest(): void {
-    const [oldest] = this.#peers.keys()
-    if (oldest !== undefined) this.#peers.delete(oldest)
   }
 
   /** Returns the peer's updated estimate. For a peer's first sample, the variation starts at the mesh-wide value. */
@@ -88,7 +83,7 @@ interface SentPing {
 
 /** Matches acks to pings. Each ping can be acknowledged only once. */
 export class SentPings {
-  readonly #pings = new Map<number, SentPing>()
+  readonly #pings = new BoundedMap<number, SentPing>(MAX_SENT_PINGS)
   #seq = 0
 
   get size(): number {
@@ -104,7 +99,6 @@ export class SentPings {
   send(target: string, nowMs: number): number {
     const seq = this.nextSeq()
     this.#pings.set(seq, { target, sentMs: nowMs })
-    if (this.#pings.size > MAX_SENT_PINGS) this.#removeOldest()
     return seq
   }
 
@@ -114,11 +108,6 @@ export class SentPings {
     if (!ping || ping.target !== from) return undefined
     this.#pings.delete(seq)
     return nowMs - ping.sentMs
-  }
-
-  #removeOldest(): void {
-    const [oldest] = this.#pings.keys()
-    if (oldest !== undefined) this.#pings.delete(oldest)
   }
 
   /** Excludes a pause of this process from the measured round-trip times. */

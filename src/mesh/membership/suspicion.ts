@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { MemberRow } from '../wire/messages.ts'
 import { DeadlineHeap } from './deadline-heap.ts'
 import type { MembershipTiming, SuspicionTimeouts } from './timing.ts'
@@ -140,7 +141,7 @@ interface FlapRecord {
 /** Lengthens the suspicion timeout for members that repeatedly become suspect and then recover. */
 export class FlapDamping {
   readonly #timing: Pick<MembershipTiming, 'flapLimit' | 'flapWindowMs'>
-  readonly #records = new Map<string, FlapRecord>()
+  readonly #records = new BoundedMap<string, FlapRecord>(MAX_RECORDS)
 
   constructor(timing: Pick<MembershipTiming, 'flapLimit' | 'flapWindowMs'>) {
     this.#timing = timing
@@ -176,10 +177,6 @@ export class FlapDamping {
   }
 
   #addRecord(name: string): FlapRecord {
-    if (this.#records.size >= MAX_RECORDS) {
-      const [oldest] = this.#records.keys()
-      if (oldest !== undefined) this.#records.delete(oldest)
-    }
     const record: FlapRecord = { recoveriesMs: [], flapping: false }
     this.#records.set(name, record)
     return record

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../match.ts'
@@ -14,7 +15,9 @@ const MAX_POOLS = 10_000
  */
 export class FullPools {
   readonly #runtime: Runtime
-  readonly #pools = new Map<string, { readonly untilMs: number; readonly backoffMs: number }>()
+  readonly #pools = new BoundedMap<string, { readonly untilMs: number; readonly backoffMs: number }>(
+    MAX_POOLS,
+  )
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
@@ -32,8 +35,6 @@ export class FullPools {
     const backoffMs = previous ? Math.min(MAX_BACKOFF_MS, 2 * previous.backoffMs) : FIRST_BACKOFF_MS
     const delayMs = retryAfterMs + between(this.#runtime.random('allocation'), backoffMs / 2, backoffMs)
     this.#pools.set(key, { untilMs: this.#runtime.monotonicNowMs() + delayMs, backoffMs })
-    const [oldest = ''] = this.#pools.keys()
-    if (this.#pools.size > MAX_POOLS) this.#pools.delete(oldest)
   }
 
   /** Resets the backoff after an allocation. A pause in progress continues, because other matches may still be waiting. */

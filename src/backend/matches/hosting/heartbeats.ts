@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { currentEpoch, type Match } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
@@ -21,10 +22,10 @@ export interface HeartbeatsDeps {
  */
 export class Heartbeats {
   readonly #deps: HeartbeatsDeps
-  readonly #timers = new Map<
+  readonly #timers = new BoundedMap<
     string,
     { readonly beats: string; readonly stateVersion: number; readonly sinceMs: number }
-  >()
+  >(MAX_TIMERS)
   #writerId: string | undefined
   #count = 0
 
@@ -52,10 +53,7 @@ export class Heartbeats {
     // While the store was unavailable, the game server could not prove that it was alive.
     if (timer?.beats === beats && timer.stateVersion === stateVersion)
       return readAtMs - Math.max(timer.sinceMs, storeAvailableSinceMs())
-    this.#timers.delete(key)
-    this.#timers.set(key, { beats, stateVersion, sinceMs: runtime.monotonicNowMs() })
-    const [oldest = ''] = this.#timers.keys()
-    if (this.#timers.size > MAX_TIMERS) this.#timers.delete(oldest)
+    this.#timers.setAsNewest(key, { beats, stateVersion, sinceMs: runtime.monotonicNowMs() })
     return 0
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchRows } from '../match-rows.ts'
@@ -20,7 +21,7 @@ export interface RematchNotifierDeps {
 export class RematchNotifier {
   readonly #deps: RematchNotifierDeps
   /** The last revision that this server has sent, by the lobby's match ID. */
-  readonly #sent = new Map<string, number>()
+  readonly #sent = new BoundedMap<string, number>(MAX_LOBBIES)
 
   constructor(deps: RematchNotifierDeps) {
     this.#deps = deps
@@ -50,7 +51,7 @@ export class RematchNotifier {
     }
 
     const ended = await rows.changeMatch(rematch.endedMatchId, { decide }, deadline)
-    this.#markSent(lobby.matchId, offer.revision)
+    this.#sent.set(lobby.matchId, offer.revision)
     if (!ended || !shouldBroadcast) return
 
     for (const member of currentMembers(ended)) {
@@ -59,13 +60,6 @@ export class RematchNotifier {
       if (!seat) broadcast(ended, member)
       else if (seat.departure) broadcast(lobby, seat)
     }
-  }
-
-  #markSent(matchId: string, revision: number): void {
-    this.#sent.set(matchId, revision)
-
-    const [oldest = ''] = this.#sent.keys()
-    if (this.#sent.size > MAX_LOBBIES) this.#sent.delete(oldest)
   }
 }
 

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { RegionEvents } from '../ports.ts'
 import { MAX_KNOWN_SERVERS } from '../discovery/known-servers.ts'
@@ -8,7 +9,7 @@ import { serverKey, type RegionInstance, regionLabel } from '../region.ts'
  * of its region. A server that restarts at a new address gets a new, closed breaker.
  */
 export class Breakers {
-  readonly #breakers = new Map<string, Breaker>()
+  readonly #breakers = new BoundedMap<string, Breaker>(MAX_KNOWN_SERVERS)
   readonly #runtime: Runtime
   readonly #events: RegionEvents
 
@@ -59,8 +60,6 @@ export class Breakers {
     if (existingBreaker) return existingBreaker
     const breaker = new Breaker()
     this.#breakers.set(key, breaker)
-    const [oldest = ''] = this.#breakers.keys()
-    if (this.#breakers.size > MAX_KNOWN_SERVERS) this.#breakers.delete(oldest)
     return breaker
   }
 }

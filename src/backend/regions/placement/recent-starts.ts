@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { MAX_KNOWN_SERVERS } from '../discovery/known-servers.ts'
 import { serverKey, type RegionInstance } from '../region.ts'
 import { groupKey, capacityShare } from '../region-load.ts'
@@ -23,7 +24,7 @@ interface RegionStarts {
  * to the same region.
  */
 export class RecentStarts {
-  readonly #regions = new Map<string, RegionStarts>()
+  readonly #regions = new BoundedMap<string, RegionStarts>(MAX_KNOWN_SERVERS)
 
   /** Returns the number of start requests that the region's session count does not include yet. */
   since(server: RegionInstance, countedAtMs: number): number {
@@ -66,8 +67,6 @@ export class RecentStarts {
     if (existingRegion) return existingRegion
     const starts = { countedAtMs: -Infinity, recent: { starts: 0 }, virtualTime: 0, nextTurns: new Map() }
     this.#regions.set(key, starts)
-    const [oldest = ''] = this.#regions.keys()
-    if (this.#regions.size > MAX_KNOWN_SERVERS) this.#regions.delete(oldest)
     return starts
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { errorMessage } from '../../../base/errors.ts'
 import { ERROR_CODE } from '../protocol/errors.ts'
 import type { Body, Envelope } from '../protocol/messages.ts'
@@ -35,7 +36,7 @@ class ProgrammedNode implements MaelstromNode {
   readonly #workload: (context: NodeContext) => Handlers
   readonly #requests: PendingRequests
   /** Cached replies to non-idempotent requests. The value is undefined while the request is still being handled. */
-  readonly #replies = new Map<string, Body | undefined>()
+  readonly #replies = new BoundedMap<string, Body | undefined>(MAX_REMEMBERED_REQUESTS)
   readonly #early: Envelope[] = []
   #self: string | undefined
   #handlers: Handlers = {}
@@ -105,7 +106,7 @@ class ProgrammedNode implements MaelstromNode {
       if (result) this.#host.send({ src: message.dest, dest: src, body: result })
       return
     }
-    if (key !== undefined) this.#remember(key)
+    if (key !== undefined) this.#replies.set(key, undefined)
     const call = this.#callOf(message, key)
     if (!handler) {
       if (body.type !== 'error') call.fail(ERROR_CODE.notSupported, `unsupported request type: ${body.type}`)
@@ -118,12 +119,6 @@ class ProgrammedNode implements MaelstromNode {
       this.#host.log(`request from ${call.src} failed: ${errorMessage(error)}`)
       call.fail(ERROR_CODE.crash, errorMessage(error))
     }
-  }
-
-  #remember(key: string): void {
-    this.#replies.set(key, undefined)
-    const [oldest] = this.#replies.keys()
-    if (this.#replies.size > MAX_REMEMBERED_REQUESTS && oldest !== undefined) this.#replies.delete(oldest)
   }
 
   #callOf({ src, dest, body }: Envelope, key?: string): Call {

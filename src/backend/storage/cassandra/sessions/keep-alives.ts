@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
 import type { Session, SessionSettings } from '../../../sessions/session.ts'
@@ -38,7 +39,7 @@ export class KeepAlives {
   readonly #settings: SessionSettings
   readonly #runtime: Runtime
   /** The last keep-alive that this server acknowledged for each session, least recently renewed first. */
-  readonly #acknowledgedMs = new Map<string, number>()
+  readonly #acknowledgedMs = new BoundedMap<string, number>(MAX_CACHED_SESSIONS)
 
   constructor(tables: TablePort, settings: SessionSettings, runtime: Runtime) {
     this.#tables = tables
@@ -119,16 +120,8 @@ export class KeepAlives {
     const needsMarker = writtenMs >= confirmedMs + this.#settings.ttlMs - this.marginMs
     const keptBy = needsMarker ? `${this.#runtime.newId()}@${seenAtMs}` : undefined
     if (keptBy && !(await this.#markKeptAlive(row, keptBy, call))) return undefined
-    this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))
+    this.#acknowledgedMs.setAsNewest(sessionId, Math.max(confirmedMs, seenAtMs))
     return keptBy ? { ...row, keptBy } : row
-  }
-
-  #remember(sessionId: string, seenAtMs: number): void {
-    this.#acknowledgedMs.delete(sessionId)
-    this.#acknowledgedMs.set(sessionId, seenAtMs)
-    if (this.#acknowledgedMs.size <= MAX_CACHED_SESSIONS) return
-    const [oldest = ''] = this.#acknowledgedMs.keys()
-    this.#acknowledgedMs.delete(oldest)
   }
 
   /**

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { fnv1a } from '../../../../base/rng.ts'
 import { EMPTY_SLOT, type Slot } from './table-port.ts'
 
@@ -24,7 +25,7 @@ const SAMPLE_WEIGHT = 1 / 32
 export class SlotPredictor {
   readonly #seenUserHashes = new Uint32Array(SEEN_USERS_SIZE)
   /** Each user's last session ID, sorted by the session's end time. */
-  readonly #endedSessionByUser = new Map<string, string>()
+  readonly #endedSessionByUser = new BoundedMap<string, string>(MAX_ENDED_SESSIONS)
   #newUserHitRate = 0
   #returningUserHitRate = 0
 
@@ -54,11 +55,7 @@ export class SlotPredictor {
 
   /** Records that this server ended the user's active session. */
   recordEnd(userId: string, sessionId: string): void {
-    this.#endedSessionByUser.delete(userId)
-    this.#endedSessionByUser.set(userId, sessionId)
-    if (this.#endedSessionByUser.size <= MAX_ENDED_SESSIONS) return
-    const [oldest] = this.#endedSessionByUser.keys()
-    if (oldest !== undefined) this.#endedSessionByUser.delete(oldest)
+    this.#endedSessionByUser.setAsNewest(userId, sessionId)
   }
 
   #hasSeen(hash: number): boolean {
