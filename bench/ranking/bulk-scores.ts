@@ -1,6 +1,6 @@
 import type cassandra from 'cassandra-driver'
 import { hashId } from '../../src/backend/players/player-row.ts'
-import { boundedMap } from '../../src/backend/storage/cassandra/connection/call.ts'
+import { mapConcurrently } from '../../src/backend/storage/cassandra/connection/call.ts'
 import { shardFor } from '../../src/backend/storage/cassandra/players/table-port.ts'
 
 const BATCH_SIZE = 50
@@ -38,7 +38,7 @@ export async function writeInBulk(client: cassandra.Client, keyspace: string, pl
   for (const shard of Map.groupBy(players, ({ id }) => shardFor(id)).values())
     for (let at = 0; at < shard.length; at += BATCH_SIZE) batches.push(shard.slice(at, at + BATCH_SIZE))
 
-  await boundedMap(batches, CONCURRENCY, (batch) =>
+  await mapConcurrently(batches, CONCURRENCY, (batch) =>
     client.batch(
       batch.flatMap((player) => [...save(player)]),
       { prepare: true, logged: false },

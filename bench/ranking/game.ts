@@ -2,7 +2,7 @@ import type cassandra from 'cassandra-driver'
 import { withDeadline } from '../../src/base/runtime-port.ts'
 import { NANOS_PER_MICRO } from '../../src/backend/players/player-row.ts'
 import type { PlayerStore } from '../../src/backend/players/player-store.ts'
-import { boundedMap } from '../../src/backend/storage/cassandra/connection/call.ts'
+import { mapConcurrently } from '../../src/backend/storage/cassandra/connection/call.ts'
 import { msToNanos } from '../../src/mesh/crdt/hlc.ts'
 import { runtime, type TestKeyspace } from '../../test/cassandra/keyspaces.ts'
 import { type Player, writeInBulk } from './bulk-scores.ts'
@@ -65,7 +65,7 @@ export class Game {
   }
 
   async #save(players: readonly Player[]): Promise<void> {
-    await boundedMap(players, CONCURRENCY, async (player) => {
+    await mapConcurrently(players, CONCURRENCY, async (player) => {
       const write = { score: BigInt(player.score), metadata: 'keep' } as const
       const { timestamp } = await withDeadline(runtime, TIMEOUT_MS, (deadline) =>
         this.#store.write(player.id, write, msToNanos(Date.now()), deadline),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { boundedMap } from '../../../src/backend/storage/cassandra/connection/call.ts'
+import { mapConcurrently } from '../../../src/backend/storage/cassandra/connection/call.ts'
 import { times } from '../../contract/rules/parallel.ts'
 import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
 import { runtime } from '../../cassandra/keyspaces.ts'
@@ -212,7 +212,7 @@ describe('retention', () => {
     const userId = runtime.newId()
     const cutoffMs = Date.now() - 20 * DAY_MS
     const startTimes = times(1_100, (index) => cutoffMs - 1_000 * (index + 1))
-    await boundedMap(startTimes, 100, async (nowMs) => {
+    await mapConcurrently(startTimes, 100, async (nowMs) => {
       const { sessionId } = (await server.start(newStart({ userId, nowMs, region: 'old' }))).session
       // This is much faster than 1,100 conditional writes to one partition.
       await keyspace().cql(

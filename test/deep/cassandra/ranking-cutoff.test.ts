@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { boundedMap } from '../../../src/backend/storage/cassandra/connection/call.ts'
+import { mapConcurrently } from '../../../src/backend/storage/cassandra/connection/call.ts'
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { DriverPlayerTables } from '../../../src/backend/storage/cassandra/players/driver-tables.ts'
 import { PlayerRanking } from '../../../src/backend/storage/cassandra/players/player-ranking.ts'
@@ -33,7 +33,7 @@ const topIds = async () => (await server().best()).map(({ id }) => id)
 
 it('[PLAYER-460, PLAYER-461] Cassandra trims the ranking within a tie, and refills it after the leaders fall', async () => {
   const writer = server()
-  await boundedMap([...playerIds(0, 1_100).entries()], 32, ([index, id]) =>
+  await mapConcurrently([...playerIds(0, 1_100).entries()], 32, ([index, id]) =>
     writer.write(id, index < 1_020 ? 9n : 8n, stamped(index)),
   )
   const [winner, loser] = [await prepareResize(), await prepareResize()]
@@ -41,7 +41,7 @@ it('[PLAYER-460, PLAYER-461] Cassandra trims the ranking within a tie, and refil
   await expect(loser.run()).rejects.toBeInstanceOf(LeaseLostError)
   expect(await indexedIds()).toEqual(new Set(playerIds(0, 1_000)))
 
-  await boundedMap(playerIds(0, 950), 32, (id) => writer.write(id, 0n, stamped(2_000)))
+  await mapConcurrently(playerIds(0, 950), 32, (id) => writer.write(id, 0n, stamped(2_000)))
   expect(await topIds()).toEqual(playerIds(950, 1_000))
 
   await (await prepareResize()).run()

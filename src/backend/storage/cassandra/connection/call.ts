@@ -154,7 +154,7 @@ export class Call {
 }
 
 /** Maps `items` with at most `limit` calls in flight. The results keep the order of the items. */
-export async function boundedMap<T, R>(
+export async function mapConcurrently<T, R>(
   items: readonly T[],
   limit: number,
   work: (item: T) => Promise<R>,

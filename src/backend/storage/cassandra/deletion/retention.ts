@@ -2,7 +2,7 @@ import { errorMessage, OperatingError } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger-port.ts'
 import type { RetentionQuery, RetentionStep } from '../../../sessions/ports.ts'
 import { hasEndedBefore, type Session } from '../../../sessions/session.ts'
-import { boundedMap, type Call } from '../connection/call.ts'
+import { mapConcurrently, type Call } from '../connection/call.ts'
 import { MAX_DELETED_PER_BATCH, type SessionDeleter } from './session-deleter.ts'
 import type { TablePort } from '../sessions/table-port.ts'
 
@@ -28,7 +28,7 @@ export async function deleteEnded(
   const { rows, next } = await call.read(() => tables.readAuthorityPage(limit, after))
   const dueByUser = Map.groupBy(rows.map(({ session }) => session).filter(isDue), ({ userId }) => userId)
   let deleted = 0
-  await boundedMap([...dueByUser], USER_CONCURRENCY, async ([userId, sessions]) => {
+  await mapConcurrently([...dueByUser], USER_CONCURRENCY, async ([userId, sessions]) => {
     const ids = sessions.map(({ sessionId }) => sessionId)
     try {
       while (ids.length > 0) {

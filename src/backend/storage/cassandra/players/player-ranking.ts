@@ -3,7 +3,7 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { leaderboard, MIN_SCORE, type PlayerState, type RankedPlayer } from '../../../players/player.ts'
 import { applyWrite, holdsScore, NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
-import { boundedMap, type Call } from '../connection/call.ts'
+import { mapConcurrently, type Call } from '../connection/call.ts'
 import { bestFirst, meetsCutoff, type RankingStateCache } from './ranking-state.ts'
 import { type Entry, type PlayerTables, type Position, SHARD_NUMBERS, SHARDS } from './table-port.ts'
 
@@ -35,7 +35,7 @@ export function entryFor(id: string, { score, timestamp }: PlayerRow): Entry | u
 export async function readRows(tables: PlayerTables, ids: readonly string[], call: Call) {
   const chunks = []
   for (let at = 0; at < ids.length; at += PLAYERS_PER_READ) chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
-  const rowsByChunk = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+  const rowsByChunk = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
     call.read(() => tables.readRows(chunk, 'quorum')),
   )
   return new Map(rowsByChunk.flatMap((chunk) => [...chunk]))
@@ -75,7 +75,7 @@ export class PlayerRanking {
         const merged = applyWrite(row, { score: entry.score, metadata: 'keep' }, entry.timestamp)
         if (!holdsScore(merged, entry.score, entry.timestamp)) stale.push(entry)
       }
-      const repairs = boundedMap(stale, REPAIR_CONCURRENCY, (entry) =>
+      const repairs = mapConcurrently(stale, REPAIR_CONCURRENCY, (entry) =>
         this.#replace(entry, entryFor(entry.id, rows.get(entry.id) ?? NO_ROW)),
       )
       if (ranked.size >= limit || entries.length < fetchSize || round === MAX_ROUNDS)
@@ -104,7 +104,9 @@ export class PlayerRanking {
     await this.#repair(async () => {
       const { entries, lastKey } = await tables.scanRows(this.#sweptKey, SWEEP_PAGE_SIZE)
       const needed = entries.filter((entry) => stateCache.needsEntry(entry))
-      await boundedMap(needed, SWEEP_CONCURRENCY, (entry) => tables.putEntry(entry, stateCache.refillStamp))
+      await mapConcurrently(needed, SWEEP_CONCURRENCY, (entry) =>
+        tables.putEntry(entry, stateCache.refillStamp),
+      )
       this.#sweptKey = lastKey
     })
     this.#sweepAtMs = runtime.monotonicNowMs() + SWEEP_INTERVAL_MS

@@ -15,7 +15,7 @@ import {
   toState,
 } from '../../../players/player-row.ts'
 import type { PlayerStore } from '../../../players/player-store.ts'
-import { boundedMap, Call, RetryBudget } from '../connection/call.ts'
+import { mapConcurrently, Call, RetryBudget } from '../connection/call.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
 import { UserQueue } from '../../user-queue.ts'
 import { entryFor, PlayerRanking, readRows } from './player-ranking.ts'
@@ -86,7 +86,7 @@ export class CassandraPlayerStore implements PlayerStore {
       await this.#putProtectedMetadata(id, undefined, nowNanos, call, MAX_CLOCK_SKEW)
       // `call` has already written data, so it would retry a failed read until the deadline.
       const entries = await call.fork().read(() => this.#tables.findEntries(id))
-      await boundedMap(entries, DELETE_CONCURRENCY, (entry) => this.#removeEntry(entry, nowNanos, call))
+      await mapConcurrently(entries, DELETE_CONCURRENCY, (entry) => this.#removeEntry(entry, nowNanos, call))
       return removedAt
     })
   }

@@ -5,7 +5,7 @@ import { withDeadline } from '../../../../base/runtime-port.ts'
 import { msToNanos } from '../../../../mesh/crdt/hlc.ts'
 import type { RankedPlayer } from '../../../players/player.ts'
 import { stampAbove } from '../../../players/player-row.ts'
-import { boundedMap, Call } from '../connection/call.ts'
+import { mapConcurrently, Call } from '../connection/call.ts'
 import type { ScanCursor } from '../sessions/table-port.ts'
 import { entryFor, type PlayerRanking, type RankingDeps, readRows } from './player-ranking.ts'
 import { bestFirst, meetsCutoff, STATE_TTL_MS } from './ranking-state.ts'
@@ -118,7 +118,7 @@ export class RankingResize {
     const { tables } = this.#deps
     const rows = await readRows(tables, ids, call)
     const entries = [...rows].flatMap(([id, row]) => entryFor(id, row) ?? [])
-    await boundedMap(entries, WRITE_CONCURRENCY, (entry) =>
+    await mapConcurrently(entries, WRITE_CONCURRENCY, (entry) =>
       call.write(() => tables.putEntry(entry, this.#state.refillStamp)),
     )
   }
@@ -129,7 +129,7 @@ export class RankingResize {
     if (!cutoff) return
 
     await this.#step((call) =>
-      boundedMap(SHARD_NUMBERS, WRITE_CONCURRENCY, (shard) =>
+      mapConcurrently(SHARD_NUMBERS, WRITE_CONCURRENCY, (shard) =>
         call.write(() => this.#deps.tables.trimEntries(shard, cutoff, stamp)),
       ),
     )

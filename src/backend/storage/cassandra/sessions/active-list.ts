@@ -4,7 +4,7 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import type { ListPosition } from '../../../sessions/ports.ts'
 import type { Session } from '../../../sessions/session.ts'
-import { boundedMap, type Call } from '../connection/call.ts'
+import { mapConcurrently, type Call } from '../connection/call.ts'
 import type { ActiveEntry, Bucket, IndexedHour, PlainWrite, TablePort } from './table-port.ts'
 
 const HOUR_MS = 3_600_000
@@ -95,7 +95,7 @@ export class ActiveList {
     for (let at = 0; at < hours.length && foundEntries.length < limit;) {
       const hourGroup = hours.slice(at, at === 0 ? 1 : at + HOURS_PER_READ)
       const buckets = bucketsForHours(region, hourGroup)
-      const pages = await boundedMap(buckets, READ_CONCURRENCY, (bucket) =>
+      const pages = await mapConcurrently(buckets, READ_CONCURRENCY, (bucket) =>
         call.read(() => this.#tables.readActivePage(bucket, limit, after)),
       )
       foundEntries.push(...pages.flat().sort(newestFirst))
@@ -120,7 +120,7 @@ export class ActiveList {
     const saved = new Set(hours.filter((hour) => hour.sessions > 0 && hasSettled(hour, hour.countedAtMs)))
     const [oldest] = [...saved].sort((a, b) => a.countedAtMs - b.countedAtMs)
     if (oldest && startedMs - oldest.countedAtMs >= RECOUNT_AFTER_MS) saved.delete(oldest)
-    const counts = await boundedMap(hours, HOURS_PER_READ, async (hour) =>
+    const counts = await mapConcurrently(hours, HOURS_PER_READ, async (hour) =>
       saved.has(hour) ? hour.sessions : this.#countHour(region, hour, call),
     )
     return sum(counts)

@@ -2,7 +2,7 @@ import { BoundedMap } from '../../../../base/bounded-map.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
 import type { Session, SessionSettings } from '../../../sessions/session.ts'
-import { boundedMap, type Call } from '../connection/call.ts'
+import { mapConcurrently, type Call } from '../connection/call.ts'
 import type { AuthorityRow, PlainWrite, TablePort } from './table-port.ts'
 
 /** The maximum clock skew allowed between two servers. */
@@ -83,7 +83,7 @@ export class KeepAlives {
     const chunks = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, chunk) =>
       ids.slice(chunk * KEYS_PER_READ, (chunk + 1) * KEYS_PER_READ),
     )
-    const read = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+    const read = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
       call.read(() => this.#tables.readKeepAlives(chunk, 'quorum')),
     )
     return sessions.map((session) => {

@@ -4,7 +4,7 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../../../base/runtime-port.ts'
 import type { Session } from '../../../sessions/session.ts'
 import { bucketFor } from './active-list.ts'
-import { boundedMap, Call } from '../connection/call.ts'
+import { mapConcurrently, Call } from '../connection/call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import { indexRowDeletions, type SessionDeleter, type SessionKey } from '../deletion/session-deleter.ts'
 import type { AuthorityRow, PlainWrite, PublicRow, ScanCursor, TablePort } from './table-port.ts'
@@ -241,7 +241,7 @@ export class RepairSweep {
       return await withDeadline(this.#deps.runtime, PAGE_DEADLINE_MS, async (deadline) => {
         const call = new Call(deadline, this.#deps.runtime)
         const { rows, next } = await call.read(() => this.#deps.tables.readAuthorityPage(pageSize, after))
-        await boundedMap(rows, concurrency, (row) =>
+        await mapConcurrently(rows, concurrency, (row) =>
           this.#checkRow(row, new Call(deadline, this.#deps.runtime)),
         )
         return { next, isLast: next === undefined }

@@ -1,7 +1,7 @@
 import { expireIfDue } from '../../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../../sessions/ports.ts'
 import type { Session, SessionSettings } from '../../../sessions/session.ts'
-import { boundedMap, type Call } from '../connection/call.ts'
+import { mapConcurrently, type Call } from '../connection/call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { conflicts, type Repair } from './repair.ts'
@@ -149,7 +149,7 @@ export class SessionResolver {
     if (positions.length === 0) return { sessions: [] }
     const loadedSessions = await this.#loadSessions(userId, positions, call)
     const trackedSessions = await keepAlives.lastSeenAll(loadedSessions, expiryNowMs, call)
-    const resolved = await boundedMap(trackedSessions, EXPIRY_CONCURRENCY, async (tracked) => {
+    const resolved = await mapConcurrently(trackedSessions, EXPIRY_CONCURRENCY, async (tracked) => {
       if (!expireIfDue(tracked, expiryNowMs, sessionSettings)) return tracked.session
       return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? []
     })
@@ -179,7 +179,7 @@ export class SessionResolver {
     call: Call,
   ): Promise<Session[]> {
     const { repair, derived } = this.#deps
-    const checkedSessions = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
+    const checkedSessions = await mapConcurrently(entries, CHECK_CONCURRENCY, async (entry) => {
       const { userId, sessionId } = entry
       const session = await this.#resolveById({ userId, sessionId }, expiryNowMs, call)
       if (session?.startedAtMs === entry.startedAtMs && session.lastRelocation?.from === region) {

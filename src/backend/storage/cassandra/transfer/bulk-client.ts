@@ -1,7 +1,7 @@
 import cassandra from 'cassandra-driver'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
-import { backoffMs, boundedMap } from '../connection/call.ts'
+import { backoffMs, mapConcurrently } from '../connection/call.ts'
 import { describeError, mayHaveTooManyTombstones } from '../connection/driver-errors.ts'
 import type { Statement } from '../connection/statement.ts'
 import { MAX_BATCH_ROWS } from '../connection/write-batcher.ts'
@@ -59,7 +59,7 @@ export class BulkClient {
   async lookUp(table: string, key: string, values: readonly string[]): Promise<Map<string, Row[]>> {
     const query = `SELECT * FROM ${this.keyspace}.${table} WHERE ${key} IN ?`
     // A fetch size of 0 turns off paging, which would read the partitions one at a time.
-    const results = await boundedMap(chunks(values, KEYS_PER_READ), CONCURRENCY, (chunk) =>
+    const results = await mapConcurrently(chunks(values, KEYS_PER_READ), CONCURRENCY, (chunk) =>
       this.#retry(() => this.#client.execute(query, [chunk], { ...OPTIONS, fetchSize: 0 })),
     )
 
@@ -71,7 +71,7 @@ export class BulkClient {
   async write(statements: readonly Statement[]): Promise<void> {
     const { small = [], large = [] } = Object.groupBy(statements, (row) => (isLarge(row) ? 'large' : 'small'))
 
-    await boundedMap([...chunks(small, MAX_BATCH_ROWS), ...chunks(large, 1)], CONCURRENCY, (batch) =>
+    await mapConcurrently([...chunks(small, MAX_BATCH_ROWS), ...chunks(large, 1)], CONCURRENCY, (batch) =>
       this.#retry(() => this.#client.batch(batch, { ...OPTIONS, logged: false })),
     )
   }
