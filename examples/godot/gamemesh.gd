@@ -313,6 +313,8 @@ func _receive(message: Dictionary) -> void:
 			_set_session(message)
 		"ticket":
 			_set_ticket(message)
+		"match":
+			_set_match(message["match"])
 		"saved":
 			_handle_saved(message)
 		"error":
@@ -351,6 +353,11 @@ func _set_ticket(ticket: Dictionary) -> void:
 	if ticket.has("number") and _versions(ticket) > _versions(_ticket):
 		_ticket = ticket
 		ticket_changed.emit(ticket)
+
+
+func _set_match(latest: Dictionary) -> void:
+	if latest.match_id == _ticket.get("match", {}).get("match_id"):
+		_set_ticket(_ticket.merged({"match": latest}, true))
 
 
 func _versions(ticket: Dictionary) -> Array:

@@ -3,7 +3,7 @@ import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
-import type { Match } from './match.ts'
+import type { Match, MatchSnapshot } from './match.ts'
 import type { ClockReading } from './match-clock.ts'
 import { Outbox, type WatchMessage } from './outbox.ts'
 import type { Recovery } from './pending-write.ts'
@@ -83,6 +83,7 @@ interface Message extends ScoreResponse {
   readonly players?: readonly FeedPlayer[]
   readonly removed?: readonly string[]
   readonly ids?: readonly string[]
+  readonly match: MatchSnapshot
   readonly code: string
   readonly detail: string
 }
@@ -358,7 +359,8 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
 
   #handleMessage(message: Message): void {
     if (message.type === 'session') this.#applyState(message as Message & SessionState)
-    else if (message.type === 'ticket') this.#tickets.applyFromFeed(message as Message & Ticket)
+    else if (message.type === 'ticket') this.#tickets.applyTicketMessage(message as Message & Ticket)
+    else if (message.type === 'match') this.#tickets.applyMatchMessage(message.match)
     else if (message.type === 'clock') this.#handleClock(message as Message & ClockMessage)
     else if (message.type === 'busy') {
       this.#budget.markBusy()

@@ -62,7 +62,7 @@ interface TicketsDeps extends Omit<
 }
 
 /**
- * The client polls an open ticket if the live feed has sent no ticket update for this long. Polling is a fallback for
+ * The client polls an open ticket if the live feed has sent no update of it for this long. Polling is a fallback for
  * when the feed's server cannot reach its store or has matchmaking turned off. Each poll keeps the ticket in the
  * queue for 10 s.
  */
@@ -175,12 +175,17 @@ export class Tickets {
     this.#wake?.()
   }
 
-  applyFromFeed(ticket: Ticket): void {
+  applyTicketMessage(ticket: Ticket): void {
     this.#isFeedTrusted = true
     this.apply(ticket)
   }
 
-  /** Polls at the shorter interval until the feed delivers a ticket again. */
+  applyMatchMessage(match: MatchSnapshot): void {
+    this.#isFeedTrusted = true
+    if (this.#ticket?.match?.match_id === match.match_id) this.apply({ ...this.#ticket, match })
+  }
+
+  /** Polls at the shorter interval until the feed delivers a ticket or a match again. */
   distrustFeed(): void {
     if (!this.#isFeedTrusted) return
     this.#isFeedTrusted = false

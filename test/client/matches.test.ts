@@ -179,6 +179,19 @@ describe('events', () => {
     expect([states, session.match]).toEqual([[10, 30], match])
   })
 
+  it('[CLIENT-665] follow the `match` messages, except those that are older or for another match', async () => {
+    const match = feed(snapshot(1, SHARED))
+    for (const next of [
+      snapshot(3, { state_version: 2, state: 20, away: [] }),
+      snapshot(2, { state_version: 1, state: 10, away: ['bob'] }),
+      snapshot(4, { match_id: 'other', state_version: 3, state: 30, away: ['bob'] }),
+    ])
+      FakeSocket.newest.receive({ type: 'match', match: next })
+    await advance()
+    expect([match.state, match.away, requests]).toEqual([20, [], []])
+    expect(session.match).toBe(match)
+  })
+
   it('[MATCH-53] include the end of a match that the feed skipped', async () => {
     const events: unknown[] = []
     feed(snapshot(1, SHARED)).on('ended', (event) => events.push(event))

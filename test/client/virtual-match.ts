@@ -58,12 +58,12 @@ export class VirtualMatch {
       status: 'active',
     })
     this.socket = FakeSocket.newest
-    this.feed(fields)
+    this.socket.receive({ type: 'ticket', ...ticketWith(fields) })
     this.match = this.session.match as Match
   }
 
   feed(fields: object): void {
-    this.socket.receive({ type: 'ticket', ...ticketWith(fields) })
+    this.socket.receive({ type: 'match', match: { ...MATCH, ...fields } })
   }
 
   sendClock(fields: object): void {

@@ -78,8 +78,8 @@ export class WaitingPlayer implements Disposable {
         this.#reconnect = setTimeout(() => this.moveTo(rotated), RECONNECT_DELAY_MS)
       })
       .on('message', (data: Buffer) => {
-        const { type, match } = JSON.parse(data.toString())
-        if (type !== 'ticket' || !match) return
+        const { match } = JSON.parse(data.toString())
+        if (!match) return
         this.matches.set(match.match_id, match)
         this.matchedAtMs ??= performance.now()
         this.#firstMatch.resolve(this.matchedAtMs)

@@ -325,7 +325,10 @@ namespace Gamemesh
                     Apply(update.Session);
                     break;
                 case TicketMessage update:
-                    _tickets.ApplyFromFeed(update.Ticket);
+                    _tickets.ApplyTicketMessage(update.Ticket);
+                    break;
+                case MatchMessage update:
+                    _tickets.ApplyMatchMessage(update.Match);
                     break;
                 case ClockMessage clock:
                     HandleClock(clock);

@@ -13,11 +13,13 @@ import {
 
 /**
  * While the send buffer exceeds this size, new messages go to a backlog. The backlog keeps only the latest
- * message of each type and the latest state of each player.
+ * message of each kind and the latest state of each player.
  */
 const MAX_BUFFERED_BYTES = 64 * 1024
 /** A client is disconnected if its send buffer exceeds `MAX_BUFFERED_BYTES` for this long. */
 const SLOW_CLIENT_TIMEOUT_MS = 10_000
+/** Each match is a kind of its own, so a client that keeps changing matches could otherwise grow the backlog. */
+const MAX_QUEUED_MESSAGES = 16
 const MAX_QUEUED_PLAYERS = 1_000
 /**
  * The budget for `players` messages on a player's feed. The excess waits in the backlog. Rate limits do not bound this
@@ -30,6 +32,18 @@ const PING_INTERVAL_MS = 20_000
 const PONG_TIMEOUT_MS = 10_000
 /** A connection that was used this recently counts as alive without a ping. */
 const RECENT_MS = 2_000
+
+/** In the backlog, a message replaces the previous message of its kind. A match's kind includes its ID. */
+type MessageKind =
+  | 'session'
+  | 'ticket'
+  | `match ${string}`
+  | 'clock'
+  | 'top'
+  | 'saved'
+  | 'error'
+  | 'pong'
+  | 'busy'
 
 /**
  * One client's WebSocket connection. Incoming messages are rate limited, and outgoing messages have a bounded backlog.
@@ -70,8 +84,8 @@ export class Feed {
   #windowStartMs = 0
   #messageCount = 0
   #slowSinceMs: number | undefined
-  /** The backlog for a slow client: the latest message of each type, and the latest state of each player. */
-  readonly #queuedMessages = new Map<string, string>()
+  /** The backlog for a slow client: the latest message of each kind, and the latest state of each player. */
+  readonly #queuedMessages = new Map<MessageKind, string>()
   readonly #queuedPlayers = new BoundedMap<string, string | undefined>(MAX_QUEUED_PLAYERS)
   /** The last message can overdraw the budget. The debt carries over to the next tick. */
   #budgetBytes = PLAYERS_BYTES_PER_TICK
@@ -113,12 +127,9 @@ export class Feed {
     this.send('pong', PONG_MESSAGE)
   }
 
-  send(
-    kind: 'session' | 'ticket' | 'clock' | 'top' | 'saved' | 'error' | 'pong' | 'busy',
-    text: string,
-  ): void {
+  send(kind: MessageKind, text: string): void {
     if (!this.isOpen) return
-    if (this.isSlow) this.#queuedMessages.set(kind, text)
+    if (this.isSlow) this.#queueMessage(kind, text)
     else this.socket.send(text)
   }
 
@@ -178,8 +189,7 @@ export class Feed {
     this.#budgetBytes = Math.min(this.#budgetBytes, 0) + PLAYERS_BYTES_PER_TICK
     if (this.socket.unsentBytes <= MAX_BUFFERED_BYTES) return this.#flushBacklog()
     this.#slowSinceMs ??= nowMs
-    if (nowMs - this.#slowSinceMs >= SLOW_CLIENT_TIMEOUT_MS)
-      this.close(CLOSE.slow, 'the client is reading too slowly')
+    if (nowMs - this.#slowSinceMs >= SLOW_CLIENT_TIMEOUT_MS) this.#closeAsSlow()
   }
 
   /** New messages must not overtake queued messages. They do overtake queued players, so scores cannot delay a match. */
@@ -194,6 +204,17 @@ export class Feed {
   #sendPlayersText(text: string): void {
     if (this.playerId !== undefined) this.#budgetBytes -= Buffer.byteLength(text)
     this.socket.send(text)
+  }
+
+  #closeAsSlow(): void {
+    this.close(CLOSE.slow, 'the client is reading too slowly')
+  }
+
+  /** A newer message goes to the end of the queue, so that a match never precedes the ticket that introduces it. */
+  #queueMessage(kind: MessageKind, text: string): void {
+    this.#queuedMessages.delete(kind)
+    this.#queuedMessages.set(kind, text)
+    if (this.#queuedMessages.size > MAX_QUEUED_MESSAGES) this.#closeAsSlow()
   }
 
   /** A newer state keeps the player's place in the queue, so that a player who changes often is not starved. */

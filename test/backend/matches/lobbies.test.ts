@@ -46,7 +46,7 @@ describe('joining a lobby', () => {
     await put('eve')
     await advance(5_000)
     expect(feed.latest()).toMatchObject({
-      status: 'matched',
+      type: 'match',
       match: {
         status: 'lobby',
         code: lobby.code,

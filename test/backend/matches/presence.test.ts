@@ -206,7 +206,7 @@ describe('reconnects and tabs', () => {
     await advance(30_000)
     read.mockRestore()
     await advance(2_500)
-    expect(ann.latest()).toMatchObject({ status: 'matched' })
+    expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
   })
 
   it('[MATCH-425] a failed write is retried with backoff', async () => {

@@ -84,6 +84,27 @@ scenario(
 )
 
 scenario(
+  '[LIVE-443, CLIENT-665] Shared state: follows a match by `match` messages alone',
+  async (context) => {
+    const { network, player, opponent, append } = await startMatch(context)
+    await append('first')
+    await waitForState(player, ['first'])
+    const sinceMs = performance.now()
+    network.matchMessages.length = 0
+
+    await append('second')
+    await waitForState(player, ['first', 'second'])
+    await opponent.end('draw')
+    expect(await player.event('match_ended')).toMatchObject({ reason: 'finished', result: 'draw' })
+    await opponent.rematch()
+    expect(await player.event('rematch')).toMatchObject({ match_id: opponent.id })
+
+    expect(new Set(network.matchMessages)).toEqual(new Set(['match']))
+    expect(network.requests(sinceMs).filter(({ path }) => /\/ticket|\/matches\//.test(path))).toEqual([])
+  },
+)
+
+scenario(
   '[MATCH-10] Lost response: an update is applied once, although the opponent writes next',
   async (context) => {
     const { network, player, opponent, append } = await startMatch(context)

@@ -8,6 +8,7 @@ const TEXT_FRAME = 0x81
 const CLOSE_FRAME = 0x88
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
+const MATCH_MESSAGE_TYPE = /(?<=\{"type":")(?:ticket|match)(?=")/g
 
 /** An HTTP request or a WebSocket handshake. */
 export interface ProxiedRequest {
@@ -49,6 +50,8 @@ export class FaultyProxy {
   count = 0
   /** How many `ping` messages the servers have responded to. */
   pongs = 0
+  /** The types of the `ticket` and `match` messages that the servers have sent, in order. */
+  readonly matchMessages: string[] = []
   /** While true, new connections get a 502, as they do from a load balancer whose servers are down. */
   isBadGateway = false
 
@@ -171,6 +174,7 @@ export class FaultyProxy {
     from.on('data', (data: Buffer) => {
       const isMessage = data[0] === TEXT_FRAME
       if (isMessage && data.includes('{"type":"pong"}')) this.pongs += 1
+      if (isMessage) this.matchMessages.push(...(data.toString('latin1').match(MATCH_MESSAGE_TYPE) ?? []))
       if (isMessage && this.#socketLifetimeMs !== undefined)
         setTimeout(() => from.destroy(), this.#socketLifetimeMs).unref()
       const cuts = this.#cutsNextFrame && isMessage

@@ -125,13 +125,10 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   )
   await fetch(rivalUrl, { method: 'DELETE' })
   await feed.next('players', (message) => 'removed' in message)
-  for (const method of ['PUT', 'DELETE'])
-    await sendWithRetries(
-      method,
-      `${main.url}/game/players/ann/ticket`,
-      method === 'PUT' ? { queue: 'duel' } : undefined,
-    )
-  await feed.next('ticket')
+  await sendWithRetries('PUT', `${main.url}/game/players/ann/ticket`, { queue: 'duel', lobby: 'new' })
+  const { match } = await feed.next('ticket', ({ status }) => status === 'matched')
+  await post(`/game/matches/${Object(match).match_id}/leave`, { user_id: 'ann' })
+  await feed.next('match')
   const [path, body] = exit
   expect(Object.keys(body)).toEqual(['session_id'])
   expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })

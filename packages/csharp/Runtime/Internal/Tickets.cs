@@ -155,13 +155,24 @@ namespace Gamemesh.Internal
             _changed.Notify();
         }
 
-        public void ApplyFromFeed(TicketSnapshot ticket)
+        public void ApplyTicketMessage(TicketSnapshot ticket)
         {
             _isFeedTrusted = true;
             Apply(ticket);
         }
 
-        /// <summary>Polls at the shorter interval until the feed delivers a ticket again.</summary>
+        public void ApplyMatchMessage(MatchSnapshot match)
+        {
+            _isFeedTrusted = true;
+            if (match.Id == _ticket.Match?.Id)
+            {
+                Apply(_ticket with { Match = match });
+            }
+        }
+
+        /// <summary>
+        /// Polls at the shorter interval until the feed delivers a ticket or a match again.
+        /// </summary>
         public void DistrustFeed()
         {
             if (_isFeedTrusted)

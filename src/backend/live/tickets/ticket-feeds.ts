@@ -13,7 +13,7 @@ export class TicketFeeds {
   readonly #viewer: MatchViewer
   readonly #runtime: Runtime
   /** Maps each feed to what it last received. */
-  readonly #sent = new Map<Feed, { position: string; lobbyKey: string } | undefined>()
+  readonly #sent = new Map<Feed, { ticketKey: string; position: string; lobbyKey: string } | undefined>()
   /** True if the last message had no state, which happens while the rules are throttled. */
   #lacksView = false
 
@@ -45,23 +45,28 @@ export class TicketFeeds {
 
   /** Builds a message only if something has changed, because building it runs the rules' `view`. */
   push(state: TicketState): void {
-    const position = `${state.ticket.version} ${state.status === 'matched' && state.match?.version}`
+    const ticketKey = `${state.ticket.version} ${state.status}`
+    const position = `${ticketKey} ${state.status === 'matched' && state.match?.version}`
     const lateView = this.#lacksView && state.match && this.#viewer.state(state.match, state.ticket.userId)
     const outdated = [...this.#sent.keys()].filter(
       (feed) => lateView || this.#sent.get(feed)?.position !== position,
     )
     if (outdated.length === 0) return
 
-    const lobbyKey = `${state.ticket.version} ${state.match && lobbyViewKey(state.match)}`
+    const lobbyKey = `${ticketKey} ${state.match && lobbyViewKey(state.match)}`
     // A slow feed keeps only its latest message, so that message must be complete.
     const isRepeat = outdated.every((feed) => !feed.isSlow && this.#sent.get(feed)?.lobbyKey === lobbyKey)
 
     const ticket = ticketView(state, this.#viewer, { isRepeat })
     this.#lacksView = ticket.match !== undefined && !state.match?.hosting && !('state' in ticket.match)
-    const message = stringifyJson({ type: 'ticket', ...ticket })
+    const { match } = ticket
     for (const feed of outdated) {
-      this.#sent.set(feed, { position, lobbyKey })
-      guardSocket(this.#runtime, feed, () => feed.send('ticket', message))
+      const hasTicket = this.#sent.get(feed)?.ticketKey === ticketKey
+      this.#sent.set(feed, { ticketKey, position, lobbyKey })
+      guardSocket(this.#runtime, feed, () => {
+        if (match && hasTicket) feed.send(`match ${match.match_id}`, stringifyJson({ type: 'match', match }))
+        else feed.send('ticket', stringifyJson({ type: 'ticket', ...ticket }))
+      })
     }
   }
 

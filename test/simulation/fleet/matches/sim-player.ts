@@ -343,25 +343,35 @@ export class SimPlayer {
   }
 
   #connect(sessionId: string): void {
-    const { world, history } = this.#run
+    const { world } = this.#run
     const client = this.#client
     client.preferredOrigin = client.anyOrigin()
     this.#nextPingAtMs = Infinity
     const url = new URL(`/game/sessions/${sessionId}/live`, client.preferredOrigin)
     this.#socket = new SimSocket(world.network, client.random, client.simProcess, url, {
       opened: () => (this.#nextPingAtMs = 0),
-      message: (text) => {
-        const message: TicketView & { readonly type: string } = JSON.parse(text)
-        history.sawMessage(this.name, text)
-        if (message.type !== 'ticket') return
-        history.sawTicket(this.name, message)
-        this.#receive({ code: 'ok', ticket: message })
-      },
+      message: (text) => this.#receiveMessage(text),
       closed: (code = 0) => {
         this.#socket = client.preferredOrigin = undefined
         if (SESSION_GONE.includes(code)) this.#sessionId = undefined
       },
     })
+  }
+
+  #receiveMessage(text: string): void {
+    const { history } = this.#run
+    const message: TicketView & { readonly type: string } = JSON.parse(text)
+    history.sawMessage(this.name, text)
+    const { type, match } = message
+    if (type === 'ticket') {
+      history.sawTicket(this.name, message)
+      this.#receive({ code: 'ok', ticket: message })
+    } else if (type === 'match' && match) {
+      history.sawMatch(match)
+      // Unlike a response, a message can have the same version and still add a view that was late.
+      if (this.ticket?.match?.match_id === match.match_id)
+        this.#receive({ code: 'ok', ticket: { ...this.ticket, match } })
+    }
   }
 
   #disconnect(): void {

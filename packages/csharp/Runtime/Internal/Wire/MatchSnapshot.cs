@@ -4,7 +4,7 @@ using System.Linq;
 
 namespace Gamemesh.Internal
 {
-    /// <summary>A match as this player sees it, from an HTTP response or a ticket.</summary>
+    /// <summary>A match as this player sees it, from an HTTP response or the live feed.</summary>
     internal sealed class MatchSnapshot
     {
         public MatchSnapshot(Json json)

@@ -20,6 +20,7 @@ namespace Gamemesh.Internal
             {
                 "session" => new SessionMessage(new SessionSnapshot(json)),
                 "ticket" => new TicketMessage(new TicketSnapshot(json)),
+                "match" => new MatchMessage(new MatchSnapshot(json["match"])),
                 "clock" => new ClockMessage(
                     json["match_id"].AsString() ?? "",
                     ClockReading.Read(json),
@@ -48,6 +49,8 @@ namespace Gamemesh.Internal
     internal sealed record SessionMessage(SessionSnapshot Session) : ServerMessage;
 
     internal sealed record TicketMessage(TicketSnapshot Ticket) : ServerMessage;
+
+    internal sealed record MatchMessage(MatchSnapshot Match) : ServerMessage;
 
     internal sealed record ClockMessage(string MatchId, ClockReading? Reading, bool IsOutage)
         : ServerMessage;

@@ -13,7 +13,7 @@ namespace Gamemesh.Internal
     }
 
     /// <summary>A ticket, from an HTTP response or the live feed.</summary>
-    internal sealed class TicketSnapshot
+    internal sealed record TicketSnapshot
     {
         /// <summary>The player has no ticket yet.</summary>
         public static readonly TicketSnapshot None = new(Json.Null);
@@ -39,7 +39,7 @@ namespace Gamemesh.Internal
         public bool IsFromBackend { get; }
         public TicketStatus Status { get; }
         public string? Reason { get; }
-        public MatchSnapshot? Match { get; }
+        public MatchSnapshot? Match { get; init; }
 
         private long MatchVersion => Match?.Version ?? 0;
 
