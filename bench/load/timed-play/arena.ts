@@ -6,6 +6,7 @@ import { waitForRegions } from '../../../test/support/cluster.ts'
 import { eventually } from '../../../test/support/eventually.ts'
 import { freePorts } from '../../../test/support/ports.ts'
 import type { Env, ServerProcess } from '../../../test/support/server-process.ts'
+import { startStudioServer, WEBHOOK_ENV } from '../../../test/support/studio-server.ts'
 import { type Cluster, inParallel } from '../../server-cluster.ts'
 import { QUEUES, startProxiedCluster } from '../deployment.ts'
 import { startSession } from '../population.ts'
@@ -13,15 +14,19 @@ import { Duel } from './duel.ts'
 import type { State } from './rules.ts'
 
 export const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
-const MATCH_QUEUES = { timed: { ...QUEUES.duel, rules: join(import.meta.dirname, 'rules.ts') } }
+const QUEUE = { ...QUEUES.duel, rules: join(import.meta.dirname, 'rules.ts') }
 const CONCURRENCY = 16
+/** Covers a whole turn and the time that players get to reconnect, or the first retry of a webhook. */
+const WAIT_TIMEOUT_MS = 30_000
+const POLL_MS = 200
 
 export type Arena = Awaited<ReturnType<typeof startArena>>
 
-/** A duel that has stopped, with the state that the store has for it. */
+/** A duel that has ended, with the state that the store has for it. */
 export interface PlayedDuel {
   readonly duel: Duel
   readonly state: State
+  readonly isResultDelivered: boolean
 }
 
 export function playerToken(userId: string): string {
@@ -34,12 +39,20 @@ export function playerToken(userId: string): string {
  */
 export async function startArena(directory: string, regions: readonly string[] = ['eu', 'us']) {
   await using stack = new AsyncDisposableStack()
-  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, { PLAYER_KEY }))
+  const deliveredMatchIds = new Set<string>()
+  const receiver = stack.use(
+    await startStudioServer(({ data }: { data: { match_id: string } }, response) => {
+      deliveredMatchIds.add(data.match_id)
+      response.end()
+    }),
+  )
+  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, { PLAYER_KEY, ...WEBHOOK_ENV }))
   const euStoreLink = stack.adopt(new BlackholeProxy(), (link) => link.close())
   const linkPort = await freePorts(1)
   await euStoreLink.forward(Number(proxy.address.split(':')[1]), linkPort, '127.0.0.1')
 
-  let servers = await startServers(cluster, regions, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
+  const queues = { timed: { ...QUEUE, webhook: receiver.url } }
+  let servers = await startServers(cluster, queues, regions, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
   const urls = servers.map(({ url }) => url)
   const duels: Duel[] = []
   const clients = stack.use(new DisposableStack())
@@ -83,15 +96,23 @@ export async function startArena(directory: string, regions: readonly string[] =
     servers = await Promise.all(servers.map(({ env }) => cluster.addServer(env)))
   }
 
-  /** Stops each duel just before it reads the match, so that no timer fires in between. */
+  /** Stops each duel just before it reads the match, so that no timer fires in between. Then ends the matches. */
   async function finish(): Promise<PlayedDuel[]> {
-    const played: PlayedDuel[] = []
+    const [url = ''] = urls
+    const stopped: { duel: Duel; state: State }[] = []
     const read = async (duel: Duel) => {
       duel[Symbol.dispose]()
-      played.push({ duel, state: await readState(urls[0] ?? '', duel) })
+      stopped.push({ duel, state: await readState(url, duel) })
     }
     await inParallel(duels, read, CONCURRENCY)
-    return played
+
+    await inParallel(duels, (duel) => resign(url, duel), CONCURRENCY)
+    await waitUntil(() => deliveredMatchIds.size === duels.length)
+    return stopped.map(({ duel, state }) => ({
+      duel,
+      state,
+      isResultDelivered: deliveredMatchIds.has(duel.matchId),
+    }))
   }
 
   return Object.assign(stack.move(), {
@@ -107,8 +128,15 @@ export async function startArena(directory: string, regions: readonly string[] =
   })
 }
 
+/** Does not throw on a timeout, because the checks report what is missing. */
+export async function waitUntil(isDone: () => boolean): Promise<void> {
+  const deadlineMs = performance.now() + WAIT_TIMEOUT_MS
+  while (!isDone() && performance.now() < deadlineMs) await sleep(POLL_MS)
+}
+
 async function startServers(
   cluster: Cluster,
+  MATCH_QUEUES: object,
   regions: readonly string[],
   euEnv: Env,
 ): Promise<ServerProcess[]> {
@@ -129,5 +157,21 @@ function readState(url: string, { matchId, sessions }: Duel): Promise<State> {
   return eventually(`the match ${matchId} can be read`, async () => {
     const response = await fetch(`${url}/game/matches/${matchId}`, { headers })
     return ((await response.json()) as { state?: State }).state
+  })
+}
+
+async function resign(url: string, { matchId, sessions }: Duel): Promise<void> {
+  const headers = {
+    authorization: `Bearer ${playerToken(sessions[0].userId)}`,
+    'content-type': 'application/json',
+  }
+  await eventually(`a player has left the match ${matchId}`, async () => {
+    const response = await fetch(`${url}/game/matches/${matchId}/leave`, {
+      method: 'POST',
+      headers,
+      body: '{}',
+    })
+    await response.body?.cancel()
+    return response.ok
   })
 }

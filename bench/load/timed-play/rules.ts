@@ -27,6 +27,7 @@ export function reduce(
     return startTurn({ players: userIds, turns: [], moveIds: [] }, nowMs)
   }
   if (event.type === 'timer') return finishTurn(state, nowMs, true)
+  if (event.type === 'leave') return { state, result: { loser: event.userId } }
   if (event.type !== 'move') return { state }
 
   const { id, turn } = event.move

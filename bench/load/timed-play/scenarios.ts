@@ -5,7 +5,7 @@ import { percentile } from '../../statistics.ts'
 import { measureStatements } from '../deployment.ts'
 import { limitCapacity, measureSteadyLoad } from '../faults.ts'
 import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
-import { type Arena, startArena } from './arena.ts'
+import { type Arena, startArena, waitUntil } from './arena.ts'
 import type { Duel } from './duel.ts'
 import {
   type Experience,
@@ -24,11 +24,8 @@ const MATCHES = 100
 const IDLE_MATCHES = 5
 /** Long enough for every match to finish its first turn. */
 const LEAD_IN_MS = 8_000
-/** Covers a whole turn, and the time that players get to reconnect. */
-const RESUME_TIMEOUT_MS = 30_000
 /** Covers the pause for a failed server and a whole turn after it. */
 const AFTER_REGION_LOSS_SECONDS = 35
-const POLL_MS = 200
 const OVERCHARGE = 'most time taken from a chess clock'
 const PENDING_MOVES = 'pending moves land after the recovery within'
 
@@ -212,19 +209,20 @@ function checkExperience(experience: Experience): Check[] {
   ]
 }
 
-function checkMoves({ errors, longestWaitMs, lostMoves, repeatedMoves }: Experience): Check[] {
+function checkMoves({
+  errors,
+  longestWaitMs,
+  lostMoves,
+  repeatedMoves,
+  missingResults,
+}: Experience): Check[] {
   if (errors.length > 0) console.error(`  errors: ${[...new Set(errors)].join(', ')}`)
   return [
     report('errors shown', errors.length),
     report('longest wait', longestWaitMs / 1_000, ' s'),
     atMost('moves lost or applied twice', lostMoves + repeatedMoves, 0),
+    atMost('results that the webhook did not receive', missingResults, 0),
   ]
-}
-
-/** Does not throw on a timeout, because the checks report what is missing. */
-async function waitUntil(isDone: () => boolean): Promise<void> {
-  const deadlineMs = performance.now() + RESUME_TIMEOUT_MS
-  while (!isDone() && performance.now() < deadlineMs) await sleep(POLL_MS)
 }
 
 function titled(title: string, checks: readonly Check[]): Outcome {

@@ -34,7 +34,12 @@ describe('players of timed matches', () => {
     await waitForNextTurn([...active, ...idle])
 
     const experience = summarize(await arena.finish())
-    expect(experience).toMatchObject({ matchesWithLostTurn: 0, lostMoves: 0, repeatedMoves: 0 })
+    expect(experience).toMatchObject({
+      matchesWithLostTurn: 0,
+      lostMoves: 0,
+      repeatedMoves: 0,
+      missingResults: 0,
+    })
     expect(experience.maxOverchargeMs).toBeLessThan(MAX_OVERCHARGE_MS)
   })
 })
