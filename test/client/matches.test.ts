@@ -155,6 +155,43 @@ describe('play', () => {
     expect(requests.filter(({ action }) => /^(PUT|DELETE)/.test(action))).toHaveLength(1)
   })
 
+  it('[MATCH-99] keeps the open ticket if only operators can create tickets in its queue', async () => {
+    const ranked = { number: 1, version: 1, status: 'waiting', queue: 'duel', pool: 'gold' }
+    respond = (action) => (action === 'PUT ticket' ? [403, { code: 'forbidden' }] : [200, ranked])
+    const playing = session.play('duel')
+    await advance()
+    feed(snapshot(1, SHARED))
+    expect((await playing).id).toBe('m')
+  })
+
+  it('[MATCH-51] cancels a waiting ticket for another queue, and then creates its own', async () => {
+    const other = { number: 4, version: 1, status: 'waiting', queue: 'ranked' }
+    const replies: Reply[] = [
+      [200, other],
+      [409, { code: 'ticket_open', ticket: other }],
+      [200, { ...other, version: 2, status: 'canceled' }],
+      [201, { ...ticket(snapshot(1, SHARED)), number: 5, version: 3 }],
+    ]
+    respond = (action) => (action.includes('ticket') && replies.shift()) || [200, {}]
+    expect((await session.play('duel')).id).toBe('m')
+    expect(requests.filter(({ action }) => action.includes('ticket'))).toMatchObject([
+      { action: 'GET ticket' },
+      { action: 'PUT ticket', body: { number: 5 } },
+      { action: 'DELETE ticket?number=4' },
+      { action: 'PUT ticket', body: { number: 5 } },
+    ])
+  })
+
+  it.each<[string, (canceled: object) => Reply]>([
+    ['ticket_number_used', (canceled) => [409, { code: 'ticket_number_used', ticket: canceled }]],
+    ['ticket_canceled', (canceled) => [201, canceled]],
+  ])('[MATCH-51] tries five more numbers for a lobby before it rejects with %s', async (code, reply) => {
+    respond = (action, { number }) =>
+      action === 'PUT ticket' ? reply({ number, version: number, status: 'canceled' }) : NO_TICKET
+    await expect(session.joinLobby('K7Q2-9XMA')).rejects.toMatchObject({ code })
+    expect(sent('PUT ticket').map(({ number }) => number)).toEqual([1, 2, 3, 4, 5, 6])
+  })
+
   it.each<[string, Reply]>([
     ['cooldown', [429, { code: 'cooldown' }]],
     ['ticket_rejected', [201, { number: 1, version: 1, status: 'rejected' }]],
