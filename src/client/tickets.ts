@@ -40,6 +40,22 @@ type Target =
   | { readonly code: string }
   | { readonly rematch_of: string }
 
+/** One call of `play`. */
+interface TicketRequest {
+  readonly target: Target
+  /** A copy, because the game may reuse its object. */
+  readonly options: PlayOptions & LobbyOptions
+  readonly canceled: AbortSignal
+}
+
+/** One attempt to create a ticket. */
+interface Attempt {
+  readonly number: number
+  /** The player's open ticket, if it may lead to the same target. */
+  readonly open: Ticket | undefined
+  readonly canRetry: boolean
+}
+
 export interface Ticket {
   readonly number: number
   readonly version: number
@@ -70,7 +86,7 @@ const POLL_MS = 8_000
 /** The poll interval of a running match that the feed delivers, or that rarely changes because a game server runs it. */
 const SLOW_POLL_MS = 30_000
 /** The maximum number of times that `play` retries after another tab or device changes the player's ticket. */
-const MAX_CONFLICTS = 5
+const MAX_RETRIES = 5
 const MAX_DATA_LENGTH = 256
 const MAX_DATA_DEPTH = 31
 
@@ -133,7 +149,7 @@ export class Tickets {
     cancel.signal.addEventListener('abort', () => this.#wake?.())
     const run = async () => {
       await previous?.result.catch(() => {})
-      return this.#findMatch(target, options, cancel.signal)
+      return this.#findMatch({ target, options: { ...options }, canceled: cancel.signal })
     }
     const pending = (this.#pending = { cancel, result: run() })
     try {
@@ -214,9 +230,15 @@ export class Tickets {
     return !!this.#match && this.#match.status !== 'ended' && !hasLeft(this.#match, this.#deps.userId)
   }
 
-  async #findMatch(target: Target, options: PlayOptions, canceled: AbortSignal): Promise<Match> {
+  /** Replacing a ticket from the game's backend would lose its skill, and strand the rest of its party. */
+  get #mustKeep(): boolean {
+    return this.#isPlaying || (this.#isOpen && !!this.#ticket?.from_backend)
+  }
+
+  async #findMatch(request: TicketRequest): Promise<Match> {
+    const { canceled } = request
     const { stopped } = this.#deps
-    const number = await this.#openTicket(target, options, canceled)
+    const number = await this.#openTicket(request)
     const isWaiting = () => this.#ticket?.number === number && this.#ticket.status === 'waiting'
     while (isWaiting() && !canceled.aborted) {
       stopped.throwIfAborted()
@@ -240,68 +262,64 @@ export class Tickets {
    * Creates or resumes a ticket, and returns its number. If the `canceled` signal aborts, the returned ticket may never
    * have been created.
    */
-  async #openTicket(
-    target: Target,
-    options: PlayOptions & LobbyOptions,
-    canceled: AbortSignal,
-  ): Promise<number> {
-    const { skill, pool, party, data, profile, team } = options
-    const targetFields = 'code' in target ? { lobby: target.code } : target
-    const isLobby = 'lobby' in targetFields || 'rematch_of' in targetFields
-    const signal = AbortSignal.any([canceled, this.#deps.stopped])
+  async #openTicket(request: TicketRequest): Promise<number> {
     const measuring = this.#deps.servers.confirmLatencies()
-    // Ignore permanent errors. A 404 means that the player has no ticket yet, and the PUT below reports any other
-    // error.
-    let last = await this.#request('GET').catch((error: GamemeshError) => {
-      if (isTemporary(error)) throw error
-    })
-    for (let conflicts = 0; ; conflicts++) {
-      const open = this.#isOpen && isFor(last, target) ? last : undefined
-      const isSameRequest =
-        !isLobby &&
-        (open?.pool ?? '') === (pool ?? '') &&
-        !party &&
-        !open?.party_size &&
-        data === undefined &&
-        profile === undefined
-      // Replacing a ticket from the game's backend would lose its skill, and strand the rest of its party.
-      if (open && (this.#isPlaying || open.from_backend || isSameRequest)) return open.number
+    let last = await this.#fetchLastTicket()
+
+    for (let retries = 0; ; retries++) {
+      const open = this.#isOpen && isFor(last, request.target) ? last : undefined
+      if (open && (this.#mustKeep || isSameRequest(open, request))) return open.number
+
       await measuring
-      canceled.throwIfAborted()
+      request.canceled.throwIfAborted()
       // The client cannot see the open ticket's party members, so it cannot determine whether this request is the same.
       // Try the open ticket's number first. The server accepts that number only for an identical request.
-      const isRepeat = open && conflicts === 0
-      const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
-      const body = {
-        ...targetFields,
-        team,
-        skill,
-        pool,
-        party,
-        data,
-        profile,
-        latencies_ms: Object.fromEntries(this.#deps.servers.latencies),
-        number,
-      }
-      this.#remember(number)
-      try {
-        last = await this.#request('PUT', '', body, signal)
-        // If a server crashed while it was seating the player, the ticket has been canceled. Try again with a new one.
-        if (!isLobby || last.status !== 'canceled' || conflicts >= MAX_CONFLICTS) return number
-      } catch (thrown) {
-        if (signal.aborted) return number
-        const error = thrown as GamemeshError
-        // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
-        if (open && !isLobby && error.code === 'forbidden') return open.number
-        if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
-        const mustKeep = this.#isOpen && (this.#isPlaying || this.#ticket?.from_backend)
-        if (mustKeep && !isFor(this.#ticket, target)) throw error
-        // Deleting the old ticket is safe at this point, because the server has validated the new request. A lobby can
-        // still turn out to be full or closed.
-        if (error.code === 'ticket_open' && !mustKeep) await this.#delete(number - 1)
-        last = this.#ticket
-      }
+      const number = open && retries === 0 ? open.number : (last?.number ?? 0) + 1
+      const outcome = await this.#createTicket(request, { number, open, canRetry: retries < MAX_RETRIES })
+      if (outcome !== 'retry') return outcome
+
+      last = this.#ticket
     }
+  }
+
+  /** Ignores permanent errors. A 404 means that the player has no ticket yet, and the PUT reports any other error. */
+  #fetchLastTicket(): Promise<Ticket | void> {
+    return this.#request('GET').catch((error: GamemeshError) => {
+      if (isTemporary(error)) throw error
+    })
+  }
+
+  /** Makes one attempt, and returns the number of the ticket to wait for unless another attempt is needed. */
+  async #createTicket(request: TicketRequest, attempt: Attempt): Promise<number | 'retry'> {
+    const { target, canceled } = request
+    const { number, open, canRetry } = attempt
+    const signal = AbortSignal.any([canceled, this.#deps.stopped])
+    const body = ticketBody(request, number, this.#deps.servers.latencies)
+    this.#remember(number)
+
+    try {
+      const { status } = await this.#request('PUT', '', body, signal)
+      // If a server crashed while it was seating the player, the ticket has been canceled.
+      return isLobby(target) && status === 'canceled' && canRetry ? 'retry' : number
+    } catch (thrown) {
+      const error = thrown as GamemeshError
+      if (signal.aborted) return number
+      // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
+      if (open && !isLobby(target) && error.code === 'forbidden') return open.number
+
+      await this.#resolveConflict(error, target, attempt)
+      return 'retry'
+    }
+  }
+
+  /** Makes room for the next attempt, or throws the error if that attempt cannot help. */
+  async #resolveConflict(error: GamemeshError, target: Target, { number, canRetry }: Attempt): Promise<void> {
+    const isBlocked = this.#mustKeep && !isFor(this.#ticket, target)
+    if (!error.problem?.['ticket'] || !canRetry || isBlocked) throw error
+
+    // Deleting the old ticket is safe at this point, because the server has validated the new request. A lobby can
+    // still turn out to be full or closed.
+    if (error.code === 'ticket_open' && !this.#mustKeep) await this.#delete(number - 1)
   }
 
   /**
@@ -405,6 +423,37 @@ function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
   if (target.lobby) return match ? match.code !== undefined : !ticket?.from_backend
   // The caller of `play` expects a match that has started.
   return !match || match.started_at !== undefined
+}
+
+/** A ticket does not show its party members, data or profile, so this is false for a request that has any of them. */
+function isSameRequest(ticket: Ticket, { target, options }: TicketRequest): boolean {
+  const { pool, party, data, profile } = options
+  const isPlain = !isLobby(target) && !party && data === undefined && profile === undefined
+  return isPlain && !ticket.party_size && (ticket.pool ?? '') === (pool ?? '')
+}
+
+function isLobby(target: Target): boolean {
+  return !('queue' in target) || 'lobby' in target
+}
+
+function ticketBody(
+  { target, options }: TicketRequest,
+  number: number,
+  latencies: Servers['latencies'],
+): object {
+  const { team, skill, pool, party, data, profile } = options
+  const targetFields = 'code' in target ? { lobby: target.code } : target
+  return {
+    ...targetFields,
+    team,
+    skill,
+    pool,
+    party,
+    data,
+    profile,
+    latencies_ms: Object.fromEntries(latencies),
+    number,
+  }
 }
 
 function normalizeCode(code: string): string {

@@ -21,7 +21,7 @@ namespace Gamemesh.Internal
         /// <summary>
         /// The number of retries after another device changes the player's ticket.
         /// </summary>
-        private const int MaxConflicts = 5;
+        private const int MaxRetries = 5;
 
         private readonly Api _api;
         private readonly string _userId;
@@ -237,74 +237,91 @@ namespace Gamemesh.Internal
         private async Task<long> OpenTicketAsync(TicketSpec spec, CancellationToken cancellation)
         {
             var measuring = _api.Servers.ConfirmLatenciesAsync();
-            var last = TicketSnapshot.None;
-            try
-            {
-                last = await FetchAsync();
-            }
-            catch (GamemeshException error) when (!error.IsTemporary)
-            {
-                // A 404 means that the player has no ticket yet, and the PUT reports any other
-                // permanent error.
-            }
+            var last = await FetchLastTicketAsync();
 
-            for (var conflicts = 0; ; conflicts++)
+            for (var retries = 0; ; retries++)
             {
-                var mayRetry = conflicts < MaxConflicts;
-                var isResumable = IsOpen && spec.MayBeFulfilledBy(last);
-                if (isResumable && (MustKeep || spec.IsIdenticalTo(last)))
+                var open = IsOpen && spec.MayBeFulfilledBy(last) ? last : null;
+                if (open != null && (MustKeep || spec.IsIdenticalTo(open)))
                 {
-                    return last.Number;
+                    return open.Number;
                 }
 
                 await measuring;
                 cancellation.ThrowIfCancellationRequested();
 
                 // The server accepts the open ticket's number only for an identical request.
-                var number = isResumable && conflicts == 0 ? last.Number : last.Number + 1;
-                var body = new TicketRequest(spec, number, _api.Servers.LatenciesMs);
-                try
+                var number = open != null && retries == 0 ? open.Number : last.Number + 1;
+                var attempt = new Attempt(number, open, CanRetry: retries < MaxRetries);
+                if (await CreateTicketAsync(spec, attempt, cancellation) is long opened)
                 {
-                    last = await SendAsync(new Call("PUT", Path, body), cancellation);
-
-                    // If a server crashed while it was seating the player, the ticket has been
-                    // canceled. Try a new one.
-                    var isCanceled = _ticket.Status == TicketStatus.Canceled;
-                    if (!spec.IsForLobby || !isCanceled || !mayRetry)
-                    {
-                        return number;
-                    }
+                    return opened;
                 }
-                catch (Exception) when (cancellation.IsCancellationRequested)
-                {
-                    return number;
-                }
-                catch (GamemeshException error)
-                {
-                    // If only operators can create tickets in this queue, the player can only keep
-                    // the existing ticket.
-                    if (isResumable && !spec.IsForLobby && error.Code == "forbidden")
-                    {
-                        return last.Number;
-                    }
 
-                    var isBlocked = MustKeep && !spec.MayBeFulfilledBy(_ticket);
-                    if (error.Problem.Ticket == null || !mayRetry || isBlocked)
-                    {
-                        throw;
-                    }
-
-                    // Deleting the old ticket is safe now, because the server has validated the new
-                    // request.
-                    if (error.Code == "ticket_open" && !MustKeep)
-                    {
-                        await DeleteAsync(number - 1);
-                    }
-
-                    last = _ticket;
-                }
+                last = _ticket;
             }
         }
+
+        private async Task<TicketSnapshot> FetchLastTicketAsync()
+        {
+            try
+            {
+                return await FetchAsync();
+            }
+            catch (GamemeshException error) when (!error.IsTemporary)
+            {
+                // A 404 means that the player has no ticket yet, and the PUT reports any other
+                // permanent error.
+                return TicketSnapshot.None;
+            }
+        }
+
+        /// <summary>
+        /// Makes one attempt. Returns the number of the ticket to wait for, or null if another
+        /// attempt is needed.
+        /// </summary>
+        private async Task<long?> CreateTicketAsync(
+            TicketSpec spec,
+            Attempt attempt,
+            CancellationToken cancellation)
+        {
+            var body = new TicketRequest(spec, attempt.Number, _api.Servers.LatenciesMs);
+            try
+            {
+                await SendAsync(new Call("PUT", Path, body), cancellation);
+
+                // If a server crashed while it was seating the player, the ticket has been
+                // canceled.
+                var hasLostSeat = spec.IsForLobby && _ticket.Status == TicketStatus.Canceled;
+                return hasLostSeat && attempt.CanRetry ? null : attempt.Number;
+            }
+            catch (Exception) when (cancellation.IsCancellationRequested)
+            {
+                return attempt.Number;
+            }
+            catch (GamemeshException error)
+                when (attempt.Open != null && !spec.IsForLobby && error.Code == "forbidden")
+            {
+                // If only operators can create tickets in this queue, the player can only keep the
+                // existing ticket.
+                return attempt.Open.Number;
+            }
+            catch (GamemeshException error) when (attempt.CanRetry && IsResolvable(error, spec))
+            {
+                // Deleting the old ticket is safe now, because the server has validated the new
+                // request.
+                if (error.Code == "ticket_open" && !MustKeep)
+                {
+                    await DeleteAsync(attempt.Number - 1);
+                }
+
+                return null;
+            }
+        }
+
+        /// <summary>True if the error is a conflict that another attempt can get past.</summary>
+        private bool IsResolvable(GamemeshException error, TicketSpec spec) =>
+            error.Problem.Ticket != null && (!MustKeep || spec.MayBeFulfilledBy(_ticket));
 
         private async Task DeleteAsync(long number)
         {
@@ -408,5 +425,11 @@ namespace Gamemesh.Internal
 
             SchedulePoll();
         }
+
+        /// <summary>
+        /// One attempt to create a ticket. <c>Open</c> is the player's open ticket, if it may
+        /// fulfill the same request.
+        /// </summary>
+        private sealed record Attempt(long Number, TicketSnapshot? Open, bool CanRetry);
     }
 }
