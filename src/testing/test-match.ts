@@ -1,6 +1,6 @@
 import { MatchRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
-import type { MatchConfig } from '../backend/matches/match-config.ts'
+import { type MatchConfig, MAX_MATCH_PLAYERS } from '../backend/matches/match-config.ts'
 import { matchEnded } from '../backend/matches/match-state.ts'
 import {
   type EndReason,
@@ -10,14 +10,13 @@ import {
   type RulesMatch,
   acceptsBackfill,
 } from '../backend/matches/match.ts'
-import { awayUserIds, changePresence, type PresenceChange } from '../backend/matches/presence.ts'
+import { awayUserIds, changePresence, type PresenceChange } from '../backend/matches/presence/presence.ts'
 import { currentMembers, findMember, findTeam, isCurrentMember } from '../backend/matches/roster.ts'
 import { MatchClock } from '../backend/matches/rules/match-clock.ts'
 import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rules-engine.ts'
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
 import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
-import { MAX_MATCH_PLAYERS } from '../backend/matchmaking/queue.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'

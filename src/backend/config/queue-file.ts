@@ -3,13 +3,8 @@ import { dirname, join, resolve } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { isObject } from '../../base/exact-json.ts'
 import { quote } from '../../platform/config/parsers.ts'
-import {
-  MAX_MATCH_PLAYERS,
-  MAX_SKILL,
-  type Queue,
-  type Queues,
-  type WideningLimit,
-} from '../matchmaking/queue.ts'
+import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
+import { MAX_SKILL, type Queue, type Queues, type WideningLimit } from '../matchmaking/queue.ts'
 import { devHooks } from './dev-hooks.ts'
 import { loadRules } from './rules-module.ts'
 

@@ -5,7 +5,7 @@ import { Throttle } from '../../base/throttle.ts'
 import type { WriteNotice } from '../matches/writes/write-arbiter.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
-import { isBefore, ticketChangeSchema, type TicketPosition } from './tickets/ticket-position.ts'
+import { isBefore, ticketChangeSchema, type TicketPosition } from '../matches/routing/ticket-position.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50

@@ -1,5 +1,6 @@
 import type { RulesModule } from './rules/rules-runner.ts'
 
+export const MAX_MATCH_PLAYERS = 100
 /** The maximum size of a match's state or result, measured as compact JSON in UTF-8. */
 export const MAX_STATE_BYTES = 16 * 1024
 /** A move is small, because even an illegal move is parsed three times. */

@@ -15,7 +15,7 @@ import {
 import type { MatchRows } from '../matches/match-rows.ts'
 import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
 import { voidPendingClaims } from '../matches/roster.ts'
-import { awayUserIds } from '../matches/presence.ts'
+import { awayUserIds } from '../matches/presence/presence.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
 import { systemTicketLock } from '../matches/writes/row-locks.ts'

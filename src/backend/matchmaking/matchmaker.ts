@@ -9,7 +9,7 @@ import { isVacancy, type OfferChange, offerKey, queueOf } from './offers.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
-import type { Vacancy } from './vacancy.ts'
+import type { Vacancy } from '../matches/vacancy.ts'
 
 const ROUND_INTERVAL_MS = 100
 /** Rounds run even when no offer has changed, because the skill and latency limits widen as tickets wait. */

@@ -4,9 +4,10 @@ import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
-import { MAX_MATCH_PLAYERS, MAX_SKILL, type Queues } from './queue.ts'
+import { MAX_SKILL, type Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
-import { type Vacancy, vacancySchema } from './vacancy.ts'
+import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
+import { type Vacancy, vacancySchema } from '../matches/vacancy.ts'
 
 const BATCH_INTERVAL_MS = 100
 /** About half the maximum size of a mesh message. */

@@ -1,6 +1,6 @@
 import { isVacancy, offerKey, type OfferSender } from './offers.ts'
 import { isClaimable, isPlaying, type Offer, type TicketState } from './ticket.ts'
-import { toVacancy, type Vacancy } from './vacancy.ts'
+import { toVacancy, type Vacancy } from '../matches/vacancy.ts'
 
 /** A match's free seats are offered on every poll, but not on every move. */
 const VACANCY_INTERVAL_MS = 1_500

@@ -3,7 +3,6 @@ import type { MatchConfig } from '../matches/match-config.ts'
 /** A limit that grows linearly from `from` to `to` while a ticket waits. */
 export type WideningLimit = readonly [from: number, to: number]
 
-export const MAX_MATCH_PLAYERS = 100
 export const MAX_SKILL = 1_000_000
 export const MAX_TICKET_DATA_BYTES = 256
 /** One entry of the MATCH_QUEUES file, with defaults applied. */

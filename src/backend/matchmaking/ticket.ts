@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { isActive, isVisible, type Match, type Member } from '../matches/match.ts'
+import type { TicketPosition } from '../matches/routing/ticket-position.ts'
 
 /** Each player has one ticket row, stored as JSON. */
 export interface Ticket {
@@ -126,6 +127,10 @@ export function isPlaying(state: TicketState): state is TicketState & { readonly
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'
   return match !== undefined && isActive(match) && !claimedMember(ticket, match)?.departure
+}
+
+export function positionOf(state: TicketState | undefined): TicketPosition {
+  return [state?.ticket.version ?? 0, state?.match?.version ?? 0]
 }
 
 export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {

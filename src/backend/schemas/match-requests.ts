@@ -3,13 +3,14 @@ import { z } from 'zod'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
 import { parseCode } from '../matches/lobbies/codes.ts'
 import {
+  MAX_MATCH_PLAYERS,
   MAX_MOVE_BYTES,
   MAX_PROFILE_BYTES,
   MAX_SERVER_BYTES,
   MAX_SETTINGS_BYTES,
   MAX_STATE_BYTES,
 } from '../matches/match-config.ts'
-import { MAX_MATCH_PLAYERS, MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
+import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
 const MAX_NAME_LENGTH = 64

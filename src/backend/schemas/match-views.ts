@@ -12,7 +12,7 @@ import {
   startTimeMs,
   type Wait,
 } from '../matches/match.ts'
-import { awayUserIds } from '../matches/presence.ts'
+import { awayUserIds } from '../matches/presence/presence.ts'
 import {
   currentMembers,
   departedUserIds,

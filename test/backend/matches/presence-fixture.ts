@@ -1,5 +1,5 @@
 import type { Rules } from '../../../src/backend/index.ts'
-import { awayUserIds } from '../../../src/backend/matches/presence.ts'
+import { awayUserIds } from '../../../src/backend/matches/presence/presence.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import { every } from '../../../src/base/runtime-port.ts'
 import { directRules } from '../../support/direct-rules.ts'

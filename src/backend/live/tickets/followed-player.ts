@@ -4,11 +4,11 @@ import type { MatchViewer } from '../../schemas/match-views.ts'
 import type { OfferSender } from '../../matchmaking/offers.ts'
 import { PlayerOffer } from '../../matchmaking/player-offer.ts'
 import { ProgressTimer } from '../../matchmaking/progress-timer.ts'
-import { isOpen, isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
-import type { MatchRouter } from '../routing/match-router.ts'
+import { positionOf, isOpen, isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
+import type { MatchRouter } from '../../matches/routing/match-router.ts'
 import { PollSchedule } from './poll-schedule.ts'
 import { TicketFeeds } from './ticket-feeds.ts'
-import { isBefore, positionOf, type TicketPosition } from './ticket-position.ts'
+import { isBefore, type TicketPosition } from '../../matches/routing/ticket-position.ts'
 
 export interface FollowedPlayerDeps {
   readonly offers: Pick<OfferSender, 'add'>

@@ -4,14 +4,14 @@ import { isReadOnly } from '../../../platform/http/callers.ts'
 import { isRunningWithRules, type Match } from '../../matches/match.ts'
 import type { TimerReminders } from '../../matches/reminders/timer-reminders.ts'
 import type { TicketLeases } from '../../matchmaking/ticket-service.ts'
-import { isOpen, type TicketState } from '../../matchmaking/ticket.ts'
+import { positionOf, isOpen, type TicketState } from '../../matchmaking/ticket.ts'
 import type { Feed } from '../feed.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
 import { FollowedPlayer, type FollowedPlayerDeps } from './followed-player.ts'
 import { OutageNotifier, type OutageNotifierDeps } from './outage-notifier.ts'
 import { PresenceTracker, type PresenceTrackerDeps } from './presence/presence-tracker.ts'
 import { TicketPoller, type TicketPollerDeps } from './ticket-poller.ts'
-import { isBefore, memberChange, positionOf, type TicketPosition } from './ticket-position.ts'
+import { isBefore, memberChange, type TicketPosition } from '../../matches/routing/ticket-position.ts'
 
 const TICK_MS = 500
 /**

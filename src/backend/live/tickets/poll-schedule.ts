@@ -9,7 +9,7 @@ import {
 } from '../../matches/match.ts'
 import { isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
 import { SECOND_POLL_MS } from '../followed-sessions.ts'
-import type { MatchRouter } from '../routing/match-router.ts'
+import type { MatchRouter } from '../../matches/routing/match-router.ts'
 
 /** The poll interval for a waiting ticket, a lobby, and a match that offers seats or whose rows may not reach this server. */
 const ACTIVE_POLL_MS = 2_000

@@ -11,9 +11,9 @@ import type { Match } from '../../matches/match.ts'
 import type { MatchReadLevel } from '../../matches/ports.ts'
 import { currentMembers } from '../../matches/roster.ts'
 import type { TicketService } from '../../matchmaking/ticket-service.ts'
-import { isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
+import { positionOf, isPlaying, type TicketState } from '../../matchmaking/ticket.ts'
 import type { FollowedPlayer } from './followed-player.ts'
-import { isBefore, positionOf } from './ticket-position.ts'
+import { isBefore } from '../../matches/routing/ticket-position.ts'
 
 const CALL_TIMEOUT_MS = 5_000
 

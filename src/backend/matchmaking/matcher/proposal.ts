@@ -1,5 +1,5 @@
 import type { Offer } from '../ticket.ts'
-import type { Vacancy } from '../vacancy.ts'
+import type { Vacancy } from '../../matches/vacancy.ts'
 
 /** A match that the matcher proposes. It exists only in memory until its tickets are claimed. */
 export interface Proposal {

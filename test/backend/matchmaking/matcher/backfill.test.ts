@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import type { Offer } from '../../../../src/backend/matchmaking/ticket.ts'
-import type { Vacancy } from '../../../../src/backend/matchmaking/vacancy.ts'
+import type { Vacancy } from '../../../../src/backend/matches/vacancy.ts'
 import { offer, queueWith, runBackfill, vacancy } from './support.ts'
 
 function fill(offers: Offer[], vacancies: Vacancy[], maxPlayers = Infinity) {

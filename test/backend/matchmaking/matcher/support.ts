@@ -4,7 +4,7 @@ import type { Fill, Proposal } from '../../../../src/backend/matchmaking/matcher
 import { matchRound } from '../../../../src/backend/matchmaking/matcher/round.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { type Offer, type TicketRequest, toParty } from '../../../../src/backend/matchmaking/ticket.ts'
-import type { Vacancy } from '../../../../src/backend/matchmaking/vacancy.ts'
+import type { Vacancy } from '../../../../src/backend/matches/vacancy.ts'
 import { DUEL } from '../../../support/memory-matches.ts'
 
 export const NOW_MS = 1_800_000_000_000

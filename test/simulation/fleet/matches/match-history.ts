@@ -1,4 +1,4 @@
-import { isSendable, isValidRow } from '../../../../src/backend/live/routing/row-schema.ts'
+import { isSendable, isValidRow } from '../../../../src/backend/matches/routing/row-schema.ts'
 import {
   hasRules,
   hasStarted,

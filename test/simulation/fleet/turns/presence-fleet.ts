@@ -1,5 +1,5 @@
 import type { Match } from '../../../../src/backend/matches/match.ts'
-import { awayUserIds } from '../../../../src/backend/matches/presence.ts'
+import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
 import type { Rules } from '../../../../src/backend/matches/rules/rules.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import type { Violation } from '../../../../src/lab/simulator/world/trace.ts'

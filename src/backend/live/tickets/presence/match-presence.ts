@@ -6,7 +6,7 @@ import {
   DEFAULT_AWAY_MS,
   hasPresence,
   type PresenceChange,
-} from '../../../matches/presence.ts'
+} from '../../../matches/presence/presence.ts'
 import { currentMembers } from '../../../matches/roster.ts'
 import type { PeerMonitor } from '../../../regions/outages/peer-monitor.ts'
 import type { FollowedPlayer } from '../followed-player.ts'

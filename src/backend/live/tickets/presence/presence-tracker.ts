@@ -1,5 +1,5 @@
 import { isRunningWithRules, type Match } from '../../../matches/match.ts'
-import { hasPresence } from '../../../matches/presence.ts'
+import { hasPresence } from '../../../matches/presence/presence.ts'
 import { isPlaying } from '../../../matchmaking/ticket.ts'
 import type { OutageMonitor } from '../../../regions/outages/outage-monitor.ts'
 import { GRACE_MS } from '../../../regions/outages/outages.ts'

@@ -3,7 +3,7 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../../../matches/background-tasks.ts'
 import type { MatchRows } from '../../../matches/match-rows.ts'
 import type { Match } from '../../../matches/match.ts'
-import { changePresence, type PresenceDeps } from '../../../matches/presence.ts'
+import { changePresence, type PresenceDeps } from '../../../matches/presence/presence.ts'
 import type { MatchPresence } from './match-presence.ts'
 
 /** After a failover, thousands of writes are due at once. They wait here, so that they do not crowd out moves. */

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import type { Match, Member } from '../../matches/match.ts'
-import type { TicketState } from '../../matchmaking/ticket.ts'
+import type { Match, Member } from '../match.ts'
 
 /** The versions of a ticket and its match. Comparing two positions shows which snapshot is newer. */
 export type TicketPosition = readonly [ticketVersion: number, matchVersion: number]
@@ -12,10 +11,6 @@ export const ticketChangeSchema = z.tuple([z.string(), z.tuple([z.int(), z.int()
 
 export function memberChange({ version }: Match, { userId, ticketVersion }: Member): TicketChange {
   return [userId, [ticketVersion, version]]
-}
-
-export function positionOf(state: TicketState | undefined): TicketPosition {
-  return [state?.ticket.version ?? 0, state?.match?.version ?? 0]
 }
 
 export function isBefore([ticketA, matchA]: TicketPosition, [ticketB, matchB]: TicketPosition): boolean {

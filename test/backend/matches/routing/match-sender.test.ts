@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { MatchSender } from '../../../../src/backend/live/routing/match-sender.ts'
+import { MatchSender } from '../../../../src/backend/matches/routing/match-sender.ts'
 import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 

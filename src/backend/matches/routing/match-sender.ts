@@ -1,7 +1,7 @@
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
-import type { ChangePublisher } from '../change-events.ts'
 import { encodeMatchMessage, type MatchUpdate } from './match-message.ts'
+import type { TicketChange } from './ticket-position.ts'
 
 /**
  * A message waits this long for each unacknowledged message to the same server. A slow or distant server therefore gets
@@ -13,7 +13,7 @@ const MAX_IN_FLIGHT = 400
 
 export interface MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'send'>
-  readonly publisher: Pick<ChangePublisher, 'ticketChanged'>
+  readonly publisher: { ticketChanged(...change: TicketChange): void }
   readonly runtime: Runtime
 }
 

@@ -1,8 +1,8 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { hasStarted, type Match, type Member } from '../../matches/match.ts'
+import { hasStarted, type Match, type Member } from '../match.ts'
 import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
-import { memberChange } from '../tickets/ticket-position.ts'
+import { memberChange } from './ticket-position.ts'
 import { MatchSender, type MatchSenderDeps } from './match-sender.ts'
 import { isSendable } from './row-schema.ts'
 

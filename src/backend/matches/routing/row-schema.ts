@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import type { ClockState, Match, MatchFields, Member } from '../../matches/match.ts'
-import { MAX_MEMBERS } from '../../matches/roster.ts'
+import type { ClockState, Match, MatchFields, Member } from '../match.ts'
+import { MAX_MEMBERS } from '../roster.ts'
 
 /** Makes the compiler require a schema for every field of `T`. */
 type Shape<T> = Record<keyof T, z.ZodType>

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { tryParseJson } from '../../../base/exact-json.ts'
-import type { Match } from '../../matches/match.ts'
-import { type TicketChange, ticketChangeSchema } from '../tickets/ticket-position.ts'
+import type { Match } from '../match.ts'
+import { type TicketChange, ticketChangeSchema } from './ticket-position.ts'
 import { isValidRow } from './row-schema.ts'
 
 /** Just under the maximum size of a mesh message. */

@@ -1,8 +1,8 @@
-import { RulesThrottledError } from './errors.ts'
-import { hasStarted, isActive, type Match, type Member } from './match.ts'
-import { currentMembers, findMember, updateMember } from './roster.ts'
-import type { MatchClock } from './rules/match-clock.ts'
-import type { RulesEngine } from './rules/rules-engine.ts'
+import { RulesThrottledError } from '../errors.ts'
+import { hasStarted, isActive, type Match, type Member } from '../match.ts'
+import { currentMembers, findMember, updateMember } from '../roster.ts'
+import type { MatchClock } from '../rules/match-clock.ts'
+import type { RulesEngine } from '../rules/rules-engine.ts'
 
 export const DEFAULT_AWAY_MS = 10_000
 /** Limits the writes that a player can cause by reconnecting. The time is in the row, so the limit holds across servers. */

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { fnv1a } from '../../base/rng.ts'
-import { acceptsBackfill, currentRegion, isRunningWithRules, type Match } from '../matches/match.ts'
-import { currentMembers, freeSeats, MAX_MEMBERS } from '../matches/roster.ts'
-import { MAX_MATCH_PLAYERS } from './queue.ts'
+import { MAX_MATCH_PLAYERS } from './match-config.ts'
+import { acceptsBackfill, currentRegion, isRunningWithRules, type Match } from './match.ts'
+import { currentMembers, freeSeats, MAX_MEMBERS } from './roster.ts'
 
 /** The free seats of a running match, as they are offered to the matcher. */
 export const vacancySchema = z.object({
