@@ -85,6 +85,7 @@ export function memoryMatchPorts(overrides: Partial<MatchmakingPorts> = {}): Mat
 export const NO_PEERS: MatchmakingCluster['discovery'] = {
   runId: 'only',
   peerName: () => undefined,
+  peerRunIds: [],
   members: () => [],
   isPartitioned: async () => false,
   canPeerUseStore: async () => false,

@@ -8,6 +8,7 @@ import { authorize } from '../../platform/http/middleware/auth.ts'
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { MoveRateLimiter } from '../auth/player-rate-limiter.ts'
 import { type Actor, isRevoked, isSuperseded } from '../matches/match-access.ts'
 import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { MatchService } from '../matches/match-service.ts'
@@ -63,6 +64,7 @@ export function matchesRouter(
   const allowServer = withServerToken(allowStrictly())
   const allowMember = allowStrictly('player', 'operator')
   const matchView = (match: Match, actor: Actor) => toView(match, actor, viewer)
+  const moveLimiter = new MoveRateLimiter(runtime)
   const router = createRouter()
 
   router
@@ -124,11 +126,14 @@ export function matchesRouter(
 
   router
     .route('/game/matches/:match_id/moves')
-    .post(logQuietly, allowMember, noQuery, matchBytes, ...shedLoad, async (req, res) => {
+    .post(logQuietly, allowMember, noQuery, middleware.moveBytes, highPriority, async (req, res) => {
       const body = parseBody(moveRequest, req.body)
       const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
       const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
-      const match = await matches.move(matchId(req, res), move, res.locals.context)
+      moveLimiter.charge(userId)
+      // The move takes its place in the match's queue now, so that waiting for the load shedder costs the player no time.
+      const admit = () => middleware.admit(req, res)
+      const match = await matches.move(matchId(req, res), move, res.locals.context, admit)
       sendJson(res, memberMatchView(match, userId, viewer))
     })
     .all(methodNotAllowed)

@@ -11,7 +11,7 @@ import { isUpgrade } from '../../platform/http/sockets.ts'
 import type { GuestRateLimiter } from '../auth/guest-rate-limiter.ts'
 import { parsingCost, type PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
-import { MAX_STATE_BYTES } from '../matches/match-config.ts'
+import { MAX_MOVE_BYTES, MAX_STATE_BYTES } from '../matches/match-config.ts'
 import { TicketRejectedError } from '../matchmaking/errors.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { type MatchViewer, stateView, ticketView } from '../schemas/match-views.ts'
@@ -22,6 +22,7 @@ import { ActiveSessionExistsError } from '../sessions/errors.ts'
 export const MAX_BODY_BYTES = 16 * 1024
 /** Large enough for the largest match state, plus the other fields and whitespace. */
 const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
+const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
  */
@@ -37,8 +38,12 @@ export interface Middleware extends Auth {
   readonly jsonBytes: RequestHandler
   /** Like `jsonBytes`, but with a higher size limit that fits a match's state. */
   readonly matchBytes: RequestHandler
+  /** Like `matchBytes`, but with a lower size limit, because a move is parsed before the load shedder. */
+  readonly moveBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
+  /** Like `shedLoad`, for a handler that has to act before the wait. */
+  readonly admit: LoadShedder['admit']
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
 }
@@ -89,7 +94,9 @@ export function createMiddleware({
       maxBytes: MAX_MATCH_BODY_BYTES,
       onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
     }),
+    moveBytes: jsonBytes({ ...bodyOptions, maxBytes: MAX_MOVE_BODY_BYTES }),
     shedLoad: loadShedder.middleware,
+    admit: (req, res) => loadShedder.admit(req, res),
     charge,
   }
 }

@@ -6,7 +6,7 @@ import { returnsPerSecond, returnWaitMs } from '../regions/failover/return-pace.
 import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { FollowedSessions } from './followed-sessions.ts'
-import type { FollowedTickets } from './tickets/followed-tickets.ts'
+import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 
 /** The pause begins when a round has ended, so a slow store slows the returns. */
 const PAUSE_MS = 1_000

@@ -71,6 +71,7 @@ export class Feed {
   unreachable: string | undefined
   /** True if the client reported a running match when it connected. It affects only the priority of the player's store calls. */
   readonly resumesMatch: boolean
+  unfollowTicket: (() => void) | undefined
   isOpen = true
   lastReceivedAtMs: number
   /**

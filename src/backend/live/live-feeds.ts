@@ -2,7 +2,7 @@ import type { RequestContext } from '../../base/request-context.ts'
 import { every } from '../../base/runtime-port.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { actsForAnyUser, type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
+import { actsForAnyUser, isReadOnly, type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
 import {
   type AcceptSocket,
   type ClientSocket,
@@ -17,8 +17,10 @@ import { MAX_BEST_PLAYERS } from '../players/player.ts'
 import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
+import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
+import type { MatchViewer } from '../schemas/match-views.ts'
+import { PlayerFeed } from './player-feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
-import type { FollowedTickets } from './tickets/followed-tickets.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import { PlayerSubscriptions, type PlayerSubscriptionsDeps } from './player-subscriptions.ts'
 import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage, type Watch } from './protocol.ts'
@@ -32,9 +34,8 @@ export interface LiveFeedsDeps
   extends FailbackDeps, FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'relocate'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
-  readonly tickets?:
-    | Pick<FollowedTickets, 'add' | 'remove' | 'hasOpenTicket' | 'readHasOpenTicket'>
-    | undefined
+  readonly tickets?: Pick<FollowedTickets, 'addFeed' | 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
+  readonly viewer: MatchViewer
   readonly maxFeeds: number
   readonly allowsGuests: boolean
 }
@@ -166,13 +167,20 @@ export class LiveFeeds {
 
     const oldest = actsForAnyUser(feed.caller) ? undefined : this.#playerSockets.add(session.userId, feed)
     this.#sessions.add(feed, session)
-    this.#deps.tickets?.add(feed, session.userId)
+    this.#followTicket(feed, session.userId)
     if (oldest)
       this.#evictFeed(
         oldest,
         CLOSE.replaced,
         `replaced by a newer connection: each player is limited to ${MAX_SOCKETS_PER_PLAYER} connections per server`,
       )
+  }
+
+  #followTicket(feed: Feed, userId: string): void {
+    const { tickets, viewer, runtime } = this.#deps
+    // A read-only operator's feed must not receive join tokens or keep the ticket alive.
+    if (!feed.isOpen || isReadOnly(feed.caller)) return
+    feed.unfollowTicket = tickets?.addFeed(userId, new PlayerFeed(feed, userId, viewer, runtime))
   }
 
   /** A cluster without guests need not set `TRUST_PROXY`, so all of its players may appear to have one address. */
@@ -202,7 +210,8 @@ export class LiveFeeds {
     this.#playerSockets.remove(feed)
     this.players.remove(feed)
     this.#sessions.remove(feed)
-    this.#deps.tickets?.remove(feed)
+    feed.unfollowTicket?.()
+    feed.unfollowTicket = undefined
   }
 
   #createSocketListener(feed: Feed): SocketListener {

@@ -1,59 +1,30 @@
-import type { Deadline } from '../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
-import type { EndedMatch, Match } from './match.ts'
-import type { MatchReadLevel, MatchTable } from './ports.ts'
-import { isNonmember } from './roster.ts'
+import type { LocalMatches } from './local-matches.ts'
+import type { Match } from './match.ts'
+import type { MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
 import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
-import type { BatchWriterDeps } from './writes/batch-writer.ts'
-import { needsCatchUp } from './writes/catch-up.ts'
 import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
-import { MatchQueue } from './writes/match-queue.ts'
-import { MemberScreen } from './writes/member-screen.ts'
-import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
 import { type RowLock, RowLocks } from './writes/row-locks.ts'
-import { matchWrite, tryWriteMatch } from './writes/write-match.ts'
 
 class ConflictError extends Error {}
 
-/** Runs read-modify-write operations on tickets and matches, and restarts an operation after a conflict. */
-export class MatchRows {
-  readonly #deps: BatchWriterDeps
-  readonly #locks: RowLocks
-  readonly #screen: MemberScreen
-  readonly #queues = new Map<string, MatchQueue>()
+export interface MatchRowsDeps {
+  readonly store: MatchStore
+  readonly localMatches: Pick<LocalMatches, 'read' | 'open'>
+  readonly runtime: Runtime
+}
 
-  constructor(deps: BatchWriterDeps) {
+/** Runs the operations that do not fit into a match's queue, because they use a ticket or have side effects. */
+export class MatchRows {
+  readonly #deps: MatchRowsDeps
+  readonly #locks: RowLocks
+
+  constructor(deps: MatchRowsDeps) {
     this.#deps = deps
     this.#locks = new RowLocks(deps.runtime)
-    this.#screen = new MemberScreen(deps.store, deps.runtime)
   }
 
-  /**
-   * Reads a match. First fires its timer if that is due, and ends the match if it has exceeded its maximum duration. A
-   * nonmember's read does neither.
-   */
-  async readMatch(
-    matchId: string,
-    level: MatchReadLevel,
-    deadline: Deadline,
-    userId?: string,
-  ): Promise<Match | undefined> {
-    const { store, runtime } = this.#deps
-    // Serial reads contend with writes in the store, so they wait in the queue.
-    if (level === 'serial') return this.#enqueue(matchId, undefined, userId, deadline)
-
-    const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
-    if (!match || isNonmember(match, userId) || !needsCatchUp(this.#deps, match, runtime.wallNowMs()))
-      return match
-    return this.changeMatch(matchId, CATCH_UP, deadline)
-  }
-
-  /** Commits the change together with the match's other queued changes. Returns undefined if the match does not exist. */
-  changeMatch(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
-    return this.#enqueue(matchId, change, change.userId, deadline)
-  }
-
-  /** Queues an operation that cannot be part of a batch, because it uses several rows or has side effects. */
   withLock<T>(lock: RowLock, deadline: Deadline, operation: () => Promise<T>): Promise<T> {
     return this.#locks.take(lock, deadline, operation)
   }
@@ -88,98 +59,38 @@ export class MatchRows {
     for (let retries = 0; retries < MAX_ATTEMPTS; retries++) {
       if (retries > 0) await backOff(runtime, retries)
       try {
-        return await work(new Attempt(this.#deps, this, retries === 0 ? level : 'serial', deadline))
+        return await work(new Attempt(this.#deps, retries === 0 ? level : 'serial', deadline))
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error
       }
     }
     throw tooManyConflicts()
   }
-
-  /**
-   * Inserts the match row, which commits the match's ticket claims. Returns undefined if another server has already
-   * inserted a row for the match.
-   */
-  insertMatch(match: Match, deadline: Deadline): Promise<Match | undefined> {
-    return tryWriteMatch(this.#deps, undefined, match, deadline)
-  }
-
-  /** Records that an ended match's webhook was delivered. */
-  async markDelivered(match: EndedMatch, deadline: Deadline): Promise<void> {
-    const written = await tryWriteRow(this.#deps.store, matchWrite(match, asDelivered(match)), deadline)
-    // A rematch offer can change the row during the delivery.
-    if (!written) await this.changeMatch(match.matchId, { decide: asDelivered }, deadline)
-  }
-
-  #enqueue(
-    matchId: string,
-    change: MatchChange | undefined,
-    userId: string | undefined,
-    deadline: Deadline,
-  ): Promise<Match | undefined> {
-    if (userId === undefined) return this.#queueOf(matchId).add(change, userId, deadline)
-    return this.#enqueueForPlayer(matchId, change, userId, deadline)
-  }
-
-  /** Can return undefined to a player who is not a member, as if the match did not exist. */
-  async #enqueueForPlayer(
-    matchId: string,
-    change: MatchChange | undefined,
-    userId: string,
-    deadline: Deadline,
-  ): Promise<Match | undefined> {
-    const screen = this.#screen
-    if (screen.needsCheck(matchId, userId) && !(await screen.mayBeMember(matchId, userId, deadline)))
-      return undefined
-
-    // A rejected change returns no row, so it is observed while it is decided.
-    const observed = change && {
-      ...change,
-      decide(row: Match, atMs: number) {
-        screen.observe(row, userId)
-        return change.decide(row, atMs)
-      },
-    }
-    const match = await this.#queueOf(matchId).add(observed, userId, deadline)
-    screen.observe(match, userId)
-    return match
-  }
-
-  #queueOf(matchId: string): MatchQueue {
-    const queue =
-      this.#queues.get(matchId) ?? new MatchQueue(this.#deps, matchId, () => this.#queues.delete(matchId))
-    this.#queues.set(matchId, queue)
-    return queue
-  }
-}
-
-function asDelivered(match: Match): Match {
-  return match.status === 'ended' && match.webhook === 'pending' ? { ...match, webhook: 'delivered' } : match
 }
 
 /** One attempt at an operation. A failed compare-and-set throws an error, and the operation then restarts. */
 export class Attempt {
   readonly level: MatchReadLevel
   hasWritten = false
-  readonly #deps: BatchWriterDeps
-  readonly #rows: MatchRows
+  readonly #deps: MatchRowsDeps
   readonly #deadline: Deadline
 
-  constructor(deps: BatchWriterDeps, rows: MatchRows, level: MatchReadLevel, deadline: Deadline) {
+  constructor(deps: MatchRowsDeps, level: MatchReadLevel, deadline: Deadline) {
     this.#deps = deps
-    this.#rows = rows
     this.level = level
     this.#deadline = deadline
   }
 
   readMatch(matchId: string): Promise<Match | undefined> {
-    return this.#rows.readMatch(matchId, this.level, this.#deadline)
+    return this.#deps.localMatches.read(matchId, this.level, this.#deadline)
   }
 
   /** Returns the match with its new version. Writes nothing if `next` is the same object as `previous`. */
   async writeMatch(previous: Match | undefined, next: Match): Promise<Match> {
     if (next === previous) return next
-    return this.#checkWrite(await tryWriteMatch(this.#deps, previous, next, this.#deadline))
+    return this.#checkWrite(
+      await this.#deps.localMatches.open(next.matchId).write(previous, next, this.#deadline),
+    )
   }
 
   readRow<T extends Versioned>(table: MatchTable, key: string): Promise<T | undefined> {

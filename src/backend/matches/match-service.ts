@@ -19,7 +19,7 @@ import {
   superseded,
 } from './match-access.ts'
 import type { MatchConfigs } from './match-config.ts'
-import type { MatchRows } from './match-rows.ts'
+import type { LocalMatches } from './local-matches.ts'
 import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
 import { hasStarted, isRunningOnGameServer, type Match } from './match.ts'
 import type { MatchReadLevel } from './ports.ts'
@@ -38,11 +38,13 @@ export interface Leave {
   readonly ticketVersion?: number | undefined
 }
 
+interface ChangeOptions extends Pick<MatchChange, 'isIdempotent' | 'isPaced' | 'admit'> {
+  readonly sender?: Actor
+}
+
 export interface MatchServiceDeps {
   readonly queues: MatchConfigs
-  readonly rows: MatchRows
-  /** Returns the player's match if this server probably has its latest row. */
-  readonly followedMatch: (userId: string) => Match | undefined
+  readonly localMatches: LocalMatches
   readonly gameServers: Pick<GameServers, 'failOver'>
   readonly heartbeats: Heartbeats
   readonly rules: Pick<RulesEngine, 'apply' | 'leave'>
@@ -61,7 +63,7 @@ export class MatchService {
     if (actor.kind === 'operator')
       return this.#change(matchId, actor, deadline, (match) => match, { isIdempotent: true })
 
-    const row = await this.#deps.rows.readMatch(matchId, 'serial', deadline, playerId(actor))
+    const row = await this.#deps.localMatches.read(matchId, 'serial', deadline, playerId(actor))
     const match = checkReader(row, matchId, actor)
     if (isRevoked(match, actor)) throw superseded()
     return match
@@ -78,11 +80,22 @@ export class MatchService {
     )
   }
 
-  /** Applies a move and returns the current match. After a conflict, the rules run again on the newer state. */
-  move(matchId: string, move: Move, { deadline }: RequestContext): Promise<Match> {
+  /**
+   * Applies a move and returns the current match. After a conflict, the rules run again on the newer state. The move's
+   * time starts with this call, so make it before the load shedder, and pass the wait for that as `admit`.
+   */
+  move(
+    matchId: string,
+    move: Move,
+    { deadline }: RequestContext,
+    admit?: () => Promise<void>,
+  ): Promise<Match> {
     const actor = { kind: 'player', userId: move.userId } as const
     const decide = (match: Match, nowMs: number) => applyMove(match, move, this.#deps.rules, nowMs)
-    return this.#change(matchId, actor, deadline, decide, { isIdempotent: move.updateId !== undefined })
+    return this.#change(matchId, actor, deadline, decide, {
+      isIdempotent: move.updateId !== undefined,
+      admit,
+    })
   }
 
   updateLobby(matchId: string, update: LobbyUpdate, { deadline }: RequestContext): Promise<Match> {
@@ -139,7 +152,7 @@ export class MatchService {
   /** Records that the game server is alive. The returned match can be slightly stale, but a rejection never is. */
   async heartbeat(matchId: string, server: AllocatedServer, { deadline }: RequestContext): Promise<Match> {
     const readAsServer = async (level: MatchReadLevel) => {
-      const match = checkReader(await this.#deps.rows.readMatch(matchId, level, deadline), matchId, server)
+      const match = checkReader(await this.#deps.localMatches.read(matchId, level, deadline), matchId, server)
       checkCurrentServer(match, server)
       return match
     }
@@ -161,7 +174,7 @@ export class MatchService {
     epoch: number,
     context: RequestContext,
   ): Promise<Match> {
-    const { queues, rows, gameServers, heartbeats, runtime } = this.#deps
+    const { queues, localMatches, gameServers, heartbeats, runtime } = this.#deps
     const { deadline } = context
     const readAtMs = runtime.monotonicNowMs()
     const isAlive = async (match: Match) => {
@@ -172,7 +185,7 @@ export class MatchService {
       return (await heartbeats.silenceMs(match, readAtMs, deadline)) < timeoutMs
     }
     // Most reports change nothing, so they avoid a serial read, which would contend with the failover's writes.
-    const local = await rows.readMatch(matchId, 'local', deadline, playerId(reporter))
+    const local = await localMatches.read(matchId, 'local', deadline, playerId(reporter))
     if (
       local?.hosting &&
       isRunningEpoch(local, epoch) &&
@@ -190,19 +203,20 @@ export class MatchService {
     actor: Actor,
     deadline: Deadline,
     decide: MatchChange['decide'],
-    { isIdempotent = false, isPaced = false, sender = actor } = {},
+    { isIdempotent = false, isPaced = false, sender = actor, admit }: ChangeOptions = {},
   ): Promise<Match> {
     const userId = playerId(sender)
     const change: MatchChange = {
       userId,
-      knownRow: () => (userId === undefined ? undefined : this.#deps.followedMatch(userId)),
+      arrivedAtMs: this.#deps.runtime.wallNowMs(),
+      admit,
       isIdempotent,
       isPaced,
       // An operator must be able to inspect and end a match whose rules are broken.
       skipsTimer: actor.kind === 'operator',
       decide: (match, nowMs) => decide(checkReader(match, matchId, actor), nowMs),
     }
-    const changed = await this.#deps.rows.changeMatch(matchId, change, deadline)
+    const changed = await this.#deps.localMatches.change(matchId, change, deadline)
     return changed ?? checkReader(undefined, matchId, actor)
   }
 }

@@ -291,6 +291,15 @@ export function isRunningWithRules(match: Match): match is RulesMatch {
   return match.status === 'running' && match.mode === 'rules'
 }
 
+/** Returns true if the change is only a game server's update of the state, which players cannot see. */
+export function isGameServerSave(match: Match, previous: Match | undefined): boolean {
+  if (!match.hosting || !previous || match.stateVersion === previous.stateVersion) return false
+  // The save's batch can contain other changes.
+  return (['status', 'members', 'rosterVersion', 'backfill'] as const).every(
+    (field) => match[field] === previous[field],
+  )
+}
+
 export function hasRules(match: Match): boolean {
   return match.status === 'ended' ? match.hasRules : isRunningWithRules(match)
 }

@@ -1,6 +1,8 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import type { Match } from './match.ts'
+import type { Match, Member, RulesMatch } from './match.ts'
+import type { TicketChange } from './routing/ticket-position.ts'
+import type { Vacancy } from './vacancy.ts'
 
 /**
  * How long the store keeps a row after its last write. A match is written after the claims on its tickets, so it outlives
@@ -116,8 +118,28 @@ export interface Allocator {
 export interface MatchListener {
   /** The store has acknowledged the write. */
   matchChanged(match: Match, previous: Match | undefined): void
-  /** The store may have this version without anyone knowing, because its write had an unknown outcome or its writer failed. */
-  matchMayHaveChanged(match: Match, previous: Match | undefined): void
+}
+
+/** A member's socket. */
+export interface MatchFeed {
+  /** Does nothing if the socket already has this version. */
+  sendMatch(match: Match): void
+  sendClock(match: RulesMatch, isInOutage: boolean): void
+  /** Stops the client from polling, and from sending copies of its moves to other servers. */
+  sendBusy(): void
+  /** Returns false if the connection may have dropped. It then pings the client, so that a later call can succeed. */
+  confirmAlive(): boolean
+  /** Sends the client to another server. */
+  disconnect(): void
+}
+
+/** The players on this server, including those who are not attached to their match yet. */
+export interface Players {
+  hasSocket(member: Member): boolean
+  /** Reports the versions that a player's ticket and match have reached. */
+  seatChanged(...change: TicketChange): void
+  /** Offers a match's free seats to the players in its queue. */
+  readonly offerSeats: (vacancy: Vacancy, isWithdrawn: boolean) => void
 }
 
 export interface MatchMetrics {

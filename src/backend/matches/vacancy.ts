@@ -23,6 +23,32 @@ export const vacancySchema = z.object({
 
 export type Vacancy = z.infer<typeof vacancySchema>
 
+/** Free seats are offered on every poll, because the matcher forgets offers that are not renewed, but not on every move. */
+const OFFER_INTERVAL_MS = 1_500
+
+/** Keeps the matcher informed of one match's free seats. */
+export class VacancyOffer {
+  readonly #send: (vacancy: Vacancy, isWithdrawn: boolean) => void
+  #sent: { readonly vacancy: Vacancy; readonly atMs: number } | undefined
+
+  constructor(send: (vacancy: Vacancy, isWithdrawn: boolean) => void) {
+    this.#send = send
+  }
+
+  get isActive(): boolean {
+    return this.#sent !== undefined
+  }
+
+  update(match: Match, nowMs: number): void {
+    const vacancy = toVacancy(match)
+    if (vacancy && nowMs < (this.#sent?.atMs ?? -Infinity) + OFFER_INTERVAL_MS) return
+
+    if (vacancy) this.#send(vacancy, false)
+    else if (this.#sent) this.#send(this.#sent.vacancy, true)
+    this.#sent = vacancy && { vacancy, atMs: nowMs }
+  }
+}
+
 /** Returns undefined unless the match has a seat to offer. */
 export function toVacancy(match: Match | undefined): Vacancy | undefined {
   if (!match || !acceptsBackfill(match)) return undefined

@@ -12,6 +12,7 @@ import {
   rematchId,
 } from '../matches/lobbies/rematch.ts'
 import { type Actor, checkHost, checkReader, playerId } from '../matches/match-access.ts'
+import type { LocalMatches } from '../matches/local-matches.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type LobbyMatch, type Match, type Member } from '../matches/match.ts'
 import { addMember, currentMembers, findMember, voidPendingClaims } from '../matches/roster.ts'
@@ -27,6 +28,7 @@ import { claimStatus, type Offer, type Ticket, ticketState, type TicketState, to
 
 export interface LobbyServiceDeps {
   readonly queues: Queues
+  readonly localMatches: LocalMatches
   readonly rows: MatchRows
   readonly ticketRows: TicketRows
   readonly starter: Pick<MatchStarter, 'activate'>
@@ -47,13 +49,13 @@ export class LobbyService {
   /** Returns the lobby that has the code. Its status and roster can be stale. */
   async find(code: string, { deadline }: RequestContext): Promise<Match> {
     const read = (level: 'local' | 'serial') =>
-      this.#deps.rows.readMatch(this.#matchId(code), level, deadline)
+      this.#deps.localMatches.read(this.#matchId(code), level, deadline)
     return checkLobby((await read('local')) ?? (await read('serial')))
   }
 
   /** Returns the player's seat in an ended match, or throws the reason why the player cannot have a rematch. */
   async findInvitation(matchId: string, userId: string, { deadline }: RequestContext): Promise<Invitation> {
-    const read = (level: 'local' | 'serial') => this.#deps.rows.readMatch(matchId, level, deadline, userId)
+    const read = (level: 'local' | 'serial') => this.#deps.localMatches.read(matchId, level, deadline, userId)
     const local = await read('local')
     return checkInvitation(local?.status === 'ended' ? local : await read('serial'), matchId, userId)
   }
@@ -116,10 +118,10 @@ export class LobbyService {
 
   /** Starts the lobby in the region that is best for its worst-off member. Safe to retry. */
   async start(matchId: string, actor: Actor, { deadline }: RequestContext): Promise<Match> {
-    const { rows, gameServers } = this.#deps
+    const { localMatches, rows, gameServers } = this.#deps
     const userId = playerId(actor)
     // Only the host may wait for the lock, or anyone could delay the match's joins and failovers.
-    const row = await rows.readMatch(matchId, 'serial', deadline, userId)
+    const row = await localMatches.read(matchId, 'serial', deadline, userId)
     checkHost(checkReader(row, matchId, actor), actor)
 
     const start = async (attempt: Attempt) => {
@@ -135,7 +137,7 @@ export class LobbyService {
       }
 
       // Outside the match's queue, the write would lose to every lobby update that arrives while the tickets are read.
-      const started = await deadline.shield(() => rows.changeMatch(matchId, { userId, decide }, deadline))
+      const started = await deadline.shield(() => localMatches.change(matchId, { userId, decide }, deadline))
       if (started && isStartedHere) gameServers.allocate(started)
       return checkReader(started, matchId, actor)
     }

@@ -12,6 +12,7 @@ import {
   startWithSharedState,
   voidMatch,
 } from '../matches/life-cycle.ts'
+import type { LocalMatches } from '../matches/local-matches.ts'
 import type { MatchRows } from '../matches/match-rows.ts'
 import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
 import { voidPendingClaims } from '../matches/roster.ts'
@@ -28,6 +29,7 @@ import type { TicketRows } from './ticket-rows.ts'
 import { type Offer, toMember } from './ticket.ts'
 
 export interface MatchStarterDeps {
+  readonly localMatches: LocalMatches
   readonly rows: MatchRows
   readonly ticketRows: Pick<TicketRows, 'claimOffer' | 'readRow' | 'write'>
   readonly gameServers: Pick<GameServers, 'allocate'>
@@ -51,7 +53,7 @@ export class MatchStarter {
 
   /** Resolves after the ticket claims succeed, fail or are abandoned. The allocation continues in the background. */
   start(queue: Queue, { teams, regions }: Proposal): Promise<void> {
-    const { rows, gameServers, tasks, metrics, runtime } = this.#deps
+    const { localMatches, gameServers, tasks, metrics, runtime } = this.#deps
     metrics?.matchChanged(queue.name, 'proposed')
     return tasks.run(async () => {
       const offers = teams.flat()
@@ -72,7 +74,7 @@ export class MatchStarter {
         // The insert has priority, because a ticket poll voids a match that is written too late.
         const inserted = await tasks.withTimeout(
           'high',
-          (deadline) => rows.insertMatch(match, deadline),
+          (deadline) => localMatches.open(match.matchId).write(undefined, match, deadline),
           span,
         )
         // If the row already exists, another server has voided the match.
@@ -86,7 +88,7 @@ export class MatchStarter {
 
   /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<void> {
-    const { rows, rules, tasks } = this.#deps
+    const { localMatches, rules, tasks } = this.#deps
     return tasks.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
       const claimed = groups.filter((_group, index) => areClaimed[index])
@@ -104,7 +106,7 @@ export class MatchStarter {
         return isComplete ? seating.match : voidPendingClaims(seating.match)
       }
 
-      await tasks.withTimeout('high', (deadline) => rows.changeMatch(matchId, { decide }, deadline))
+      await tasks.withTimeout('high', (deadline) => localMatches.change(matchId, { decide }, deadline))
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
     })
   }

@@ -1,11 +1,19 @@
 import type { EndReason } from '../matches/match.ts'
-import type { MatchMetrics } from '../matches/ports.ts'
-import type { ClosedStatus, Ticket } from './ticket.ts'
+import type { MatchFeed, MatchMetrics } from '../matches/ports.ts'
+import type { ClosedStatus, Ticket, TicketState } from './ticket.ts'
 
 /** Is notified of this server's writes after the store has acknowledged them. */
 export interface TicketListener {
   /** Called when a ticket is created or closed. It is not called when a ticket is claimed. */
   ticketChanged(ticket: Ticket): void
+}
+
+/** A player's socket. */
+export interface TicketFeed extends MatchFeed {
+  /** True if the client reported a running match when it connected. */
+  readonly resumesMatch: boolean
+  /** Sends only what the socket does not have yet. */
+  sendTicket(state: TicketState): void
 }
 
 export interface QueueSize {

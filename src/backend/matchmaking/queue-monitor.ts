@@ -35,7 +35,7 @@ export interface QueueMonitorDeps {
  * Derives metrics, log lines and a report from this server's writes. Each write is counted by only one server, so the
  * counts can be summed across servers.
  */
-export class QueueMonitor implements Pick<MatchListener, 'matchChanged'>, TicketListener {
+export class QueueMonitor implements MatchListener, TicketListener {
   readonly #deps: QueueMonitorDeps
   /** The totals for each queue, grouped by minute. Only the minutes in the reporting window are kept. */
   readonly #minutes = new Map<number, Map<string, QueueTotals>>()

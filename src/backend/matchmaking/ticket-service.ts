@@ -1,9 +1,9 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
-import type { GameServers } from '../matches/hosting/game-servers.ts'
+import { ABANDONED_AFTER_MS, type GameServers } from '../matches/hosting/game-servers.ts'
 import { voidMissingMatch } from '../matches/life-cycle.ts'
-import type { RematchNotifier } from '../matches/lobbies/rematch-notifier.ts'
+import type { LocalMatches } from '../matches/local-matches.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { isActive, type Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
@@ -28,10 +28,6 @@ import {
 import type { TicketRows } from './ticket-rows.ts'
 import { claimedMember, claimStatus, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
 
-/**
- * If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed.
- */
-const ABANDONED_AFTER_MS = 2_000
 export const MAX_HISTORY_LENGTH = 20
 
 /** Keeps a ticket in the queue while its player has no WebSocket connection. */
@@ -50,11 +46,11 @@ export type TicketGuard = (
 
 export interface TicketServiceDeps {
   readonly queues: Queues
+  readonly localMatches: LocalMatches
   readonly rows: MatchRows
   readonly ticketRows: TicketRows
-  readonly gameServers: Pick<GameServers, 'stepMs' | 'advance'>
+  readonly gameServers: Pick<GameServers, 'recover'>
   readonly lobbies: Pick<LobbyService, 'claim' | 'seat'>
-  readonly rematches: Pick<RematchNotifier, 'notify'>
   readonly rules: Pick<RulesEngine, 'leave'>
   readonly guardTicket?: TicketGuard | undefined
   /** Returns the region of the player's active session, if there is one. */
@@ -166,8 +162,9 @@ export class TicketService {
     }
     for (let count = matches.size; count < MAX_HISTORY_LENGTH; count++) {
       if (link?.previousMatchId === undefined) break
-      let match = await this.readMatch(link.previousMatchId, 'local', deadline)
-      if (!match || isActive(match)) match = await this.readMatch(link.previousMatchId, 'serial', deadline)
+      let match = await this.#deps.localMatches.read(link.previousMatchId, 'local', deadline)
+      if (!match || isActive(match))
+        match = await this.#deps.localMatches.read(link.previousMatchId, 'serial', deadline)
       if (!match) break
 
       matches.set(match.matchId, match)
@@ -188,26 +185,18 @@ export class TicketService {
     return rows.read(level, deadline, (attempt) => ticketRows.read(attempt, userId))
   }
 
-  readMatch(matchId: string, level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
-    return this.#deps.rows.readMatch(matchId, level, deadline)
-  }
-
   /**
    * Finishes a claim or an allocation that another server abandoned. Returns true if there was work to do.
    * `unchangedMs` is the time since this server last saw the state change. That time is measured locally, so clock skew
    * does not affect the decision.
    */
   async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
-    const { rows, ticketRows, gameServers, rematches } = this.#deps
+    const { rows, ticketRows, gameServers } = this.#deps
     const { ticket, match } = state
-    if (match?.status === 'lobby') await rematches.notify(match, deadline)
-
     const claim = claimStatus(state)
-    if (claim === 'succeeded' && match?.status === 'placing') {
-      if (unchangedMs - gameServers.stepMs(match) < ABANDONED_AFTER_MS) return false
-      await gameServers.advance(match, { kind: 'timer' }, unchangedMs, deadline)
-      return true
-    }
+    if (claim === 'succeeded' && match?.status === 'placing')
+      return gameServers.recover(match, unchangedMs, deadline)
+
     const isLobbyTicket = ticket.request?.lobby !== undefined
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
       return false

@@ -39,7 +39,7 @@ export interface MatchViewer {
 export function ticketView(
   { ticket, match, status }: TicketState,
   viewer: MatchViewer,
-  { hasSecrets = true, isRepeat = false } = {},
+  { hasSecrets = true } = {},
 ) {
   return {
     number: ticket.number,
@@ -51,7 +51,7 @@ export function ticketView(
     ...(ticket.isFromBackend && { from_backend: true }),
     ...(match &&
       status === 'matched' && {
-        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewer, isRepeat),
+        match: memberMatchView(match, hasSecrets ? ticket.userId : undefined, viewer),
       }),
   }
 }

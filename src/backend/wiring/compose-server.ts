@@ -63,7 +63,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       await Promise.all([cluster.discovery, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
       // This comes last, so that no player waits for it before reconnecting.
-      await matchmaking.handOverTimers()
+      await matchmaking.matches.handOverTimers()
     },
   }
 }

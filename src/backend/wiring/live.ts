@@ -18,6 +18,7 @@ export function composeLiveFeeds(
     players,
     scoreRouter: cluster.scoreRouter,
     tickets: matchmaking.followedTickets,
+    viewer: matchmaking.matches.viewer,
     scoreWriters: config.scoreWriters,
     leaseRenewedAtMs: () => cluster.discovery.leaseRenewedAtMs,
     rateLimiter: auth.rateLimiter,
@@ -43,6 +44,6 @@ export function composeLiveFeeds(
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
   events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
-  events.on('writeDelayed', (notice) => matchmaking.writeArbiter.receive(notice))
+  events.on('writeDelayed', (notice) => matchmaking.matches.writeArbiter.receive(notice))
   return feeds
 }

@@ -13,7 +13,7 @@ export function meshParticipant(
   { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
   const receivers: Record<MessageTopic, (json: string) => void> = {
-    matches: matchmaking.receiveMatches,
+    matches: matchmaking.matches.receive,
     offers: matchmaking.receiveOffers,
     scores: (json) => cluster.scoreRouter.receive(json),
     // The acknowledgment is the response.
@@ -29,13 +29,13 @@ export function meshParticipant(
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
-    outageMonitor: matchmaking.outageMonitor,
-    peerMonitor: matchmaking.peerMonitor,
+    outageMonitor: matchmaking.matches.outageMonitor,
+    peerMonitor: matchmaking.followedTickets && matchmaking.matches.peerMonitor,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
-      onStoreQuery: () => matchmaking.outageMonitor.canUseStore,
+      onStoreQuery: () => matchmaking.matches.outageMonitor.canUseStore,
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },
   }

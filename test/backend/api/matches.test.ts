@@ -305,3 +305,17 @@ it('[MATCH-269] a server token cannot read an ended match, even by retrying a wr
   ]
   for (const { text } of responses) expect(text).not.toMatch(/plans|join_token/)
 })
+
+it('[RULES-5] a player’s illegal moves count toward a limit on attempts, which refills', async () => {
+  const { send, startMatch, advance } = matchServer()
+  const path = `POST ${await startMatch('secrets')}/moves`
+  const illegal = { move: 'illegal', state_version: 0 }
+
+  const codes = []
+  for (let count = 0; count < 11; count++) codes.push((await send(ALICE, path, illegal)).body.code)
+  expect(codes.slice(9)).toEqual(['illegal_move', 'rate_limited'])
+  await send(BOB, path, { move: 1, state_version: 0 }).expect(200)
+
+  await advance(200)
+  await send(ALICE, path, { move: 1, state_version: 0 }).expect(200)
+})

@@ -10,6 +10,7 @@ import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryMatchmaking } from '../../support/memory-matches.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { memorySessionStore } from '../../support/memory-session-store.ts'
 
@@ -78,6 +79,7 @@ export async function createFeeds(
   const listeners: PlayerListener[] = []
   const players = new PlayerService(memoryPlayers(), runtime, listeners)
   const feeds = new LiveFeeds({
+    viewer: memoryMatchmaking(runtime).matches.viewer,
     store,
     generation: 0,
     players,

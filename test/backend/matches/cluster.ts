@@ -1,4 +1,5 @@
 import { Feed } from '../../../src/backend/live/feed.ts'
+import { PlayerFeed } from '../../../src/backend/live/player-feed.ts'
 import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
 import type { LobbyUpdate } from '../../../src/backend/matches/lobbies/lobby-update.ts'
 import type { Actor } from '../../../src/backend/matches/match-access.ts'
@@ -54,6 +55,7 @@ export function createCluster(
   const allocations: AllocationRequest[] = []
   const deliveries: { url: string; id: string; body: string }[] = []
   const errors: unknown[] = []
+  const warnings: string[] = []
   /** The direct messages with match rows, and the user IDs whose versions were broadcast. */
   const sent = { messages: [] as string[], broadcasts: [] as string[] }
   /** Tests replace these members to inject faults. */
@@ -85,7 +87,7 @@ export function createCluster(
       await runtime.sleep(1_000)
       return false
     }
-    receiver.receiveMatches(json)
+    receiver.matches.receive(json)
     return true
   }
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
@@ -95,7 +97,11 @@ export function createCluster(
         queues,
         store: faults.store,
         metrics: metrics[self],
-        log: { ...silentLogger, error: (_message, fields) => void errors.push(fields) },
+        log: {
+          ...silentLogger,
+          error: (_message, fields) => void errors.push(fields),
+          warn: (message) => void warnings.push(message),
+        },
         webhooks: {
           send(url, id, body, deadline) {
             deliveries.push({ url, id, body })
@@ -116,6 +122,9 @@ export function createCluster(
           runId: self,
           peerName: (runId) =>
             runId === self || (runId === 'main' && !faults.isMainAlive) ? undefined : runId,
+          get peerRunIds() {
+            return self === 'main' ? ['regional'] : faults.isMainAlive ? ['main'] : []
+          },
           members: () => [member('main', self), member('regional', self)],
           isPartitioned: async () => false,
           canPeerUseStore: async () => faults.canPeerUseStore,
@@ -134,7 +143,7 @@ export function createCluster(
         },
         publisher: {
           writeDelayed(notice) {
-            if (!faults.dropsEvents) (self === 'main' ? regional : main).writeArbiter.receive(notice)
+            if (!faults.dropsEvents) (self === 'main' ? regional : main).matches.writeArbiter.receive(notice)
           },
           ticketChanged(userId, position) {
             sent.broadcasts.push(userId)
@@ -169,7 +178,9 @@ export function createCluster(
     matchId,
     /** Without an actor, it reads any match as an operator does, but also fires a due timer. */
     get: async (actor?: Actor) => {
-      const match = actor ? undefined : await tickets.readMatch(matchId, 'serial', context().deadline)
+      const match = actor
+        ? undefined
+        : await regional.matches.localMatches.read(matchId, 'serial', context().deadline)
       return match ?? matches.get(matchId, actor ?? { kind: 'operator' }, context())
     },
     update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
@@ -197,13 +208,17 @@ export function createCluster(
         context(),
       ),
   })
-  const connect = ({ followedTickets }: typeof main, userId: string, query: Partial<FeedQuery> = {}) => {
+  const connect = (
+    { followedTickets, matches: { viewer } }: typeof main,
+    userId: string,
+    query: Partial<FeedQuery> = {},
+  ) => {
     const client = new Client()
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0, ...query }, runtime.monotonicNowMs())
     client.ping = () => {
       if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
     }
-    followedTickets?.add(feed, userId)
+    let unfollow = followedTickets?.addFeed(userId, new PlayerFeed(feed, userId, viewer, runtime))
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,
@@ -218,7 +233,11 @@ export function createCluster(
       },
       /** Drops the connection without closing it. */
       drop: () => void (client.respondsToPings = false),
-      close: () => followedTickets?.remove(feed),
+      close: () => {
+        feed.isOpen = false
+        unfollow?.()
+        unfollow = undefined
+      },
     }
   }
 
@@ -232,6 +251,7 @@ export function createCluster(
     deliveries,
     /** The fields of each error in the log. */
     errors,
+    warnings,
     matchOf,
     context,
     history: (userId: string) => tickets.listMatches(userId, context()),

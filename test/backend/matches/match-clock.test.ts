@@ -114,10 +114,18 @@ describe('the match clock', () => {
     expect(await match.get()).toMatchObject({ endReason: 'expired', endedAtMs: expiresAtMs + HOUR_MS })
   })
 
+  it('[MATCH-400] adds no write to the first move after a pause in a queue with a webhook', async () => {
+    const { outage, faults, timedMove } = await startTurn({ webhook: 'http://studio' })
+    await outage(10_000)
+    const putEntry = jest.spyOn(faults.store, 'putEntry')
+    await timedMove()
+    expect(putEntry).not.toHaveBeenCalled()
+  })
+
   it('[MATCH-203] saves a local outage for the other servers, and credits at most 60 s of those', async () => {
     const { outage, advance, regional, runtime, match, events } = await startTurn()
     const readHealthyLease = () =>
-      regional.outageMonitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
+      regional.matches.outageMonitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
     const localOutage = async (durationMs: number) => {
       await outage(durationMs)
       readHealthyLease()

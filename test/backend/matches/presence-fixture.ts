@@ -29,7 +29,7 @@ export async function presenceCluster(queue: Partial<Queue> = {}) {
   const syncRegistry = async () => {
     if (!lease.isReadable) return
     if (lease.isRenewed) lease.renewedAt = runtime.wallNowMs()
-    regional.peerMonitor?.recordRenewals([
+    regional.matches.peerMonitor.recordRenewals([
       { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },
       { runId: 'regional', renewedAt: runtime.wallNowMs(), ...load },
     ])

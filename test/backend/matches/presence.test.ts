@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { MAX_WRITES_IN_FLIGHT } from '../../../src/backend/live/tickets/presence/presence-writer.ts'
+import { MAX_WRITES_IN_FLIGHT } from '../../../src/backend/matches/presence/local-presence.ts'
 import { awayUserIds } from '../../../src/backend/matches/presence/presence.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../support/direct-rules.ts'

@@ -178,7 +178,7 @@ describe('an unattended timer', () => {
       if (socket === 'has just closed') bob.close()
 
       await regional.stop()
-      await regional.handOverTimers()
+      await regional.matches.handOverTimers()
       await advance(20_000 + MAX_LATE_MS)
       expect(results()).toEqual(['timeout'])
     },
@@ -193,7 +193,7 @@ describe('an unattended timer', () => {
     lease.isReadable = false
     faults.isMainAlive = false
     await killMain()
-    await main.handOverTimers()
+    await main.matches.handOverTimers()
     await advance(35_000)
 
     lease.isReadable = true

@@ -25,6 +25,8 @@ import { joinToken, serverToken } from './tokens.ts'
 
 /** The delay after a failed allocation in a failover, so that a brief allocator outage does not end the match. */
 const FAILOVER_RETRY_DELAY_MS = 1_000
+/** If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed. */
+export const ABANDONED_AFTER_MS = 2_000
 
 export interface GameServersDeps {
   readonly queues: MatchConfigs
@@ -93,17 +95,21 @@ export class GameServers {
       const elapsedMs = runtime.monotonicNowMs() - startedAtMs
       // A large fleet's retries must not crowd out the heartbeats of the game servers that are still running.
       const priority = rounds > 0 && event.kind !== 'ready' ? 'normal' : 'high'
-      await tasks.withTimeout(priority, (deadline) => this.advance(match, event, elapsedMs, deadline))
+      await tasks.withTimeout(priority, (deadline) => this.#advance(match, event, elapsedMs, deadline))
     })
   }
 
-  /** Returns how long the current step of a match that is waiting for a game server may take. */
-  stepMs({ queue, wait }: PlacingMatch): number {
-    return wait.stepMs ?? this.#deps.queues.get(queue)?.allocatorTimeoutMs ?? 0
+  /** Ends a step that another server has abandoned. Returns false if the step may still finish. */
+  async recover(match: PlacingMatch, unchangedMs: number, deadline: Deadline): Promise<boolean> {
+    const stepMs = match.wait.stepMs ?? this.#deps.queues.get(match.queue)?.allocatorTimeoutMs ?? 0
+    if (unchangedMs - stepMs < ABANDONED_AFTER_MS) return false
+
+    await this.#advance(match, { kind: 'timer' }, unchangedMs, deadline)
+    return true
   }
 
   /** Ends the step that `seen` is in, unless the match has moved on in the meantime. */
-  async advance(seen: PlacingMatch, event: WaitEvent, elapsedMs: number, deadline: Deadline): Promise<void> {
+  async #advance(seen: PlacingMatch, event: WaitEvent, elapsedMs: number, deadline: Deadline): Promise<void> {
     const { queues, failedStarts, runtime } = this.#deps
     const isFailingStart = !hasStarted(seen) && (event.kind === 'failed' || seen.wait.hasFailed)
 

@@ -1,9 +1,10 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
-import type { MatchRows } from '../match-rows.ts'
-import { hasStarted, type Match, type Member } from '../match.ts'
+import type { LocalMatches } from '../local-matches.ts'
+import { hasStarted, type Match } from '../match.ts'
 import { currentMembers, findMember } from '../roster.ts'
+import type { MatchRouter } from '../routing/match-router.ts'
 import { offerOf, recordOffer } from './rematch.ts'
 
 const MAX_LOBBIES = 50_000
@@ -11,10 +12,9 @@ const MAX_LOBBIES = 50_000
 const MAX_BROADCASTS_PER_REMATCH = 400
 
 export interface RematchNotifierDeps {
-  readonly rows: Pick<MatchRows, 'changeMatch'>
+  readonly localMatches: LocalMatches
   readonly tasks: BackgroundTasks
-  /** Makes the member's server read the match, whichever server that is by now. */
-  readonly broadcast: (match: Match, member: Member) => void
+  readonly router: Pick<MatchRouter, 'broadcast'>
 }
 
 /** Notifies the players who are not in a rematch's lobby of who is waiting there. */
@@ -35,7 +35,7 @@ export class RematchNotifier {
 
   /** Polls of the lobby call this too, because the server that changed the lobby may have crashed. */
   async notify(lobby: Match, deadline: Deadline): Promise<void> {
-    const { rows, broadcast } = this.#deps
+    const { localMatches, router } = this.#deps
     const rematch = lobby.lobby?.rematch
     if (!rematch) return
 
@@ -50,15 +50,15 @@ export class RematchNotifier {
       return next
     }
 
-    const ended = await rows.changeMatch(rematch.endedMatchId, { decide }, deadline)
+    const ended = await localMatches.change(rematch.endedMatchId, { decide }, deadline)
     this.#sent.set(lobby.matchId, offer.revision)
     if (!ended || !shouldBroadcast) return
 
     for (const member of currentMembers(ended)) {
       // The ticket of a player who has withdrawn leads to the lobby instead of the ended match.
       const seat = findMember(lobby, member.userId)
-      if (!seat) broadcast(ended, member)
-      else if (seat.departure) broadcast(lobby, seat)
+      if (!seat) router.broadcast(ended, member)
+      else if (seat.departure) router.broadcast(lobby, seat)
     }
   }
 }

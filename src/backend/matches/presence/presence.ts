@@ -26,6 +26,13 @@ export function awayUserIds(match: Match): string[] {
   return hasPresence(match) ? currentMembers(match).flatMap(({ userId, away }) => (away ? userId : [])) : []
 }
 
+/** Returns the members whose socket, according to the row, is on some server. */
+export function connectedMembers(match: Match): (Member & { readonly server: string })[] {
+  return currentMembers(match).filter(
+    (member): member is Member & { server: string } => member.server !== undefined && !member.isDisconnected,
+  )
+}
+
 export function canRecordConnection({ connectedAtMs = -Infinity }: Member, nowMs: number): boolean {
   // A time from a server whose clock is far ahead must not block the member.
   return Math.abs(nowMs - connectedAtMs) >= MIN_CONNECT_INTERVAL_MS

@@ -1,6 +1,8 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { between } from '../../../base/rng.ts'
+import { backoffMs } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
+import { Semaphore } from '../../../base/semaphore.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchStore } from '../ports.ts'
 import { addReminder, type Reminder } from './reminders.ts'
@@ -10,8 +12,7 @@ const MIN_AHEAD_MS = 10_000
 export const MAX_WRITES_IN_FLIGHT = 32
 /** Limits both the queue and the list of stored reminders. */
 const MAX_MATCHES = 50_000
-const TICK_MS = 500
-const PRUNE_INTERVAL_MS = 10_000
+const CLEANUP_INTERVAL_MS = 10_000
 /** Limits each write, and also the time that a shutdown spends on the whole queue. */
 const TIMEOUT_MS = 3_000
 const FIRST_RETRY_MS = 1_000
@@ -26,19 +27,17 @@ export interface ReminderWriterDeps {
   readonly log: Logger
 }
 
-interface QueuedReminder extends Reminder {
-  readonly attempts: number
-}
-
 /** Stores the reminders for timers. After a mass disconnect, they wait here, so that they do not crowd out moves. */
 export class ReminderWriter {
   readonly #deps: ReminderWriterDeps
-  readonly #queued = new Map<string, QueuedReminder>()
-  /** When the last reminder that this server stored for each match is due. */
-  readonly #storedDueAtMs = new Map<string, number>()
-  readonly #workers = new Set<Promise<void>>()
+  readonly #queued = new Map<string, Reminder>()
+  /** When the last reminder that this server stored for each match is due. Forgetting it costs one redundant reminder. */
+  readonly #storedDueAtMs = new BoundedMap<string, number>(MAX_MATCHES)
+  readonly #slots = new Semaphore(MAX_WRITES_IN_FLIGHT)
+  readonly #writes = new Set<Promise<void>>()
   readonly #stop = new AbortController()
   #stopsAtMs = Infinity
+  #consecutiveFailures = 0
   #droppedCount = 0
 
   constructor(deps: ReminderWriterDeps) {
@@ -46,106 +45,84 @@ export class ReminderWriter {
   }
 
   start(): void {
-    const tick = async () => {
-      this.#startWorkers()
+    const { runtime } = this.#deps
+    const cleanUp = async () => {
+      for (const [matchId, dueAtMs] of this.#storedDueAtMs)
+        if (dueAtMs <= runtime.wallNowMs()) this.#storedDueAtMs.delete(matchId)
       this.#logDropped()
     }
-    const prune = async () => this.#pruneStored()
-    void every(this.#deps.runtime, this.#stop.signal, tick, () => TICK_MS)
-    void every(this.#deps.runtime, this.#stop.signal, prune, () => PRUNE_INTERVAL_MS)
+    void every(runtime, this.#stop.signal, cleanUp, () => CLEANUP_INTERVAL_MS)
   }
 
   /** Writes as many of the queued reminders as time allows. */
   async stop(): Promise<void> {
     this.#stopsAtMs = this.#deps.runtime.monotonicNowMs() + TIMEOUT_MS
     this.#stop.abort()
-    this.#startWorkers()
-    await Promise.all(this.#workers)
-
-    this.#droppedCount += this.#queued.size
+    await Promise.all(this.#writes)
     this.#logDropped()
   }
 
   /** Keeps only a match's earliest reminder, because handling that one adds the next. */
-  enqueue(reminder: Reminder, attempts = 0): void {
-    const queued = this.#queued.get(reminder.matchId)
-    if (queued && queued.dueAtMs <= reminder.dueAtMs) return
+  enqueue(reminder: Reminder): void {
+    const { matchId, dueAtMs } = reminder
+    const queued = this.#queued.get(matchId)
+    if (!queued && this.#queued.size >= MAX_MATCHES) return void (this.#droppedCount += 1)
+    if (!queued || dueAtMs < queued.dueAtMs) this.#queued.set(matchId, reminder)
+    if (queued) return
 
-    const hasRoom = queued !== undefined || this.#queued.size < MAX_MATCHES
-    if (hasRoom && attempts < MAX_ATTEMPTS) this.#queued.set(reminder.matchId, { ...reminder, attempts })
-    else this.#droppedCount += 1
+    const write = this.#writeQueued(matchId).finally(() => this.#writes.delete(write))
+    this.#writes.add(write)
   }
 
   /** Makes one attempt, without waiting in the queue. */
   async write(reminder: Reminder): Promise<void> {
     const { store, runtime } = this.#deps
-    const { matchId } = reminder
     const nowMs = runtime.wallNowMs()
     const dueAtMs = Math.max(reminder.dueAtMs, nowMs + MIN_AHEAD_MS)
-    if (this.#queued.get(matchId)?.dueAtMs === reminder.dueAtMs) this.#queued.delete(matchId)
 
     // A pending reminder that is early enough makes this one redundant. That also merges a match's chains of reminders.
-    const storedMs = this.#storedDueAtMs.get(matchId) ?? -Infinity
+    const storedMs = this.#storedDueAtMs.get(reminder.matchId) ?? -Infinity
     if (nowMs < storedMs && storedMs <= dueAtMs) return
 
     const add = (deadline: Deadline) => addReminder(store, { ...reminder, dueAtMs }, deadline)
     await withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), add, 'low')
-    this.#recordStored(matchId, dueAtMs)
+    this.#storedDueAtMs.set(reminder.matchId, dueAtMs)
   }
 
-  #startWorkers(): void {
-    while (this.#workers.size < MAX_WRITES_IN_FLIGHT && this.#queued.size > 0) {
-      const worker = this.#writeQueued().finally(() => this.#workers.delete(worker))
-      this.#workers.add(worker)
-    }
+  async #writeQueued(matchId: string): Promise<void> {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS && this.#remainingMs() > 0; attempt++)
+      if (await this.#slots.run(() => this.#attempt(matchId))) return
+
+    this.#queued.delete(matchId)
+    this.#droppedCount += 1
   }
 
-  /** A worker keeps its slot while it backs off, so a failing store gets a few writes per second however many are queued. */
-  async #writeQueued(): Promise<void> {
-    let failures = 0
-    for (const reminder of this.#queued.values()) {
-      if (this.#remainingMs() <= 0) return
+  /** Keeps its slot while it backs off, so that a failing store gets a few writes per second however many are queued. */
+  async #attempt(matchId: string): Promise<boolean> {
+    const { tasks, runtime } = this.#deps
+    const reminder = this.#queued.get(matchId)
+    if (!reminder || this.#remainingMs() <= 0) return false
 
-      if (await this.#tryWrite(reminder)) {
-        failures = 0
-      } else {
-        await this.#backOff(Math.max(failures++, reminder.attempts))
-        this.enqueue(reminder, reminder.attempts + 1)
-      }
-    }
-  }
-
-  async #tryWrite(reminder: Reminder): Promise<boolean> {
     let isStored = false
-    await this.#deps.tasks.run(() => this.write(reminder).then(() => (isStored = true)))
-    return isStored
-  }
+    await tasks.run(() => this.write(reminder).then(() => (isStored = true)))
+    this.#consecutiveFailures = isStored ? 0 : this.#consecutiveFailures + 1
+    // An earlier reminder can replace this one during the write.
+    if (isStored) return this.#queued.get(matchId) === reminder && this.#queued.delete(matchId)
 
-  /** A shutdown interrupts the current wait, but not the later ones. */
-  #backOff(failures: number): Promise<void> {
-    const { runtime } = this.#deps
+    const delayMs = backoffMs(
+      runtime.random('reminders'),
+      this.#consecutiveFailures,
+      FIRST_RETRY_MS,
+      MAX_RETRY_MS,
+    )
+    // A shutdown interrupts the current wait, but not the later ones.
     const { signal } = this.#stop
-    const maxMs = Math.min(FIRST_RETRY_MS * 2 ** failures, MAX_RETRY_MS)
-    const delayMs = Math.min(between(runtime.random('reminders'), maxMs / 2, maxMs), this.#remainingMs())
-    return runtime.sleep(delayMs, signal.aborted ? undefined : signal)
+    await runtime.sleep(Math.min(delayMs, this.#remainingMs()), signal.aborted ? undefined : signal)
+    return false
   }
 
   #remainingMs(): number {
     return Math.max(0, this.#stopsAtMs - this.#deps.runtime.monotonicNowMs())
-  }
-
-  #recordStored(matchId: string, dueAtMs: number): void {
-    // Forgetting costs at most one redundant reminder per match.
-    if (this.#storedDueAtMs.size >= MAX_MATCHES) this.#storedDueAtMs.clear()
-    this.#storedDueAtMs.set(matchId, dueAtMs)
-  }
-
-  /** Once a reminder is due, it no longer makes another one redundant. */
-  #pruneStored(): void {
-    const nowMs = this.#deps.runtime.wallNowMs()
-    for (const [matchId, dueAtMs] of this.#storedDueAtMs) {
-      if (dueAtMs <= nowMs) this.#storedDueAtMs.delete(matchId)
-    }
   }
 
   #logDropped(): void {

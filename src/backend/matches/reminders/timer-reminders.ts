@@ -2,7 +2,7 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchConfigs } from '../match-config.ts'
-import type { MatchRows } from '../match-rows.ts'
+import type { LocalMatches } from '../local-matches.ts'
 import { isRunningWithRules, type Match, type Member } from '../match.ts'
 import { currentMembers } from '../roster.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
@@ -18,7 +18,7 @@ const PAGE_SIZE = 20
 export interface TimerRemindersDeps {
   readonly discovery: { readonly runId: string; peerName(runId: string): string | undefined }
   readonly queues: MatchConfigs
-  readonly rows: Pick<MatchRows, 'readMatch'>
+  readonly localMatches: LocalMatches
   readonly writer: Pick<ReminderWriter, 'enqueue' | 'write'>
   readonly clock: MatchClock
   readonly peers: Pick<PeerMonitor, 'isGone'>
@@ -49,8 +49,8 @@ export class TimerReminders implements ReminderHandler {
 
   /** Reading the match fires its timer. The read is serial, because a stale row could end the reminders too early. */
   async check(matchId: string): Promise<void> {
-    const { rows, writer, tasks } = this.#deps
-    const match = await tasks.withTimeout('low', (deadline) => rows.readMatch(matchId, 'serial', deadline))
+    const { localMatches, writer, tasks } = this.#deps
+    const match = await tasks.withTimeout('low', (deadline) => localMatches.read(matchId, 'serial', deadline))
 
     const reminder = match && this.#reminderFor(match)
     if (reminder) await writer.write(reminder)

@@ -6,7 +6,7 @@ import { isValidRow } from './row-schema.ts'
 
 /** Just under the maximum size of a mesh message. */
 const MAX_MESSAGE_BYTES = 32_000
-/** Leaves room for the versions of the rows that do not fit. */
+/** Leaves room for the versions. */
 const MAX_ROW_BYTES = 24_000
 
 const messageSchema = z.object({ rows: z.array(z.unknown()), versions: z.array(ticketChangeSchema) })
@@ -22,9 +22,10 @@ export interface MatchUpdate {
 export interface MatchMessage {
   readonly rows: readonly Match[]
   readonly versions: readonly TicketChange[]
+  readonly hasInvalidRow: boolean
 }
 
-/** Large rows must not delay other matches, so a row that does not fit is replaced by its versions. */
+/** Versions are always sent, so that a row can be left out if it does not fit, or rejected if it is invalid. */
 export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
   json: string
   omitted: MatchUpdate[]
@@ -41,9 +42,9 @@ export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
   }
 
   for (const update of updates) {
-    if (update.rowJson && tryReserve(update.rowJson, MAX_ROW_BYTES)) rows.push(update.rowJson)
-    else if (tryReserve(JSON.stringify(update.versions), MAX_MESSAGE_BYTES)) versions.push(...update.versions)
+    if (tryReserve(JSON.stringify(update.versions), MAX_MESSAGE_BYTES)) versions.push(...update.versions)
     else omitted.push(update)
+    if (update.rowJson && tryReserve(update.rowJson, MAX_ROW_BYTES)) rows.push(update.rowJson)
   }
   return { json: `{"rows":[${rows.join(',')}],"versions":${JSON.stringify(versions)}}`, omitted }
 }
@@ -51,5 +52,6 @@ export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
 /** Ignores whatever is malformed. */
 export function parseMatchMessage(json: string): MatchMessage {
   const { rows = [], versions = [] } = messageSchema.safeParse(tryParseJson(json)).data ?? {}
-  return { rows: rows.filter(isValidRow), versions }
+  const validRows = rows.filter(isValidRow)
+  return { rows: validRows, versions, hasInvalidRow: validRows.length < rows.length }
 }

@@ -1,31 +1,41 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { Throttle } from '../../../base/throttle.ts'
 import { hasStarted, type Match, type Member } from '../match.ts'
 import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import { memberChange } from './ticket-position.ts'
+import type { Players } from '../ports.ts'
+import { parseMatchMessage } from './match-message.ts'
 import { MatchSender, type MatchSenderDeps } from './match-sender.ts'
 import { isSendable } from './row-schema.ts'
 
-const READ_REQUEST_INTERVAL_MS = 2_000
+const WARNING_INTERVAL_MS = 60_000
 
 export interface MatchRouterDeps extends MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerName' | 'send'>
   readonly peers: Pick<PeerMonitor, 'hasStoppedRenewing'>
+  readonly players: Pick<Players, 'seatChanged'>
+  readonly log: Logger
 }
 
 /** Decides which servers learn of a write to a match: those that the row names for its members. */
 export class MatchRouter {
   readonly #discovery: MatchRouterDeps['discovery']
   readonly #peers: MatchRouterDeps['peers']
-  readonly #runtime: Runtime
+  readonly #players: MatchRouterDeps['players']
   readonly #sender: MatchSender
-  readonly #requestedReads = new Set<string>()
+  readonly #invalidRowWarning: Throttle
 
   constructor(deps: MatchRouterDeps) {
     this.#discovery = deps.discovery
     this.#peers = deps.peers
-    this.#runtime = deps.runtime
+    this.#players = deps.players
     this.#sender = new MatchSender(deps)
+    this.#invalidRowWarning = new Throttle(deps.runtime, WARNING_INTERVAL_MS, () =>
+      deps.log.warn('another server sent an invalid match; reading it from the store instead', {
+        remedy: 'make sure that all servers run the same version of Gamemesh',
+      }),
+    )
   }
 
   publish(match: Match, previous: Match | undefined): void {
@@ -33,18 +43,25 @@ export class MatchRouter {
     this.#send(match, previous, previous && isSendable(match) ? 'row' : 'versions')
   }
 
-  /**
-   * Makes the members' servers read the row, unless they have its version. Returns false for a recent duplicate,
-   * because retries by a player or a failing timer must not multiply.
-   */
-  requestRead(match: Match, previous: Match | undefined): boolean {
-    const key = `${match.matchId} ${previous?.version} ${match.version}`
-    if (this.#requestedReads.has(key)) return false
-    this.#requestedReads.add(key)
-    void this.#runtime.sleep(READ_REQUEST_INTERVAL_MS).then(() => this.#requestedReads.delete(key))
-
+  /** Makes the members' servers read the row, unless they have its version. */
+  requestRead(match: Match, previous: Match): void {
     this.#send(match, previous, 'versions')
-    return true
+  }
+
+  /** Makes the member's server read the match, whichever server that is by now. */
+  broadcast(match: Match, member: Member): void {
+    const change = memberChange(match, member)
+    this.#players.seatChanged(...change)
+    this.#sender.broadcast([{ rowJson: undefined, versions: [change] }])
+  }
+
+  /** The versions cause a read only for a player who did not get the row. */
+  receive(json: string, matches: { receive(row: Match): void }): void {
+    const { rows, versions, hasInvalidRow } = parseMatchMessage(json)
+    if (hasInvalidRow) this.#invalidRowWarning.schedule()
+
+    for (const row of rows) matches.receive(row)
+    for (const change of versions) this.#players.seatChanged(...change)
   }
 
   /** Returns true if the row names this server, and the other servers that it names can send their writes here. */
@@ -63,11 +80,13 @@ export class MatchRouter {
   }
 
   #send(match: Match, previous: Match | undefined, content: 'row' | 'versions'): void {
+    const recipients = this.#recipients(match, previous)
+    // A player can have a socket here that the row does not name.
+    for (const member of recipients) this.#players.seatChanged(...memberChange(match, member))
+
     // Once a game server runs the match, the row no longer records reconnects.
     const mustBroadcast = match.hosting && previous && hasStarted(previous)
-    const byServer = Map.groupBy(this.#recipients(match, previous), ({ server }) =>
-      mustBroadcast ? undefined : server,
-    )
+    const byServer = Map.groupBy(recipients, ({ server }) => (mustBroadcast ? undefined : server))
     byServer.delete(this.#discovery.runId)
     if (byServer.size === 0) return
 

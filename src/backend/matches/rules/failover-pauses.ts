@@ -1,5 +1,6 @@
+import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
-import type { Match, Member } from '../match.ts'
+import type { Match, Member, RulesMatch } from '../match.ts'
 import { currentMembers } from '../roster.ts'
 
 /** The most that one server's failures pause a match. */
@@ -14,7 +15,7 @@ export interface ServerInterval {
 
 /** Returns the intervals in which a member's server had failed. One that is still open ends at its limit. */
 export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failures'>): ServerInterval[] {
-  // This runs for every match twice a second, so the usual case avoids building the intervals.
+  // This runs several times for every move, so the usual case avoids building the intervals.
   const hasFailed = (server: string | undefined) => server !== undefined && peers.failures(server).length > 0
   if (
     !match.members.some((member) => hasFailed(member.server) || hasFailed(member.previousConnection?.server))
@@ -30,6 +31,19 @@ export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failures'
         endMs: Math.min(endMs, failure.endMs, failure.startMs + MAX_FAILOVER_PAUSE_MS),
       })),
     )
+}
+
+/** Changes when the match is paused or resumed, and during an outage or a surge. */
+export function pauseKey(
+  match: RulesMatch,
+  outageMonitor: Pick<OutageMonitor, 'phase'>,
+  peers: Pick<PeerMonitor, 'failures' | 'surges' | 'isSurging'>,
+): string {
+  const pauses = [
+    ...failoverPauses(match, peers),
+    ...peers.surges.filter(({ endMs }) => endMs > match.startedAtMs),
+  ]
+  return `${outageMonitor.phase} ${pauses.length > 0 && JSON.stringify([pauses, peers.isSurging])}`
 }
 
 function connectionsOf(member: Member): ServerInterval[] {

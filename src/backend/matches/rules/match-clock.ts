@@ -10,7 +10,7 @@ const MAX_LOCAL_PAUSE_MS = 60_000
 const MAX_EXTENSION_MS = 3_600_000
 /** If a match is settled further into the future than this, a server with a wrong clock has written it. */
 const MAX_AHEAD_MS = 3 * GRACE_MS
-/** Longer than the interval between the polls of a match that has an unsaved local pause. */
+/** Leaves time to retry the write that saves a local pause. */
 const URGENT_TIMER_MS = 4_000
 
 export interface ClockReading {
@@ -96,11 +96,16 @@ export class MatchClock {
 
     const settled = this.settle(match, atMs)
     const postponesExpiry = match.expiresAtMs <= atMs && settled.expiresAtMs > match.expiresAtMs
-    const isTimerNear = (match.timerAtMs ?? Infinity) + match.clock.pausedMs - atMs < URGENT_TIMER_MS
-    return postponesExpiry || (isTimerNear && this.hasUnsavedLocalPause(match, atMs)) ? settled : match
+    return postponesExpiry || this.saveDelayMs(match, atMs) <= 0 ? settled : match
   }
 
-  hasUnsavedLocalPause(match: RulesMatch, atMs: number): boolean {
+  /** Returns the wall time that remains until a pause that only this server knows of is urgent. */
+  saveDelayMs(match: Match, atMs: number): number {
+    if (!isRunningWithRules(match) || !this.#hasUnsavedLocalPause(match, atMs)) return Infinity
+    return (match.timerAtMs ?? Infinity) + match.clock.pausedMs - URGENT_TIMER_MS - atMs
+  }
+
+  #hasUnsavedLocalPause(match: RulesMatch, atMs: number): boolean {
     if (
       !this.#monitor.outages.some(
         ({ isLocal, endMs }) => isLocal && endMs + GRACE_MS > match.clock.settledAtMs,

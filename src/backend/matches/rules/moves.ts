@@ -7,7 +7,7 @@ import { hasRules, isRunningWithRules, type Match, type Member } from '../match.
 import { findMember, updateMember } from '../roster.ts'
 import type { RulesEngine } from './rules-engine.ts'
 
-const MOVES_PER_SECOND = 5
+export const MOVES_PER_SECOND = 5
 /** The clients send one move at a time, so they only ever retry a member's last move. */
 const MAX_MOVE_IDS = 5
 const ID_LENGTH = 8

@@ -1,7 +1,7 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchConfigs } from '../match-config.ts'
-import type { MatchRows } from '../match-rows.ts'
+import type { LocalMatches } from '../local-matches.ts'
 import { isActive } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
 import type { ReminderHandler } from '../reminders/reminder-sweep.ts'
@@ -15,7 +15,7 @@ const PAGE_SIZE = 100
 export interface ResultRemindersDeps {
   readonly queues: MatchConfigs
   readonly store: MatchStore
-  readonly rows: MatchRows
+  readonly localMatches: LocalMatches
   readonly sender: Pick<ResultSender, 'send'>
   readonly tasks: BackgroundTasks
   readonly runtime: Runtime
@@ -37,8 +37,10 @@ export class ResultReminders implements ReminderHandler {
 
   /** Reading the match ends it if it has expired. */
   async check(matchId: string): Promise<void> {
-    const { store, rows, sender, tasks } = this.#deps
-    const match = await tasks.withTimeout('normal', (deadline) => rows.readMatch(matchId, 'serial', deadline))
+    const { store, localMatches, sender, tasks } = this.#deps
+    const match = await tasks.withTimeout('normal', (deadline) =>
+      localMatches.read(matchId, 'serial', deadline),
+    )
     if (!match) return
 
     const remindAt = (dueAtMs: number) =>

@@ -16,7 +16,8 @@ export function resultReminder({ queue, matchId }: Match, dueAtMs: number): Remi
 /** Returns the time of the reminder that must be stored before `next` is written, if any. */
 export function reminderBefore(previous: Match | undefined, next: Match): number | undefined {
   if (next.webhook !== 'pending' || previous?.status === 'ended') return undefined
-  const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs === next.expiresAtMs
+  // A pause only makes the reminder early, and its check then renews it.
+  const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs <= next.expiresAtMs
   if (isActive(next)) return hasReminder ? undefined : next.expiresAtMs
   const hasEndedEarly = next.status === 'ended' && next.endedAtMs < next.expiresAtMs
   return hasEndedEarly ? next.endedAtMs + AFTER_END_MS : undefined

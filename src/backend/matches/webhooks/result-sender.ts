@@ -5,7 +5,7 @@ import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchConfigs } from '../match-config.ts'
-import type { MatchRows } from '../match-rows.ts'
+import type { LocalMatches } from '../local-matches.ts'
 import { currentRegion, type EndedMatch, type Match } from '../match.ts'
 import type { MatchMetrics, WebhookClient } from '../ports.ts'
 import { departedUserIds, groupByTeam, participants } from '../roster.ts'
@@ -20,7 +20,7 @@ const ID_HASH_LENGTH = 32
 
 export interface ResultSenderDeps {
   readonly queues: MatchConfigs
-  readonly rows: MatchRows
+  readonly localMatches: LocalMatches
   readonly webhooks: WebhookClient
   readonly tasks: BackgroundTasks
   readonly metrics?: MatchMetrics | undefined
@@ -56,7 +56,7 @@ export class ResultSender {
   }
 
   async #send(match: EndedMatch): Promise<boolean> {
-    const { queues, rows, webhooks, tasks, metrics, runtime } = this.#deps
+    const { queues, localMatches, webhooks, tasks, metrics, runtime } = this.#deps
     const { matchId, queue } = match
     const url = queues.get(queue)?.webhook
     if (url === undefined) return true
@@ -70,7 +70,11 @@ export class ResultSender {
       return this.#recordFailure(match, error)
     }
     metrics?.webhookSent(queue, 'delivered')
-    await tasks.withTimeout('normal', (deadline) => rows.markDelivered(match, deadline))
+    await tasks.withTimeout('normal', async (deadline) => {
+      const written = await localMatches.open(matchId).write(match, asDelivered(match), deadline)
+      // A rematch offer can change the row during the delivery.
+      if (!written) await localMatches.change(matchId, { decide: asDelivered }, deadline)
+    })
     return false
   }
 
@@ -92,6 +96,10 @@ export class ResultSender {
 
 export function isUndelivered(match: Match): match is EndedMatch & { readonly webhook: 'pending' } {
   return match.status === 'ended' && match.webhook === 'pending'
+}
+
+function asDelivered(match: Match): Match {
+  return isUndelivered(match) ? { ...match, webhook: 'delivered' } : match
 }
 
 /** The ID depends on the body, because a match that is restored from a backup can end again with another result. */

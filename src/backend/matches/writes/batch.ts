@@ -9,6 +9,7 @@ const MAX_RULES_MS = 200
 
 /** The outcome of some requests. It holds only once the store has confirmed the row that it started from. */
 export interface Batch {
+  readonly previous: Match | undefined
   readonly match: Match | undefined
   readonly accepted: readonly QueuedRequest[]
   readonly rejected: ReadonlyMap<QueuedRequest, unknown>
@@ -22,7 +23,7 @@ export function reduceBatch(
 ): Batch {
   const pending = requests.filter(({ isPending }) => isPending)
   const rejected = new Map<QueuedRequest, unknown>()
-  if (!row) return { match: row, accepted: pending, rejected }
+  if (!row) return { previous: row, match: row, accepted: pending, rejected }
 
   const accepted: QueuedRequest[] = []
   const served = new Set<string | undefined>()
@@ -31,18 +32,22 @@ export function reduceBatch(
 
   for (const request of pending) {
     const { change, arrivedAtMs } = request
+    if (!change) {
+      accepted.push(request)
+      continue
+    }
     if (served.size > 0 && deps.runtime.monotonicNowMs() >= endsAtMs) {
       // A player whose moves are expensive must not fill the next batches too.
-      if (change?.userId !== undefined && served.has(change.userId)) rejected.set(request, tooManyQueued())
+      if (change.userId !== undefined && served.has(change.userId)) rejected.set(request, tooManyQueued())
       continue
     }
 
-    served.add(change?.userId)
+    served.add(change.userId)
     try {
-      const isTimerSkipped = change?.skipsTimer && deps.rules.isTimerDue(match, arrivedAtMs)
+      const isTimerSkipped = change.skipsTimer && deps.rules.isTimerDue(match, arrivedAtMs)
       // Match IDs are public, and this server may not know yet that the members' server has failed.
       if (!isTimerSkipped && !isNonmember(match, request.userId)) match = catchUp(deps, match, arrivedAtMs)
-      if (change) match = change.decide(match, arrivedAtMs)
+      match = change.decide(match, arrivedAtMs)
       accepted.push(request)
     } catch (error) {
       rejected.set(request, error)
@@ -51,5 +56,5 @@ export function reduceBatch(
     // Listeners compare each stored row with the previous one, so a write must not skip a status.
     if (match.status !== row.status && isActive(match)) break
   }
-  return { match, accepted, rejected }
+  return { previous: row, match, accepted, rejected }
 }

@@ -1,39 +1,84 @@
-import { type Deadline, runGuarded, type Runtime } from '../../../base/runtime-port.ts'
-import type { Match } from '../match.ts'
-import { BatchWriter, type BatchWriterDeps } from './batch-writer.ts'
-import { checkQueueLimit, MAX_LOCK_MS } from './limits.ts'
-import { CATCH_UP, hasChange, type MatchChange, QueuedRequest } from './queued-request.ts'
+import { Alarm } from '../../../base/alarm.ts'
+import { type Deadline, runGuarded } from '../../../base/runtime-port.ts'
+import { OutcomeUnknownError } from '../../sessions/errors.ts'
+import { hasRules, isRunningWithRules, type Match } from '../match.ts'
+import type { MatchReadLevel } from '../ports.ts'
+import { type Batch, reduceBatch } from './batch.ts'
+import { type CatchUpDeps, needsCatchUp, remainingGraceMs } from './catch-up.ts'
+import { backOff, checkQueueLimit, MAX_ATTEMPTS, MAX_LOCK_MS, tooManyConflicts } from './limits.ts'
+import { hasChange, type MatchChange, QueuedRequest } from './queued-request.ts'
+import type { WriteArbiter } from './write-arbiter.ts'
 
-/** One attempt to commit the requests that were waiting when it began. */
+/** Applies to matches with rules, and to lobby updates. Other matches limit their updates in the row. */
+const WRITE_INTERVAL_MS = 100
+/** This many writes can follow each other at once, so that an ordinary move never waits. */
+const WRITE_BURST = 6
+/** This close to the timer, a move stops waiting for the load shedder, so that it lands before another server fires. */
+const URGENT_MOVE_MS = 500
+
+export interface MatchQueueDeps extends CatchUpDeps {
+  readonly writeArbiter: WriteArbiter
+}
+
+/** The part of `LocalMatch` that its queue uses. */
+export interface QueuedMatch {
+  readonly matchId: string
+  readonly row: Match | undefined
+  probableRow(deadline: Deadline): Promise<Match | undefined>
+  load(level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined>
+  write(previous: Match, next: Match, deadline: Deadline): Promise<Match | undefined>
+  announce(row: Match, previous: Match | undefined): void
+  requestRead(row: Match, previous: Match): void
+  update(): void
+}
+
+/** One attempt to commit the requests that were waiting when it began. Those that stay pending get another. */
 interface Round {
   readonly requests: readonly QueuedRequest[]
   readonly startedAtMs: number
+  readonly deadline: Deadline
   readonly finished: Promise<void>
+  /** An earlier round that this one has overtaken, because its statement may be lost. */
+  readonly slowRound: Promise<void> | undefined
 }
 
-/** This server's pending changes and serial reads of one match. All that are waiting share one read and one write. */
+/**
+ * This server's pending changes and serial reads of one match. All that are waiting share one read and one write.
+ *
+ * A move takes its place here as soon as it arrives, even if the load shedder has not admitted it yet. It then starts no
+ * round, but it joins any round that starts. Therefore, nothing that arrives later can fire the timer ahead of it.
+ */
 export class MatchQueue {
-  readonly #runtime: Runtime
-  readonly #writer: BatchWriter
-  readonly #onIdle: () => void
+  readonly #deps: MatchQueueDeps
+  readonly #match: QueuedMatch
+  readonly #alarm: Alarm
   /** In the order of arrival. Includes the requests of the rounds in flight. */
   #requests: QueuedRequest[] = []
   readonly #rounds = new Set<Round>()
-  #timer: Deadline | undefined
+  /** When a full burst of writes is allowed again. */
+  #refilledAtMs = -Infinity
+  /** The row before the last write whose outcome was unknown. */
+  #beforeUnknownWrite: Match | undefined
+  /** The request for which this server notifies the others if its write is delayed. */
+  #oldestRequest: QueuedRequest | undefined
 
-  constructor(deps: BatchWriterDeps, matchId: string, onIdle: () => void) {
-    this.#runtime = deps.runtime
-    this.#writer = new BatchWriter(deps, matchId, () => this.#isContended())
-    this.#onIdle = onIdle
+  constructor(deps: MatchQueueDeps, match: QueuedMatch) {
+    this.#deps = deps
+    this.#match = match
+    this.#alarm = new Alarm(deps.runtime, () => this.#schedule())
+  }
+
+  get isRunning(): boolean {
+    return this.#rounds.size > 0
   }
 
   /** Returns the match as of the end of the request's batch, or undefined if it does not exist. */
-  add(
+  async add(
     change: MatchChange | undefined,
     userId: string | undefined,
     deadline: Deadline,
   ): Promise<Match | undefined> {
-    const request = new QueuedRequest(change, userId, deadline, this.#runtime)
+    const request = new QueuedRequest(change, userId, deadline, this.#deps.runtime)
     // Reads and changes have separate limits.
     checkQueueLimit(
       this.#requests.filter((other) => other.isPending && !other.change === !change),
@@ -41,40 +86,42 @@ export class MatchQueue {
     )
 
     const result = request.wait()
-    this.#requests.push(request)
+    const index = this.#requests.findLastIndex(({ arrivedAtMs }) => arrivedAtMs <= request.arrivedAtMs)
+    this.#requests.splice(index + 1, 0, request)
+    if (!request.isAdmitted) void request.waitForAdmission().then(() => this.#schedule())
     this.#schedule()
     return result
   }
 
-  /** Starts a round if one may start now, and otherwise sets a timer. */
+  /** Starts a round if one may start now, and otherwise sets the alarm. */
   #schedule(): void {
-    this.#timer?.dispose()
+    const { runtime } = this.#deps
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
 
     const inFlight = new Set([...this.#rounds].flatMap(({ requests }) => requests))
     const waiting = this.#requests.filter((request) => !inFlight.has(request))
+    if (waiting.length === 0) return this.#alarm.cancel()
 
-    if (waiting.length > 0)
-      this.#runAt(this.#nextRoundAtMs(waiting), () =>
-        runGuarded(this.#runtime, () => this.#runRound(waiting)),
-      )
-    else if (this.#rounds.size === 0) this.#runAt(this.#writer.refilledAtMs, this.#onIdle)
-  }
-
-  #runAt(atMs: number, action: () => void): void {
-    const delayMs = atMs - this.#runtime.monotonicNowMs()
-    if (delayMs <= 0) return action()
-
-    this.#timer = this.#runtime.deadline(delayMs)
-    this.#timer.onAbort(action)
+    const atMs = this.#nextRoundAtMs(waiting)
+    if (atMs > runtime.monotonicNowMs()) this.#alarm.wakeBy(atMs)
+    else runGuarded(runtime, () => this.#runRound(waiting))
   }
 
   #nextRoundAtMs(waiting: readonly QueuedRequest[]): number {
     const lockEndMs = ({ startedAtMs }: Round) => startedAtMs + MAX_LOCK_MS
     if (!hasChange(waiting)) return Math.max(...[...this.#rounds].map(lockEndMs))
 
+    const admittedAtMs = waiting.some(({ isAdmitted }) => isAdmitted) ? -Infinity : this.#urgentAtMs()
+    const nextWriteAtMs = this.#refilledAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
     // A move does not wait for a poll, which can have a lower priority in the store limit.
-    return Math.max(this.#writer.nextWriteAtMs, ...this.#roundsWithChanges().map(lockEndMs))
+    return Math.max(admittedAtMs, nextWriteAtMs, ...this.#roundsWithChanges().map(lockEndMs))
+  }
+
+  #urgentAtMs(): number {
+    const { clock, runtime } = this.#deps
+    const { row } = this.#match
+    if (!row || !isRunningWithRules(row)) return Infinity
+    return runtime.monotonicNowMs() + clock.timerDelayMs(row) - URGENT_MOVE_MS
   }
 
   #roundsWithChanges(): Round[] {
@@ -82,41 +129,145 @@ export class MatchQueue {
   }
 
   async #runRound(requests: readonly QueuedRequest[]): Promise<void> {
-    const [slowAttempt] = this.#roundsWithChanges()
-    const deadline = this.#sharedDeadline(requests)
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
-    const round = { requests, startedAtMs: this.#runtime.monotonicNowMs(), finished }
+    const round = {
+      requests,
+      startedAtMs: this.#deps.runtime.monotonicNowMs(),
+      deadline: this.#sharedDeadline(requests),
+      finished,
+      slowRound: this.#roundsWithChanges()[0]?.finished,
+    }
     this.#rounds.add(round)
+    for (const request of requests) request.isAdmitted = true
 
     try {
-      await this.#writer.commit(requests, slowAttempt?.finished, deadline)
+      await this.#commit(round)
     } catch (error) {
       for (const request of requests) request.reject(error)
     }
 
-    deadline.dispose()
+    round.deadline.dispose()
     this.#rounds.delete(round)
     finish()
     this.#schedule()
+    this.#match.update()
   }
 
   /** A round has its own deadline, so that a caller who disconnects affects nobody else. */
   #sharedDeadline(requests: readonly QueuedRequest[]): Deadline {
     const deadlines = requests.map(({ deadline }) => deadline)
-    // A poll that fires a timer keeps moves waiting, so it needs their priority.
-    const priorities = requests.map(({ change, deadline }) =>
-      change === CATCH_UP ? 'high' : (deadline.priority ?? 'normal'),
-    )
+    const priorities = deadlines.map(({ priority = 'normal' }) => priority)
 
-    const shared = this.#runtime.deadline(Math.max(...deadlines.map((one) => one.remainingMs())))
+    const shared = this.#deps.runtime.deadline(Math.max(...deadlines.map((one) => one.remainingMs())))
     shared.priority = (['high', 'normal', 'low'] as const).find((priority) => priorities.includes(priority))
     shared.span = deadlines.find(({ span }) => span)?.span
     return shared
   }
 
-  /** A due timer counts as contention, because every server that follows the match tries to fire it. */
+  /**
+   * First applies the requests to the row that the store probably has. If that changes the match, the conditional write
+   * confirms the row. Any other outcome, such as a rejected move, holds only after a serial read has confirmed it.
+   */
+  async #commit(round: Round): Promise<void> {
+    const { requests, deadline } = round
+    const probable = hasChange(requests) ? await this.#match.probableRow(deadline) : undefined
+    const draft = probable && (await this.#reduce(round, probable))
+    if (draft === 'deferred') return
+    if (draft && draft.match !== probable) return this.#write(round, draft)
+
+    if (await this.#yieldToPeers(requests)) return
+    const row = await this.#match.load('serial', deadline)
+    const batch = draft && probable?.version === row?.version ? draft : await this.#reduce(round, row)
+    if (batch === 'deferred') return
+    return batch.match === batch.previous ? this.#finishWithoutWrite(round, batch) : this.#write(round, batch)
+  }
+
+  /** A request must not fire the timer while an earlier move may still land. If all of them would, the round only waits. */
+  async #reduce({ requests, slowRound }: Round, row: Match | undefined): Promise<Batch | 'deferred'> {
+    const graceMs = row ? remainingGraceMs(this.#deps, row) : 0
+    if (!row || (!slowRound && graceMs === 0)) return reduceBatch(this.#deps, row, requests)
+
+    const ready = requests.filter(
+      ({ change, arrivedAtMs }) => !change || !needsCatchUp(this.#deps, row, arrivedAtMs),
+    )
+    if (ready.length > 0) return reduceBatch(this.#deps, row, ready)
+    await (slowRound ?? this.#deps.runtime.sleep(graceMs))
+    return 'deferred'
+  }
+
+  async #write({ requests, deadline }: Round, batch: Batch): Promise<void> {
+    const { previous, match: next } = batch
+    if (!previous || !next) return
+    this.#requestPrecedence(requests)
+    if (await this.#yieldToPeers(requests)) return
+
+    const changes = batch.accepted.filter(({ change }) => change)
+    if (hasRules(previous) || changes.some(({ change }) => change?.isPaced))
+      this.#refilledAtMs =
+        Math.max(this.#refilledAtMs, this.#deps.runtime.monotonicNowMs()) + WRITE_INTERVAL_MS
+
+    let isUnknown = false
+    for (const request of changes) request.unconfirmedWrites += 1
+    try {
+      const match = await this.#match.write(previous, next, deadline)
+      if (match) return respond({ ...batch, match })
+    } catch (error) {
+      if (!(error instanceof OutcomeUnknownError)) throw error
+      isUnknown = true
+      this.#beforeUnknownWrite = previous
+      // Contention between sites causes unknown outcomes. Unlike the client's retry, one retry here keeps the arrival time.
+      for (const request of changes)
+        if (!request.change?.isIdempotent || request.unconfirmedWrites > 1) request.reject(error)
+    } finally {
+      if (!isUnknown) for (const request of changes) request.unconfirmedWrites -= 1
+    }
+
+    await this.#prepareRetry([...batch.accepted, ...batch.rejected.keys()])
+  }
+
+  #prepareRetry(requests: readonly QueuedRequest[]): Promise<void> {
+    for (const request of requests) {
+      request.attempts += 1
+      if (request.attempts >= MAX_ATTEMPTS) request.reject(tooManyConflicts())
+    }
+    return backOff(this.#deps.runtime, Math.max(...requests.map(({ attempts }) => attempts)))
+  }
+
+  async #finishWithoutWrite({ slowRound }: Round, batch: Batch): Promise<void> {
+    const { match, accepted, rejected } = batch
+    const confirmsEarlierWrite = accepted.some(({ unconfirmedWrites }) => unconfirmedWrites > 0)
+    // The server that applied a retried move may have crashed before it announced the row.
+    const hasRetry = accepted.some(({ change, userId }) => change?.isIdempotent && userId !== undefined)
+    if (match && confirmsEarlierWrite) this.#match.announce(match, this.#beforeUnknownWrite)
+    else if (match && isRunningWithRules(match) && hasRetry) this.#match.requestRead(match, match)
+
+    if (!slowRound || rejected.size === 0) return respond(batch)
+    // The slow round may still apply an earlier copy of a rejected move.
+    respond({ ...batch, rejected: new Map() })
+    await slowRound
+  }
+
+  /** Only a batch that writes gets precedence, so that reads and rejected moves cannot delay other servers. */
+  #requestPrecedence(requests: readonly QueuedRequest[]): void {
+    const first = requests.find(({ isPending }) => isPending)
+    if (!first || this.#oldestRequest?.isPending) return
+
+    this.#oldestRequest = first
+    void this.#deps.writeArbiter.requestIfDelayed(this.#match.matchId, first, () => this.#isContended())
+  }
+
+  async #yieldToPeers(requests: readonly QueuedRequest[]): Promise<boolean> {
+    const first = requests.find(({ isPending }) => isPending)
+    return first !== undefined && this.#deps.writeArbiter.yieldToPeers(this.#match.matchId, first)
+  }
+
   #isContended(): boolean {
     const changes = this.#requests.filter(({ change }) => change)
-    return changes.length > 1 || changes.some(({ change, attempts }) => attempts > 0 || change === CATCH_UP)
+    return changes.length > 1 || changes.some(({ attempts }) => attempts > 0)
   }
+}
+
+function respond({ match, accepted, rejected }: Batch): void {
+  for (const request of accepted) request.resolve(match)
+  for (const [request, error] of rejected) request.reject(error)
 }

@@ -10,13 +10,15 @@ export interface MatchChange extends Queued {
   readonly isIdempotent?: boolean
   /** True if the write counts toward the match's writes per second, as every write to a match with rules does. */
   readonly isPaced?: boolean
-  /** Returns the latest row that this server has seen, which saves the first attempt's read. */
-  readonly knownRow?: () => Match | undefined
+  /** In wall time. The default is the time at which the change enters the queue. */
+  readonly arrivedAtMs?: number
+  /** Waits for the load shedder, if the request has not passed it yet. Rejects if the request is shed. */
+  readonly admit?: (() => Promise<void>) | undefined
   /** Leaves a due timer pending. The match does not expire either, because the timer may still decide it. */
   readonly skipsTimer?: boolean
 }
 
-/** Every batch fires due timers, so this change needs to do nothing itself. */
+/** Every change fires a due timer first, so this one needs to do nothing itself. */
 export const CATCH_UP: MatchChange = { decide: (match) => match, isIdempotent: true }
 
 /** A change to a match, or a serial read of it, whose caller is waiting. */
@@ -31,6 +33,8 @@ export class QueuedRequest {
   /** Orders the requests of different servers. The fraction breaks ties. */
   readonly rank: number
   readonly deadline: Deadline
+  /** False until the load shedder has admitted the request, or a round has taken it along. */
+  isAdmitted: boolean
   attempts = 0
   /** The number of writes with this change that are in flight or have an unknown outcome. */
   unconfirmedWrites = 0
@@ -45,7 +49,8 @@ export class QueuedRequest {
   ) {
     this.change = change
     this.userId = userId
-    this.arrivedAtMs = runtime.wallNowMs()
+    this.isAdmitted = !change?.admit
+    this.arrivedAtMs = change?.arrivedAtMs ?? runtime.wallNowMs()
     this.rank = this.arrivedAtMs + runtime.random('matches').next()
     this.queuedAtMs = runtime.monotonicNowMs()
     this.deadline = deadline
@@ -61,6 +66,15 @@ export class QueuedRequest {
       this.reject(new StoreUnavailableError('the store did not respond in time', { cause })),
     )
     return this.#result.promise.finally(stopListening)
+  }
+
+  async waitForAdmission(): Promise<void> {
+    try {
+      await this.change?.admit?.()
+      this.isAdmitted = true
+    } catch (error) {
+      if (!this.isAdmitted) this.reject(error)
+    }
   }
 
   onSettled(listener: () => void): void {

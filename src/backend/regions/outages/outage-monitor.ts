@@ -18,6 +18,8 @@ const CUT_OFF_AFTER_MS = 2_000
 const CUT_OFF_AFTER_CHECKS = 2
 /** Short enough that a success from before a stall has expired by the time that any server declares the outage. */
 const RECENT_SUCCESS_MS = 1_200
+/** Players get a message in each phase. It pauses their clocks for the grace period, so the next must arrive sooner. */
+const PHASE_MS = 3_000
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
@@ -66,6 +68,12 @@ export class OutageMonitor {
 
   get isInOutage(): boolean {
     return this.#current() !== undefined
+  }
+
+  /** Changes when an outage begins or ends, and every few seconds in between. */
+  get phase(): string {
+    const { startMs = 0, endMs = 0 } = this.outages.at(-1) ?? {}
+    return this.isInOutage ? `${startMs} ${Math.floor((endMs - startMs) / PHASE_MS)}` : String(endMs)
   }
 
   get canUseStore(): boolean {

@@ -24,6 +24,7 @@ export interface Renewal {
 export interface PeerMonitorDeps {
   readonly discovery: Pick<Mesh, 'send'> & {
     readonly runId: string
+    readonly peerRunIds: readonly string[]
     peerName(runId: string): string | undefined
   }
   readonly runtime: Runtime
@@ -66,6 +67,16 @@ export class PeerMonitor {
   get isSurging(): boolean {
     const isFresh = this.#deps.runtime.wallNowMs() - this.#readAtMs < SURGE_DETECTION_MS
     return isFresh && this.#surges.at(-1)?.endMs === this.#readAtMs
+  }
+
+  /** Changes whenever a peer joins, fails, recovers or leaves the mesh, and during a surge. */
+  get summary(): string {
+    const peers = [...this.#peers.keys()].map((runId) => [
+      runId,
+      this.isGone(runId),
+      this.failures(runId).at(-1),
+    ])
+    return JSON.stringify([peers, this.#deps.discovery.peerRunIds, this.#surges.at(-1), this.isSurging])
   }
 
   /** Returns the run's recent failures, oldest first. A failure's end is Infinity while it lasts. */

@@ -1,4 +1,4 @@
-import type { RequestHandler } from 'express'
+import type { Request, RequestHandler, Response } from 'express'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { RequestLocals } from '../locals.ts'
@@ -58,10 +58,15 @@ export class LoadShedder {
 
   /** Mount this after the body parser, so that requests enter the queue only when they are ready to run. */
   readonly middleware: RequestHandler = async (req, res, next) => {
+    await this.admit(req, res)
+    next()
+  }
+
+  /** Resolves when the request may run, and rejects if it is shed. */
+  async admit(req: Request, res: Response): Promise<void> {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
     if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
-    next()
   }
 
   /** For reads that start only when no other request is waiting, and that are shed first. */

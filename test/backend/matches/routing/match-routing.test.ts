@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../src/backend/index.ts'
-import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { createCluster } from '../cluster.ts'
 
@@ -83,7 +83,7 @@ describe('a move', () => {
     await match.move('ann', 1)
     await match.move('ann', 2)
     await advance(10)
-    main.receiveMatches(String(sent.messages[0]))
+    main.matches.receive(String(sent.messages[0]))
     expect(bobSees()).toEqual([1, 2])
   })
 
@@ -105,6 +105,29 @@ describe('a move', () => {
     faults.isMainAlive = false
     await match.move('ann', 1)
     expect(sent).toEqual({ messages: [], broadcasts: ['bob'] })
+  })
+
+  it('[MATCH-404] is read from the store, with a warning, if its row is invalid', async () => {
+    const { match, main, faults, sent, warnings, advance, bobSees } = await startDuel()
+    faults.dropsEvents = true
+    await match.move('ann', 1)
+    main.matches.receive(String(sent.messages[0]).replace('"running"', '"unknown"'))
+    await advance(0)
+
+    expect(bobSees()).toEqual([1])
+    expect(warnings).toEqual([expect.stringContaining('invalid match')])
+  })
+
+  it('[MATCH-404] is read again after a failed read, even from a replica that lacks it', async () => {
+    const { match, memory, read, context, advance, bobSees } = await startDuel()
+    const before = await memory.read('matches', match.matchId, 'serial', context().deadline)
+    read.mockImplementation(async (...args) => (args[2] === 'local' ? before : memory.read(...args)))
+    read.mockRejectedValueOnce(new StoreUnavailableError('the store is down'))
+
+    const move = '"'.repeat(8_000)
+    await match.move('ann', move)
+    await advance(2_000)
+    expect(bobSees()).toEqual([move])
   })
 
   it('[MATCH-401] is read from the store if its row does not fit into a message', async () => {

@@ -45,12 +45,12 @@ it('[MATCH-401] many frozen servers share a limit on the messages in flight', ()
   expect(seen).toMatchObject({ mostInFlight: 400, broadcasts: 100 })
 })
 
-it('[MATCH-401] a burst is sent as rows, then as versions, and the rest is broadcast', async () => {
+it('[MATCH-401] a burst is sent as versions, with the rows that fit, and the rest is broadcast', async () => {
   const { send, advance, seen } = senderToPeer(10, true)
   for (let index = 0; index < 1_000; index++) send(index)
   await advance(100)
 
-  const sent = seen.messages.flatMap((json) => Object.values(JSON.parse(json)).flat())
+  const sent = seen.messages.flatMap((json) => JSON.parse(json).versions)
   expect(seen.messages).toHaveLength(2)
   expect(sent.length + seen.broadcasts).toBe(1_000)
   for (const json of seen.messages) expect(Buffer.byteLength(json)).toBeLessThanOrEqual(MAX_VALUE_BYTES)

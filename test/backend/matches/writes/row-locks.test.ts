@@ -61,7 +61,7 @@ it('[MATCH-243] strangers who try to start a match do not block its failover', a
 it('[MATCH-246] a slow store causes at most 50 write notices per second', async () => {
   const cluster = createCluster()
   const matches = await Promise.all(times(60, (index) => cluster.lobby(`host-${index}`)))
-  const receive = jest.spyOn(cluster.main.writeArbiter, 'receive')
+  const receive = jest.spyOn(cluster.main.matches.writeArbiter, 'receive')
   slowStore(cluster, 500)
 
   void codesOf(matches.map((match, index) => match.leave(`host-${index}`)))

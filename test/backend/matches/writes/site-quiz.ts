@@ -1,5 +1,6 @@
 import * as quizRules from '../../../../bench/contention/quiz-rules.ts'
 import { Feed } from '../../../../src/backend/live/feed.ts'
+import { PlayerFeed } from '../../../../src/backend/live/player-feed.ts'
 import type { MatchmakingFeature } from '../../../../src/backend/wiring/matchmaking.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
@@ -42,7 +43,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
           async send(name, _topic, json) {
             const oneWayMs = paxos.network.roundTripMs(site, name as Site) / 2
             await runtime.sleep(oneWayMs)
-            servers[name as Site].receiveMatches(json)
+            servers[name as Site].matches.receive(json)
             await runtime.sleep(oneWayMs)
             return true
           },
@@ -51,7 +52,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
           ticketChanged: (...change) => broadcast(site, (peer) => peer.followedTickets?.changed(...change)),
           writeDelayed: (notice) => {
             notices.push(notice)
-            broadcast(site, (peer) => peer.writeArbiter.receive(notice))
+            broadcast(site, (peer) => peer.matches.writeArbiter.receive(notice))
           },
         },
       },
@@ -68,10 +69,11 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
 
   const clients = seats.map((site, index) => {
     const client = new Client()
-    servers[site].followedTickets?.add(new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0), String(index))
+    const { followedTickets, matches } = servers[site]
+    const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
+    followedTickets?.addFeed(String(index), new PlayerFeed(feed, String(index), matches.viewer, runtime))
     return client
   })
-  for (const site of SITES) servers[site].followedTickets?.start()
   await advance(1_000)
   paxos.network.roundTrips = REALISTIC_ROUND_TRIPS
 

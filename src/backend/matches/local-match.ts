@@ -1,0 +1,381 @@
+import { Alarm } from '../../base/alarm.ts'
+import { backoffMs } from '../../base/rng.ts'
+import type { Deadline } from '../../base/runtime-port.ts'
+import type { OutageMonitor } from '../regions/outages/outage-monitor.ts'
+import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
+import { OutcomeUnknownError } from '../sessions/errors.ts'
+import type { BackgroundTasks } from './background-tasks.ts'
+import { isActive, isGameServerSave, isRunningWithRules, type Match } from './match.ts'
+import { type Action, LINGER_MS, nextAction, type ScheduleDeps } from './next-action.ts'
+import type { MatchFeed, MatchListener, MatchReadLevel, MatchStore, Players } from './ports.ts'
+import { type Follower, LocalPresence, type LocalPresenceDeps } from './presence/local-presence.ts'
+import { connectedMembers } from './presence/presence.ts'
+import { addReminder } from './reminders/reminders.ts'
+import { isCurrentMember } from './roster.ts'
+import type { MatchRouter } from './routing/match-router.ts'
+import { pauseKey } from './rules/failover-pauses.ts'
+import { VacancyOffer } from './vacancy.ts'
+import { nextVersion, readRow, tryWriteRow } from './versioned-rows.ts'
+import { reminderBefore, resultReminder } from './webhooks/result-schedule.ts'
+import { needsCatchUp } from './writes/catch-up.ts'
+import { MatchQueue, type MatchQueueDeps, type QueuedMatch } from './writes/match-queue.ts'
+import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
+
+/** A local read can miss a write from another site until the store is repaired. A serial read sees every write. */
+const SERIAL_POLL_MS = 10_000
+const PING_INTERVAL_MS = 500
+const FIRST_RETRY_MS = 1_000
+const MAX_RETRY_MS = { catchUp: 2_000, poll: 2_000, checkPresence: 16_000 }
+
+export type LocalMatchDeps = ScheduleDeps &
+  MatchQueueDeps &
+  LocalPresenceDeps & {
+    readonly store: MatchStore
+    readonly listener: MatchListener
+    readonly players: Pick<Players, 'offerSeats'>
+    readonly router: Pick<MatchRouter, 'publish' | 'requestRead'>
+    readonly peers: Pick<PeerMonitor, 'check' | 'failures' | 'surges'>
+    readonly outageMonitor: Pick<OutageMonitor, 'canUseStore' | 'isInOutage' | 'isCutOff' | 'phase'>
+    /** Stores a reminder for the match's timer, if it needs one. */
+    readonly remind: (match: Match) => void
+    /** Finishes the work on a match that another server abandoned. */
+    readonly recover: (match: Match, unchangedMs: number, deadline: Deadline) => Promise<unknown>
+    readonly tasks: BackgroundTasks
+  }
+
+/**
+ * One match on one server: its latest row, the members who follow it here, its queue and its schedule. No server owns a
+ * match, so several can have this object at once, and the store's conditional write decides between them.
+ *
+ * Every committed row enters through `accept`. Every event ends in `update`, which does what `nextAction` says is due.
+ */
+export class LocalMatch implements QueuedMatch {
+  readonly matchId: string
+  readonly #deps: LocalMatchDeps
+  readonly #onClose: () => void
+  readonly #followers = new Set<Follower>()
+  readonly #queue: MatchQueue
+  readonly #presence: LocalPresence
+  readonly #vacancy: VacancyOffer
+  readonly #alarm: Alarm
+  readonly #notBeforeMs: Partial<Record<Action, number>> = {}
+  readonly #failures: Partial<Record<Action, number>> = {}
+
+  #row: Match | undefined
+  /** The store may have this version. */
+  #hintedVersion = 0
+  #changedAtMs = 0
+  #polledAtMs = 0
+  #serialReadAtMs = -Infinity
+  #usedAtMs: number
+  #activeCalls = 0
+  /** True if this server has followed or written the match since it last left the timer to a reminder. */
+  #ownsTimer = false
+  /** The last row that this server sent to the store without learning the outcome. */
+  #unconfirmedRow: Match | undefined
+  #lastReadRequest = { key: '', atMs: -Infinity }
+  #pauseKey: string | undefined
+
+  constructor(deps: LocalMatchDeps, matchId: string, onClose: () => void) {
+    this.matchId = matchId
+    this.#deps = deps
+    this.#onClose = onClose
+    this.#queue = new MatchQueue(deps, this)
+    this.#presence = new LocalPresence(deps, this.#followers)
+    this.#vacancy = new VacancyOffer(deps.players.offerSeats)
+    this.#alarm = new Alarm(deps.runtime, () => this.update())
+    this.#usedAtMs = deps.runtime.monotonicNowMs()
+  }
+
+  get row(): Match | undefined {
+    return this.#row
+  }
+
+  /** Commits the change together with the others that are waiting. Returns undefined if the match does not exist. */
+  change(change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
+    return this.#use(this.#queue.add(change, change.userId, deadline))
+  }
+
+  /** Never changes the match. Serial reads contend with writes in the store, so they wait in the queue. */
+  read(level: MatchReadLevel, deadline: Deadline, userId?: string): Promise<Match | undefined> {
+    return this.#use(
+      level === 'serial' ? this.#queue.add(undefined, userId, deadline) : this.load(level, deadline),
+    )
+  }
+
+  /** Takes a committed row from a write, a message or a read. The higher version wins. */
+  accept(row: Match): void {
+    const previous = this.#row
+    if (previous && row.version < previous.version) return
+
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    this.#row = row
+    if (row.version !== previous?.version) this.#changedAtMs = nowMs
+
+    if (this.#followers.size > 0) this.#vacancy.update(row, nowMs)
+    if (!isGameServerSave(row, previous)) for (const follower of this.#followers) this.#send(follower, row)
+    this.update()
+  }
+
+  /** Notes that the store may have this version. The hint lasts until a row reaches it, or a serial read disproves it. */
+  hint(version: number): void {
+    this.#hintedVersion = Math.max(this.#hintedVersion, version)
+    this.update()
+  }
+
+  /** Follows the match for a member until their seat ends, or until the returned function is called. */
+  attach(userId: string, feed?: MatchFeed): () => void {
+    const follower = { userId, feed }
+    this.#followers.add(follower)
+    this.#ownsTimer = true
+    if (feed) this.#presence.socketOpened(userId)
+    if (this.#row) {
+      this.#vacancy.update(this.#row, this.#deps.runtime.monotonicNowMs())
+      this.#send(follower, this.#row)
+    }
+    this.update()
+
+    return () => {
+      if (this.#followers.delete(follower)) this.update()
+    }
+  }
+
+  /** Sends the members to another server. */
+  disconnect(): void {
+    for (const { feed } of this.#followers) feed?.disconnect()
+  }
+
+  #send(follower: Follower, row: Match): void {
+    follower.feed?.sendMatch(row)
+    if (!isActive(row) || !isCurrentMember(row, follower.userId)) this.#followers.delete(follower)
+  }
+
+  async #use<T>(call: Promise<T>): Promise<T> {
+    this.#activeCalls += 1
+    try {
+      return await call
+    } finally {
+      this.#activeCalls -= 1
+      this.#usedAtMs = this.#deps.runtime.monotonicNowMs()
+      this.update()
+    }
+  }
+
+  // The store, as the queue uses it.
+
+  /** Returns the row that a write should start from, or undefined if only a serial read can find it. */
+  async probableRow(deadline: Deadline): Promise<Match | undefined> {
+    if (!this.#canSkipRead()) await this.load('local', deadline)
+    return this.#isStale ? undefined : this.#row
+  }
+
+  async load(level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
+    const { store, runtime } = this.#deps
+    const [startedAtMs, hintedVersion] = [runtime.monotonicNowMs(), this.#hintedVersion]
+    const row = await readRow<Match>(store, 'matches', this.matchId, level, deadline)
+
+    if (level === 'serial') {
+      this.#serialReadAtMs = startedAtMs
+      if (this.#hintedVersion === hintedVersion) this.#hintedVersion = 0
+    }
+    if (row) this.accept(row)
+    return row
+  }
+
+  /** Makes one conditional write. Returns the row with its new version, or undefined after a conflict. */
+  write(previous: Match | undefined, next: Match, deadline: Deadline): Promise<Match | undefined> {
+    return this.#use(this.#write(previous, next, deadline))
+  }
+
+  async #write(previous: Match | undefined, next: Match, deadline: Deadline): Promise<Match | undefined> {
+    const { store } = this.#deps
+    const version = nextVersion(previous ?? next)
+    // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
+    const dueAtMs = reminderBefore(previous, next)
+    if (dueAtMs !== undefined) await addReminder(store, resultReminder(next, dueAtMs), deadline)
+
+    try {
+      const row = await tryWriteRow(store, { table: 'matches', key: this.matchId, previous, next }, deadline)
+      if (row) this.announce(row, previous)
+      else this.hint(version)
+      return row
+    } catch (error) {
+      if (error instanceof OutcomeUnknownError && previous) {
+        this.#unconfirmedRow = { ...next, version }
+        this.hint(version)
+        this.requestRead(this.#unconfirmedRow, previous)
+      }
+      throw error
+    }
+  }
+
+  /** Delivers a row that this server has committed to the members here, and to the other members' servers. */
+  announce(row: Match, previous: Match | undefined): void {
+    const { router, listener } = this.#deps
+    this.#ownsTimer = true
+    this.accept(row)
+    // A rematch offer has its own notifications, and must not resend the webhook.
+    if (previous?.status === 'ended') return
+
+    listener.matchChanged(row, previous)
+    if (!isGameServerSave(row, previous)) router.publish(row, previous)
+  }
+
+  /** Makes the members' servers read a version that nobody may have announced. Retries do not repeat the message. */
+  requestRead(row: Match, previous: Match): void {
+    const { router, runtime } = this.#deps
+    const request = { key: `${previous.version} ${row.version}`, atMs: runtime.monotonicNowMs() }
+    if (request.key === this.#lastReadRequest.key && request.atMs < this.#lastReadRequest.atMs + LINGER_MS)
+      return
+
+    this.#lastReadRequest = request
+    this.#ownsTimer = true
+    if (!isGameServerSave(row, previous)) router.requestRead(row, previous)
+  }
+
+  get #isStale(): boolean {
+    return (this.#row?.version ?? 0) < this.#hintedVersion
+  }
+
+  /** Starting from a stale row is safe, because the write is conditional. It only costs more than a read. */
+  #canSkipRead(): boolean {
+    const { outageMonitor, router, runtime } = this.#deps
+    const row = this.#row
+    // A game server's saves are not announced.
+    if (!row || row.hosting || this.#isStale) return false
+    // If the store has just stalled, the write would wait there and then take a turn that the outage should have paused.
+    if (needsCatchUp(this.#deps, row, runtime.wallNowMs())) return outageMonitor.canUseStore
+    return router.isRoutedHere(row) || this.#followers.values().some(({ feed }) => feed)
+  }
+
+  // The schedule.
+
+  /** Starts the actions that are due, and sets the alarm for the next one. */
+  update(): void {
+    const { tasks, runtime } = this.#deps
+    const isFollowed = this.#followers.size > 0
+    if (!isFollowed || tasks.stopped.aborted) this.#handOverTimer()
+    if (tasks.stopped.aborted) return this.#alarm.cancel()
+
+    this.#sendClockIfPaused()
+    const nowMs = runtime.monotonicNowMs()
+    const { action, atMs } = nextAction(this.#deps, this.#row, {
+      nowMs,
+      wallNowMs: runtime.wallNowMs(),
+      isFollowed,
+      isInUse: this.#activeCalls > 0 || this.#queue.isRunning,
+      usedAtMs: this.#usedAtMs,
+      isStale: this.#isStale && !this.#queue.isRunning,
+      confirmedAtMs: Math.max(this.#changedAtMs, this.#polledAtMs),
+      offersSeats: this.#vacancy.isActive,
+      presenceCheckAtMs: this.#presence.nextCheckAtMs(this.#row, this.#failures.checkPresence ?? 0),
+      notBeforeMs: this.#notBeforeMs,
+    })
+
+    if (atMs > nowMs) return this.#alarm.wakeBy(atMs)
+    if (action === 'close') return this.#close()
+
+    if (action === 'pingServers') this.#pingServers()
+    else this.#runInBackground(action)
+    this.update()
+  }
+
+  /** Backs off if the action throws, or returns false because it made no progress. */
+  #runInBackground(action: keyof typeof MAX_RETRY_MS): void {
+    const { tasks, runtime } = this.#deps
+    this.#notBeforeMs[action] = Infinity
+
+    const run = async () => {
+      let hasSucceeded = false
+      try {
+        hasSucceeded = await this.#perform(action)
+      } finally {
+        const failures = hasSucceeded ? 0 : (this.#failures[action] ?? 0) + 1
+        const delayMs =
+          failures && backoffMs(runtime.random(action), failures, FIRST_RETRY_MS, MAX_RETRY_MS[action])
+        this.#failures[action] = failures
+        this.#notBeforeMs[action] = runtime.monotonicNowMs() + delayMs
+      }
+    }
+    void tasks.run(() => this.#use(run()))
+  }
+
+  #perform(action: keyof typeof MAX_RETRY_MS): Promise<boolean> {
+    switch (action) {
+      case 'catchUp':
+        return this.#catchUp()
+      case 'checkPresence':
+        return this.#presence.check(this, this.#failures.checkPresence ?? 0)
+      default:
+        return this.#poll()
+    }
+  }
+
+  /** A timer is a change like any other, so the moves that arrived earlier go first. */
+  async #catchUp(): Promise<boolean> {
+    const { tasks, runtime } = this.#deps
+    const row = this.#row
+    if (!row || !needsCatchUp(this.#deps, row, runtime.wallNowMs())) return false
+
+    const next = await tasks.withTimeout('high', (deadline) => this.change(CATCH_UP, deadline))
+    return next !== undefined && next.version > row.version
+  }
+
+  #poll(): Promise<boolean> {
+    const { tasks, recover, runtime } = this.#deps
+    // A poll after a hint delivers a move.
+    return tasks.withTimeout(this.#isStale ? 'high' : 'normal', async (deadline) => {
+      const isSerialDue = runtime.monotonicNowMs() - this.#serialReadAtMs >= SERIAL_POLL_MS
+      const knownVersion = Math.max(this.#row?.version ?? 0, this.#hintedVersion)
+      let row = isSerialDue ? undefined : await this.read('local', deadline)
+      if (!row || row.version < knownVersion) row = await this.read('serial', deadline)
+      if (!row) return false
+
+      this.#polledAtMs = runtime.monotonicNowMs()
+      await recover(row, this.#polledAtMs - this.#changedAtMs, deadline)
+      return true
+    })
+  }
+
+  #pingServers(): void {
+    const { peers, runtime } = this.#deps
+    this.#notBeforeMs.pingServers = runtime.monotonicNowMs() + PING_INTERVAL_MS
+    for (const { server, previousConnection } of this.#row ? connectedMembers(this.#row) : []) {
+      peers.check(server)
+      if (previousConnection) peers.check(previousConnection.server)
+    }
+  }
+
+  /** A pause can begin and end without a write, so the members need a message of its own. */
+  #sendClockIfPaused(): void {
+    const { outageMonitor, peers } = this.#deps
+    const row = this.#row
+    if (!row || !isRunningWithRules(row) || outageMonitor.isCutOff) return
+
+    const previousKey = this.#pauseKey
+    this.#pauseKey = pauseKey(row, outageMonitor, peers)
+    if (previousKey === undefined || previousKey === this.#pauseKey) return
+
+    for (const { feed } of this.#followers) {
+      if (peers.isSurging) feed?.sendBusy()
+      // A surge counts as an outage, because the end of an outage makes clients resend their moves.
+      feed?.sendClock(row, outageMonitor.isInOutage || peers.isSurging)
+    }
+  }
+
+  /** The last server to follow or write a match leaves its timer to a reminder, which any server can handle. */
+  #handOverTimer(): void {
+    if (!this.#ownsTimer && !this.#deps.tasks.stopped.aborted) return
+    this.#ownsTimer = false
+
+    const [row, unconfirmed] = [this.#row, this.#unconfirmedRow]
+    if (row) this.#deps.remind(row)
+    if (unconfirmed && unconfirmed.version > (row?.version ?? 0)) this.#deps.remind(unconfirmed)
+  }
+
+  #close(): void {
+    this.#notBeforeMs.close = Infinity
+    this.#alarm.cancel()
+    this.#onClose()
+  }
+}

@@ -1,0 +1,132 @@
+import { type Deadline, every, runGuarded } from '../../base/runtime-port.ts'
+import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
+import { LocalMatch, type LocalMatchDeps } from './local-match.ts'
+import { isRunningOnGameServer, type Match } from './match.ts'
+import type { MatchReadLevel } from './ports.ts'
+import { isCurrentMember, isNonmember } from './roster.ts'
+import { readRow, type Versioned } from './versioned-rows.ts'
+import { needsCatchUp } from './writes/catch-up.ts'
+import { tooManyQueued } from './writes/limits.ts'
+import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
+
+const TICK_MS = 500
+/** A server that is cut off disconnects this share of its matches per tick, so that they do not all reconnect at once. */
+const DISCONNECT_SHARE = 1 / 3
+
+type Claim = Versioned & { readonly matchId?: string }
+
+export type LocalMatchesDeps = LocalMatchDeps & { readonly peers: Pick<PeerMonitor, 'summary'> }
+
+/** The matches that this server has open. Requests reach a match through here. */
+export class LocalMatches {
+  readonly #deps: LocalMatchesDeps
+  readonly #matches = new Map<string, LocalMatch>()
+  readonly #screenedUserIds = new Set<string>()
+  #conditions = ''
+
+  constructor(deps: LocalMatchesDeps) {
+    this.#deps = deps
+  }
+
+  start(): void {
+    const { tasks, runtime } = this.#deps
+    void every(
+      runtime,
+      tasks.stopped,
+      async () => this.#tick(),
+      () => TICK_MS,
+    )
+  }
+
+  /** Call this when the server has stopped, and whenever something has changed that any schedule can depend on. */
+  updateAll(): void {
+    for (const match of this.#matches.values()) runGuarded(this.#deps.runtime, () => match.update())
+  }
+
+  /** The match closes itself when it is no longer needed, so use it at once. */
+  open(matchId: string): LocalMatch {
+    const match =
+      this.#matches.get(matchId) ?? new LocalMatch(this.#deps, matchId, () => this.#matches.delete(matchId))
+    this.#matches.set(matchId, match)
+    return match
+  }
+
+  /** Handles a row that another server has committed. */
+  receive(row: Match): void {
+    this.#matches.get(row.matchId)?.accept(row)
+  }
+
+  /** Reads a match for a request, which must not see it before an overdue timer or expiry. A nonmember changes nothing. */
+  async read(
+    matchId: string,
+    level: MatchReadLevel,
+    deadline: Deadline,
+    userId?: string,
+  ): Promise<Match | undefined> {
+    if (
+      level === 'serial' &&
+      this.#isOutsider(matchId, userId) &&
+      !(await this.#screen(matchId, userId, deadline))
+    )
+      return undefined
+
+    const row = await this.open(matchId).read(level, deadline, userId)
+    if (!row || isNonmember(row, userId) || !needsCatchUp(this.#deps, row, this.#deps.runtime.wallNowMs()))
+      return row
+
+    const match = this.open(matchId)
+    await match.change(CATCH_UP, deadline)
+    return match.row
+  }
+
+  /** Returns undefined if the match does not exist, and can do the same for a player who is not a member. */
+  async change(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
+    if (!this.#isOutsider(matchId, change.userId)) return this.open(matchId).change(change, deadline)
+
+    // Only a current member's move takes its place ahead of the load shedder.
+    await change.admit?.()
+    if (!(await this.#screen(matchId, change.userId, deadline))) return undefined
+    return this.open(matchId).change({ ...change, admit: undefined }, deadline)
+  }
+
+  #isOutsider(matchId: string, userId: string | undefined): userId is string {
+    const row = this.#matches.get(matchId)?.row
+    return row !== undefined && userId !== undefined && !isCurrentMember(row, userId)
+  }
+
+  /**
+   * Keeps players who only know a match's ID out of its queue, where their serial reads would delay the members' moves.
+   * It runs one check at a time for each player, so that a flood cannot fill the store limit.
+   */
+  async #screen(matchId: string, userId: string, deadline: Deadline): Promise<boolean> {
+    const isListed = (row: Match | undefined) => row && !isNonmember(row, userId)
+    if (isListed(this.#matches.get(matchId)?.row)) return true
+    if (this.#screenedUserIds.has(userId)) throw tooManyQueued()
+
+    this.#screenedUserIds.add(userId)
+    try {
+      if (isListed(await this.open(matchId).read('local', deadline))) return true
+      // A local read can miss a new member, but a ticket names its match before the player is seated.
+      const ticket = await readRow<Claim>(this.#deps.store, 'tickets', userId, 'serial', deadline)
+      return ticket?.matchId === matchId
+    } finally {
+      this.#screenedUserIds.delete(userId)
+    }
+  }
+
+  /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */
+  #tick(): void {
+    const { outageMonitor, peers, runtime } = this.#deps
+    const localOutages = outageMonitor.outages.filter(({ isLocal }) => isLocal).length
+    const conditions = `${outageMonitor.phase} ${localOutages} ${peers.summary}`
+    if (conditions !== this.#conditions) this.updateAll()
+    this.#conditions = conditions
+    if (!outageMonitor.isCutOff) return
+
+    for (const match of this.#matches.values()) {
+      // A match on a game server continues without its sockets.
+      const needsStore = match.row && !isRunningOnGameServer(match.row)
+      if (needsStore && runtime.random('cut-off').next() < DISCONNECT_SHARE) match.disconnect()
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
+import { isActive, isRunningOnGameServer, isRunningWithRules, type Match } from './match.ts'
+import { connectedMembers } from './presence/presence.ts'
+import type { MatchRouter } from './routing/match-router.ts'
+import type { MatchClock } from './rules/match-clock.ts'
+import { TIMER_GRACE_MS } from './writes/catch-up.ts'
+
+/** By this time after a deadline, the first server's write has normally reached the others. */
+const BACKUP_TIMER_MS = 900
+/** Long enough for a ping to time out before the timer fires. */
+const NEAR_TIMER_MS = 3_000
+/** After this long, the leases show whether a member has switched servers because of a failure. */
+const RECENT_SWITCH_MS = 6_000
+/** The poll interval of a lobby, and of a match that offers seats or whose rows may not reach this server. */
+const ACTIVE_POLL_MS = 2_000
+const ROUTED_POLL_MS = 10_000
+const GAME_SERVER_POLL_MS = 30_000
+/** A match stays open for this long after its last use, so that its limits on writes and messages still apply. */
+export const LINGER_MS = 2_000
+
+/**
+ * - `catchUp` fires the timer, expires the match, or saves a pause.
+ * - `pingServers` checks the members' other servers, whose failure would pause the clock.
+ * - `checkPresence` compares the row with this server's sockets.
+ * - `poll` reads the row, in case a message was lost.
+ */
+export type Action = (typeof ACTIONS)[number]
+const ACTIONS = ['catchUp', 'pingServers', 'checkPresence', 'poll', 'close'] as const
+
+/** What this server knows about a match, apart from its row. Times are monotonic. */
+export interface LocalState {
+  readonly nowMs: number
+  readonly wallNowMs: number
+  /** True if a member has a socket here, or has recently polled their ticket here. */
+  readonly isFollowed: boolean
+  readonly isInUse: boolean
+  readonly usedAtMs: number
+  /** True if the store may have a newer row, and no request is about to read it. */
+  readonly isStale: boolean
+  readonly confirmedAtMs: number
+  readonly offersSeats: boolean
+  /** Infinity while the row agrees with this server's sockets. */
+  readonly presenceCheckAtMs: number
+  /** Delays an action that has just run, or that has failed. Infinity while the action is running. */
+  readonly notBeforeMs: Readonly<Partial<Record<Action, number>>>
+}
+
+export interface ScheduleDeps {
+  readonly runId: string
+  readonly clock: MatchClock
+  readonly peers: Pick<PeerMonitor, 'isGone' | 'isSurging'>
+  readonly router: Pick<MatchRouter, 'isRoutedHere'>
+}
+
+/** Returns what this server does next for a match, and when. It changes nothing, so it can run after any event. */
+export function nextAction(
+  deps: ScheduleDeps,
+  row: Match | undefined,
+  local: LocalState,
+): { readonly action: Action; readonly atMs: number } {
+  const { nowMs, wallNowMs, isFollowed, presenceCheckAtMs } = local
+  const followed = isFollowed && row && isActive(row) ? row : undefined
+  const timerInMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
+  const isNeeded = isFollowed || local.isInUse || presenceCheckAtMs < Infinity
+
+  const dueAtMs: Record<Action, number> = {
+    catchUp: followed ? nowMs + catchUpDelayMs(deps, followed, timerInMs, wallNowMs) : Infinity,
+    pingServers: followed ? nowMs + pingDelayMs(deps, followed, timerInMs, wallNowMs) : Infinity,
+    checkPresence: presenceCheckAtMs,
+    poll: followed ? pollTimeMs(deps, followed, local) : Infinity,
+    close: isNeeded ? Infinity : local.usedAtMs + LINGER_MS,
+  }
+
+  const candidates = ACTIONS.map((action) => ({
+    action,
+    atMs: Math.max(dueAtMs[action], local.notBeforeMs[action] ?? -Infinity),
+  }))
+  return candidates.reduce((first, other) => (other.atMs < first.atMs ? other : first))
+}
+
+/** The server of the first connected member goes first, so that a timer normally costs one write. */
+function catchUpDelayMs(
+  { runId, clock, peers }: ScheduleDeps,
+  row: Match,
+  timerInMs: number,
+  wallNowMs: number,
+): number {
+  const first = connectedMembers(row).find(({ server }) => !peers.isGone(server))
+  const lateMs = !first || first.server === runId ? TIMER_GRACE_MS : BACKUP_TIMER_MS
+  const deadlineInMs = Math.min(timerInMs, row.expiresAtMs - wallNowMs)
+  return Math.min(deadlineInMs + lateMs, clock.saveDelayMs(row, wallNowMs))
+}
+
+/** Servers are pinged only when a failure would cost a turn, or is likely because a member has switched servers. */
+function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerInMs: number, wallNowMs: number): number {
+  const members = isRunningWithRules(row) ? connectedMembers(row) : []
+  const hasSwitched = members.some(
+    ({ previousConnection, connectedAtMs = 0 }) =>
+      previousConnection && Math.abs(wallNowMs - connectedAtMs) < RECENT_SWITCH_MS,
+  )
+  if (hasSwitched) return 0
+
+  // A timer that is long overdue is stuck in the rules, and pings would not help.
+  const isWatched = timerInMs > -NEAR_TIMER_MS && members.some(({ server }) => server !== runId)
+  return isWatched ? timerInMs - NEAR_TIMER_MS : Infinity
+}
+
+function pollTimeMs({ peers, router }: ScheduleDeps, row: Match, local: LocalState): number {
+  const { nowMs, confirmedAtMs, isStale, offersSeats } = local
+  if (isStale) return nowMs
+  // Polls of the stalled matches would keep the store overloaded.
+  if (peers.isSurging && isRunningWithRules(row)) return Infinity
+
+  if (row.status !== 'running' || offersSeats) return confirmedAtMs + ACTIVE_POLL_MS
+  if (isRunningOnGameServer(row)) return confirmedAtMs + GAME_SERVER_POLL_MS
+  return confirmedAtMs + (router.isRoutedHere(row) ? ROUTED_POLL_MS : ACTIVE_POLL_MS)
+}

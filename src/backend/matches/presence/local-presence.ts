@@ -1,0 +1,206 @@
+import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
+import type { Semaphore } from '../../../base/semaphore.ts'
+import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
+import { GRACE_MS } from '../../regions/outages/outages.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchConfigs } from '../match-config.ts'
+import { isRunningWithRules, type Match, type Member } from '../match.ts'
+import type { MatchFeed, Players } from '../ports.ts'
+import { currentMembers } from '../roster.ts'
+import type { MatchChange } from '../writes/queued-request.ts'
+import {
+  canRecordConnection,
+  changePresence,
+  DEFAULT_AWAY_MS,
+  hasPresence,
+  type PresenceChange,
+  type PresenceDeps,
+} from './presence.ts'
+
+/** After a failover, thousands of writes are due at once. They wait for a slot, so that they do not crowd out moves. */
+export const MAX_WRITES_IN_FLIGHT = 32
+/** One check adds at most this much to an absence, so that neither a freeze nor a clock jump makes anyone away. */
+const CHECK_INTERVAL_MS = 500
+/** A reload takes less time, and therefore causes no write. */
+const DISCONNECTED_AFTER_MS = 3_000
+/** A match without followers is given up after this many failed writes in a row, which take about 10 minutes. */
+const MAX_FAILURES = 50
+
+export interface LocalPresenceDeps extends PresenceDeps {
+  readonly runId: string
+  readonly queues: MatchConfigs
+  readonly players: Pick<Players, 'hasSocket'>
+  readonly peers: Pick<PeerMonitor, 'isGone' | 'surges'>
+  readonly outageMonitor: Pick<OutageMonitor, 'isInOutage' | 'outages'>
+  readonly presenceSlots: Semaphore
+  readonly tasks: BackgroundTasks
+  readonly runtime: Runtime
+}
+
+/** A member on this server. One who only polls their ticket over HTTP has no feed. */
+export interface Follower {
+  readonly userId: string
+  readonly feed: MatchFeed | undefined
+}
+
+interface WritableMatch {
+  readonly row: Match | undefined
+  change(change: MatchChange, deadline: Deadline): Promise<Match | undefined>
+}
+
+/** Compares one match's row with this server's sockets, and writes who has connected, disconnected or gone away. */
+export class LocalPresence {
+  readonly #deps: LocalPresenceDeps
+  readonly #followers: ReadonlySet<Follower>
+  /** How long each member has had no socket. A new connection in the row restarts the count. */
+  readonly #absences = new Map<string, { readonly sinceMs: number; readonly ms: number }>()
+  /** The members for whom the row has not named this server since their newest socket opened. */
+  readonly #unrecorded = new Set<string>()
+  #nextCheckAtMs = Infinity
+
+  constructor(deps: LocalPresenceDeps, followers: ReadonlySet<Follower>) {
+    this.#deps = deps
+    this.#followers = followers
+  }
+
+  socketOpened(userId: string): void {
+    this.#absences.delete(userId)
+    this.#unrecorded.add(userId)
+  }
+
+  /** Returns Infinity while there is nothing to write or to wait for. */
+  nextCheckAtMs(row: Match | undefined, failures: number): number {
+    const nextMs = Math.min(this.#nextCheckAtMs, this.#deps.runtime.monotonicNowMs() + CHECK_INTERVAL_MS)
+    this.#nextCheckAtMs = row && this.#needsCheck(row, failures) ? nextMs : Infinity
+    return this.#nextCheckAtMs
+  }
+
+  /** Writes all of the members' changes at once. Returns false if the match is missing. */
+  async check(match: WritableMatch, failures: number): Promise<boolean> {
+    const { presenceSlots, tasks } = this.#deps
+    this.#nextCheckAtMs = Infinity
+    if (!match.row) return false
+
+    this.#countAbsences(match.row)
+    const changes = this.#changes(match.row)
+    if (changes.length === 0 && failures === 0) return true
+
+    // Both the row and the sockets can change while the write waits.
+    const decide = (row: Match, nowMs: number) =>
+      this.#changes(row).reduce((next, change) => changePresence(this.#deps, next, change, nowMs), row)
+    // The match's moves wait for this write, so it needs their priority.
+    const write = async () =>
+      !tasks.stopped.aborted &&
+      tasks.withTimeout('high', (deadline) => match.change({ decide, isIdempotent: true }, deadline))
+    // A late connection would make a player appear away.
+    const isUrgent = changes.some(({ type }) => type === 'connected')
+    return Boolean(await presenceSlots.run(write, { isUrgent }))
+  }
+
+  /** A failed write is always repeated, because the row may contain it. */
+  #needsCheck(row: Match, failures: number): boolean {
+    const { runId, outageMonitor } = this.#deps
+    if (!hasPresence(row)) return false
+
+    const members = currentMembers(row)
+    for (const { userId, server } of members) if (server === runId) this.#unrecorded.delete(userId)
+
+    if (this.#followers.size === 0) {
+      const hasLocalMember = members.some(({ server, away }) => server === runId && !away)
+      return (hasLocalMember || failures > 0) && failures < MAX_FAILURES
+    }
+    if (outageMonitor.isInOutage) return false
+
+    const online = this.#onlineUserIds()
+    const differs = (member: Member) =>
+      online.has(member.userId) ? this.#shouldConnect(member) : this.#isResponsibleFor(member)
+    return failures > 0 || members.some(differs)
+  }
+
+  #countAbsences(row: Match): void {
+    const online = this.#onlineUserIds()
+    const elapsedMs = this.#isPaused(row) ? 0 : CHECK_INTERVAL_MS
+
+    for (const member of currentMembers(row)) {
+      const { userId } = member
+      if (online.has(userId) || !this.#isAbsent(member)) this.#absences.delete(userId)
+      // The count stops until `disconnected` is written, so that another tab's server has time to respond to it.
+      else if (!this.#absenceChange(row, member))
+        this.#absences.set(userId, {
+          sinceMs: connectedSinceMs(member),
+          ms: this.#absentMs(member) + elapsedMs,
+        })
+    }
+  }
+
+  #changes(row: Match): PresenceChange[] {
+    if (!hasPresence(row) || this.#deps.outageMonitor.isInOutage) return []
+
+    const online = this.#onlineUserIds()
+    return currentMembers(row).flatMap((member) => {
+      if (online.has(member.userId)) return this.#connectionChange(member) ?? []
+      return (this.#isAbsent(member) && this.#absenceChange(row, member)) || []
+    })
+  }
+
+  #connectionChange(member: Member): PresenceChange | undefined {
+    const { runId, runtime } = this.#deps
+    const { userId } = member
+    if (!this.#shouldConnect(member) || !canRecordConnection(member, runtime.wallNowMs())) return undefined
+
+    const isAlive = this.#followers.values().some((one) => one.userId === userId && one.feed?.confirmAlive())
+    return isAlive ? { type: 'connected', userId, server: runId } : undefined
+  }
+
+  /** A socket replaces a working server only once. Otherwise, two tabs would take turns forever. */
+  #shouldConnect({ userId, server, isDisconnected }: Member): boolean {
+    const { runId, peers } = this.#deps
+    if (server === undefined || isDisconnected || peers.isGone(server)) return true
+    return server !== runId && this.#unrecorded.has(userId)
+  }
+
+  #absenceChange({ queue }: Match, member: Member): PresenceChange | undefined {
+    const { userId, server, isDisconnected } = member
+    const absentMs = this.#absentMs(member)
+
+    if (absentMs > (this.#deps.queues.get(queue)?.awayMs ?? DEFAULT_AWAY_MS)) return { type: 'away', userId }
+    if (absentMs > DISCONNECTED_AFTER_MS && server === this.#deps.runId && !isDisconnected)
+      return { type: 'disconnected', userId }
+    return undefined
+  }
+
+  #isAbsent(member: Member): boolean {
+    return this.#isResponsibleFor(member) && !this.#deps.players.hasSocket(member)
+  }
+
+  /** Returns true if this server is the one to record that the member is away. */
+  #isResponsibleFor({ server, away }: Member): boolean {
+    const { runId, peers } = this.#deps
+    return server !== undefined && !away && (server === runId || peers.isGone(server))
+  }
+
+  #absentMs(member: Member): number {
+    const absence = this.#absences.get(member.userId)
+    return absence?.sinceMs === connectedSinceMs(member) ? absence.ms : 0
+  }
+
+  #onlineUserIds(): Set<string> {
+    return new Set(this.#followers.values().flatMap(({ userId, feed }) => (feed ? [userId] : [])))
+  }
+
+  #isPaused(row: Match): boolean {
+    const { clock, outageMonitor, peers, runtime } = this.#deps
+    if (outageMonitor.isInOutage) return true
+    if (isRunningWithRules(row)) return clock.read(row).resumesInMs > 0
+
+    // Other matches have no clock, but their players also need time to reconnect after an outage or a surge.
+    const recoveredAtMs = Math.max(...[...outageMonitor.outages, ...peers.surges].map(({ endMs }) => endMs))
+    const isAffected = row.members.some(({ joinedAtMs }) => joinedAtMs < recoveredAtMs)
+    return isAffected && Math.abs(runtime.wallNowMs() - recoveredAtMs) < GRACE_MS
+  }
+}
+
+function connectedSinceMs({ connectedAtMs, joinedAtMs }: Member): number {
+  return connectedAtMs ?? joinedAtMs
+}

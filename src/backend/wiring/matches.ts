@@ -1,0 +1,184 @@
+import type { Logger } from '../../base/logger-port.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { Semaphore } from '../../base/semaphore.ts'
+import type { BackgroundTracer } from '../../base/tracer-port.ts'
+import type { ChangePublisher } from '../live/change-events.ts'
+import { BackgroundTasks } from '../matches/background-tasks.ts'
+import { FailedStarts } from '../matches/failed-starts.ts'
+import { GameServers } from '../matches/hosting/game-servers.ts'
+import { Heartbeats } from '../matches/hosting/heartbeats.ts'
+import { RematchNotifier } from '../matches/lobbies/rematch-notifier.ts'
+import { LocalMatches } from '../matches/local-matches.ts'
+import type { MatchConfigs } from '../matches/match-config.ts'
+import { MatchRows } from '../matches/match-rows.ts'
+import { MatchService } from '../matches/match-service.ts'
+import type { Match } from '../matches/match.ts'
+import type {
+  Allocator,
+  MatchListener,
+  MatchMetrics,
+  MatchStore,
+  Players,
+  WebhookClient,
+} from '../matches/ports.ts'
+import { MAX_WRITES_IN_FLIGHT } from '../matches/presence/local-presence.ts'
+import { ReminderSweep } from '../matches/reminders/reminder-sweep.ts'
+import { ReminderWriter } from '../matches/reminders/reminder-writer.ts'
+import { TimerReminders } from '../matches/reminders/timer-reminders.ts'
+import { MatchRouter } from '../matches/routing/match-router.ts'
+import { MatchClock } from '../matches/rules/match-clock.ts'
+import { RulesEngine } from '../matches/rules/rules-engine.ts'
+import { SpectatorCache } from '../matches/spectators/spectator-cache.ts'
+import { SpectatorViews } from '../matches/spectators/spectator-views.ts'
+import { ResultReminders } from '../matches/webhooks/result-reminders.ts'
+import { ResultSender } from '../matches/webhooks/result-sender.ts'
+import { WriteArbiter } from '../matches/writes/write-arbiter.ts'
+import type { KnownServers } from '../regions/discovery/known-servers.ts'
+import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import type { RegionHealth } from '../regions/failover/region-health.ts'
+import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
+import { PeerMonitor } from '../regions/outages/peer-monitor.ts'
+import { serializeForSpectators } from '../schemas/spectator.ts'
+import type { StoreLimit } from '../storage/store-limit.ts'
+
+/** The parts of the match runtime that differ between production and the simulation. */
+export interface MatchPorts {
+  readonly queues: MatchConfigs
+  readonly store: MatchStore
+  readonly allocator: Allocator
+  readonly webhooks: WebhookClient
+  /** The cluster-wide key for the second signature of server tokens, and for the match IDs of lobbies. */
+  readonly tokenKey: string
+  readonly metrics?: MatchMetrics | undefined
+  readonly tracer?: BackgroundTracer | undefined
+}
+
+export interface MatchesDeps extends MatchPorts {
+  readonly region: string
+  readonly storeLimit: Pick<StoreLimit, 'current' | 'lastHighShedAtMs'>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** The parts of the cluster feature that matches need. */
+export interface MatchesCluster {
+  readonly servers: Pick<KnownServers, 'list'>
+  readonly regionHealth: Pick<RegionHealth, 'storeAvailableSinceMs'>
+  readonly discovery: Pick<
+    ServerDiscovery,
+    'runId' | 'peerName' | 'peerRunIds' | 'isPartitioned' | 'canPeerUseStore' | 'send'
+  >
+  readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
+}
+
+/** What the match runtime needs from matchmaking, which is built on top of it. */
+export interface MatchesHost extends MatchListener, Players {
+  /** Returns true if this server sweeps the shard of reminders. */
+  readonly isAssigned: (shard: string) => boolean
+}
+
+/** Builds the match runtime. `localMatches` is its center, so its callbacks refer to services that come later. */
+export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host: MatchesHost) {
+  const { queues, store, storeLimit, metrics, runtime, log } = deps
+  const { servers, regionHealth, discovery, publisher } = cluster
+  const tasks = new BackgroundTasks(runtime, log, deps.tracer)
+
+  const peers = new PeerMonitor({ discovery, runtime })
+  const outageMonitor = new OutageMonitor({
+    store,
+    isPartitioned: () => discovery.isPartitioned(),
+    canPeerUseStore: () => discovery.canPeerUseStore(),
+    rulesBusyMs: () => rules.busyMs + spectatorViews.busyMs,
+    runtime,
+    log,
+  })
+  const clock = new MatchClock(outageMonitor, peers, runtime)
+  const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
+
+  const router = new MatchRouter({ discovery, peers, publisher, players: host, runtime, log })
+  const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
+  const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
+  const shared = { queues, store, rules, clock, peers, outageMonitor, tasks, runtime }
+  const localMatches: LocalMatches = new LocalMatches({
+    ...shared,
+    runId: discovery.runId,
+    router,
+    writeArbiter,
+    players: host,
+    presenceSlots: new Semaphore(MAX_WRITES_IN_FLIGHT),
+    remind: (match) => timerReminders.add(match),
+    listener: {
+      matchChanged(match, previous) {
+        for (const listener of [host, rematches, resultSender]) listener.matchChanged(match, previous)
+      },
+    },
+    recover,
+  })
+  const rows = new MatchRows({ store, localMatches, runtime })
+
+  const regions = () => availableRegions(servers, deps.region)
+  const failedStarts = new FailedStarts(runtime)
+  const gameServers = new GameServers({ ...deps, rows, failedStarts, tasks, regions })
+  const storeAvailableSinceMs = () =>
+    Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
+  const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
+  const service = new MatchService({ ...shared, localMatches, gameServers, heartbeats })
+
+  const rematches = new RematchNotifier({ localMatches, router, tasks })
+  const resultSender = new ResultSender({ ...deps, localMatches, tasks })
+  const timerReminders = new TimerReminders({ ...shared, discovery, localMatches, writer: reminderWriter })
+  const sweeps = [new ResultReminders({ ...shared, localMatches, sender: resultSender }), timerReminders].map(
+    (handler) => new ReminderSweep({ handler, store, isAssigned: host.isAssigned, tasks, runtime }),
+  )
+
+  const spectatorViews = new SpectatorViews({ queues, metrics, runtime, log })
+  const spectators = new SpectatorCache(
+    { ...shared, views: spectatorViews, serialize: serializeForSpectators },
+    queues,
+  )
+
+  async function recover(match: Match, unchangedMs: number, deadline: Deadline): Promise<void> {
+    if (match.status === 'lobby') await rematches.notify(match, deadline)
+    if (match.status === 'placing') await gameServers.recover(match, unchangedMs, deadline)
+  }
+
+  return {
+    service,
+    localMatches,
+    rows,
+    rules,
+    gameServers,
+    failedStarts,
+    spectators,
+    viewer: { state: rules.view, clock, runtime },
+    tasks,
+    regions,
+    outageMonitor,
+    peerMonitor: peers,
+    writeArbiter,
+    receive: (json: string): void => router.receive(json, localMatches),
+    start(): void {
+      outageMonitor.start()
+      localMatches.start()
+      reminderWriter.start()
+      for (const sweep of sweeps) sweep.start()
+    },
+    async stop(): Promise<void> {
+      outageMonitor.stop()
+      await tasks.stop()
+    },
+    /** Leaves the timers of this server's matches to the sweep. Call it after `stop`. */
+    async handOverTimers(): Promise<void> {
+      localMatches.updateAll()
+      await reminderWriter.stop()
+    },
+  }
+}
+
+/** Falls back to this server's region, so that a main server can host matches when there are no regional servers. */
+function availableRegions(servers: MatchesCluster['servers'], region: string): string[] {
+  const available = servers
+    .list()
+    .filter((server) => server.liveness === 'available' && server.isAuthenticated && !server.draining)
+  return available.length > 0 ? [...new Set(available.map((server) => server.region))] : [region]
+}
