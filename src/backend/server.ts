@@ -84,6 +84,7 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
     await options.routes?.(app, { allow, json, shedLoad, sessions } as RouteContext)
 
     async function start() {
+      await composedServer.prepare()
       const server = await listen(app, {
         host,
         port: config.port,

@@ -95,6 +95,17 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       while (await isListed()) await opened.pause()
     })
 
+    it('[MATCH-202] the last renewal outlasts its lease, and a new server does not overwrite it', async () => {
+      const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
+      const lease = { name: 'last:1', descriptor: descriptor('asia'), meshAddress: 'last:2', renewedAt: 9 }
+      const outages = [{ startMs: 1, endMs: 5 }]
+      await a.renewLease({ ...lease, outages }, SHORT_MS)
+      await a.renewLease({ ...lease, renewedAt: 20 }, SHORT_MS)
+
+      while ((await b.read()).servers.some((server) => server.name === lease.name)) await opened.pause()
+      expect((await b.read()).lastRenewal).toEqual({ renewedAt: 9, outages })
+    })
+
     it("[DRAIN-6] all servers read a region's latest outage and whether the region was authenticated", async () => {
       const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
       await a.put(toLeasedRow('eu'))

@@ -8,7 +8,7 @@ import type { Relocation, SessionSettings } from '../sessions/session.ts'
 
 /**
  * A store's data in a form that both stores can read and write. Indexes are not records, because each store derives its
- * own. Leases are omitted: a server that finds none treats all earlier time as an outage, which pauses match clocks.
+ * own. Leases are omitted, but the last renewal is kept, so match clocks stand still from then until a server starts.
  */
 export type StoreRecord =
   | { readonly kind: 'settings'; readonly settings: SessionSettings }

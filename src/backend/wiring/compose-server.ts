@@ -15,6 +15,8 @@ import { composeSessions } from './sessions.ts'
 
 export interface ComposedServer {
   readonly appDeps: AppDeps
+  /** Reads what the server must know before its first request. */
+  prepare(): Promise<void>
   /** Starts the background work: session counts, the expiry sweep, server discovery and heartbeats. */
   start(): void
   /** Stops the background work. A regional server also notifies the main server that it is shutting down. */
@@ -52,6 +54,11 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const sockets = [feeds, webConsole]
   return {
     appDeps: composeApi(deps, features),
+    async prepare() {
+      // Discovery reads the registry again, and reports a failure.
+      const content = await deps.registry.read().catch(() => undefined)
+      matchmaking.matches.outageMonitor.restore(content?.lastRenewal)
+    },
     start() {
       cluster.discovery.start(meshParticipant(deps, events, features))
       cluster.scoreRouter.start(feeds.players)

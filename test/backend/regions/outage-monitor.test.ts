@@ -9,7 +9,7 @@ const seconds = (start: number, end: number) => ({ startMs: start * 1_000, endMs
 
 const hang = (deadline: Deadline) => within(deadline, 'the probe', new Promise<void>(() => {}))
 
-async function startMonitor() {
+async function startMonitor(stoppedMs?: number) {
   const { runtime, advance, setClock } = manualRuntime()
   const rules = { busyMs: 0 }
   const store = { check: async (_deadline: Deadline) => {} }
@@ -21,6 +21,7 @@ async function startMonitor() {
     runtime,
     log: silentLogger,
   })
+  if (stoppedMs) monitor.restore({ renewedAt: runtime.wallNowMs() - stoppedMs, outages: [] })
   monitor.start()
   await advance(0)
   return { monitor, store, rules, runtime, advance, freeze: setClock }
@@ -66,6 +67,11 @@ describe('the outage monitor', () => {
     expect(monitor.outages.at(-1)).toMatchObject({ endMs: runtime.wallNowMs(), isLocal: true })
   })
 
+  it('[MATCH-202] assumes only the time since the last renewal, even before it has read the leases', async () => {
+    const { monitor, runtime } = await startMonitor(8_000)
+    expect(monitor.outages).toEqual([{ startMs: runtime.wallNowMs() - 8_000, endMs: runtime.wallNowMs() }])
+  })
+
   it('[MATCH-202] assumes an outage until it has read the registry, and does not publish the assumption', async () => {
     const { monitor, runtime } = await startMonitor()
     expect(monitor.outages).toEqual([{ startMs: 0, endMs: runtime.wallNowMs() }])
@@ -78,14 +84,19 @@ describe('the outage monitor', () => {
 
 describe('a new server', () => {
   const stale = { renewedAt: 90_000, outages: [seconds(10, 20)] }
+  const live = { renewedAt: 99_000, outages: [seconds(30, 40)] }
+  const ahead = { renewedAt: 900_000, outages: [seconds(50, 850)] }
 
   it.each([
-    ['without peers', [], [seconds(0, 100)]],
-    ['whose peers have died', [stale], [seconds(10, 20), seconds(90, 100)]],
-    ['with a live peer', [stale, { renewedAt: 99_000, outages: [seconds(30, 40)] }], [seconds(30, 40)]],
-    ['with a peer whose clock has jumped', [{ renewedAt: 900_000, outages: [seconds(50, 850)] }], []],
-  ])('[MATCH-202] %s knows when no server was working', (_name, peers, outages) => {
-    expect(inheritOutages(peers, 100_000)).toEqual(outages)
+    ['on an empty store', [], undefined, [seconds(0, 100)]],
+    ['whose peers have died', [stale], stale, [seconds(10, 20), seconds(90, 100)]],
+    ['after all leases have expired', [], stale, [seconds(10, 20), seconds(90, 100)]],
+    ['that was restarted within a second', [], live, [seconds(30, 40), seconds(99, 100)]],
+    ['with a live peer', [stale, live], live, [seconds(30, 40)]],
+    ['with a peer whose clock has jumped', [ahead], ahead, []],
+    ['after a server whose clock had jumped', [], ahead, [seconds(0, 100)]],
+  ])('[MATCH-202] %s knows when no server was working', (_name, peers, lastRenewal, outages) => {
+    expect(inheritOutages(peers, lastRenewal, 100_000)).toEqual(outages)
   })
 })
 

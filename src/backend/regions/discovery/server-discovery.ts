@@ -237,6 +237,7 @@ export class ServerDiscovery {
       content.servers.flatMap(({ name, renewedAt, outages }) =>
         outages && name !== mesh.name ? { renewedAt, outages } : [],
       ),
+      content.lastRenewal,
     )
     this.#joinMesh(content, mesh)
   }

@@ -1,5 +1,5 @@
 import { isInteger, isObject, tryParseJson } from '../../../base/exact-json.ts'
-import type { Outage } from '../outages/outages.ts'
+import type { Outage, PeerOutages } from '../outages/outages.ts'
 import { isValidLocation, type Location } from '../location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.ts'
 
@@ -40,6 +40,8 @@ export interface ServerLease {
 
 export interface RegistryContent {
   readonly servers: readonly ServerLease[]
+  /** The last lease renewal of any server. It outlasts the lease, so that a restarted cluster knows its downtime. */
+  readonly lastRenewal?: PeerOutages
   /** The names of the regions that an operator has drained. */
   readonly drainedRegions: readonly string[]
   /** The regions that have ever had a lease. A third-party server has no lease, even if it is authenticated. */
@@ -55,7 +57,7 @@ export interface RegistryContent {
 
 /** The list of live servers. It is kept in the shared store, and servers use it to discover each other. */
 export interface ServerRegistry {
-  /** Creates or renews a server's lease, which expires after `ttlMs`. */
+  /** Creates or renews a server's lease, which expires after `ttlMs`. Also writes `toLastRenewalRow`, which never expires. */
   renewLease(server: ServerLease, ttlMs: number): Promise<void>
   read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
@@ -71,6 +73,7 @@ const DRAINED = 'drained '
 const LEASED = 'leased '
 const REMOVED = 'removed '
 const OUTAGE = 'outage '
+const LAST_RENEWAL = 'last renewal'
 /**
  * The values of a boolean row. Canceling a drain sets the region's row to `no` instead of deleting the row.
  */
@@ -85,6 +88,11 @@ export interface RegistryRow {
 
 export function toLeaseRow({ name, ...lease }: ServerLease): RegistryRow {
   return { name, entry: JSON.stringify(lease) }
+}
+
+/** Returns undefined for a new server that does not know the outages yet, because it still has to read this row. */
+export function toLastRenewalRow({ renewedAt, outages }: ServerLease): RegistryRow | undefined {
+  return outages && { name: LAST_RENEWAL, entry: JSON.stringify({ renewedAt, outages }) }
 }
 
 export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
@@ -112,8 +120,10 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
       .map(({ name, entry }) => ({ region: name.slice(prefix.length), entry }))
   const regionsWithFlag = (prefix: string) =>
     byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
+  const lastRenewal = tryParseJson(rows.find(({ name }) => name === LAST_RENEWAL)?.entry ?? 'null')
   return {
     servers: sortedRows.flatMap(parseLeaseRow),
+    ...(isRenewal(lastRenewal) && { lastRenewal }),
     drainedRegions: regionsWithFlag(DRAINED),
     leasedRegions: regionsWithFlag(LEASED),
     removedRegions: regionsWithFlag(REMOVED),
@@ -176,10 +186,13 @@ const isOutage = createTypeGuard<Omit<Outage, 'isLocal'>>({
   endMs: Number.isFinite,
 })
 
+const isOutageList = (outages: unknown) => Array.isArray(outages) && outages.every(isOutage)
+const isRenewal = createTypeGuard<PeerOutages>({ renewedAt: Number.isFinite, outages: isOutageList })
+
 const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
   descriptor: isServerDescriptor,
   meshAddress: isString,
   renewedAt: Number.isFinite,
-  outages: optional((outages) => Array.isArray(outages) && outages.every(isOutage)),
+  outages: optional(isOutageList),
   isShedding: optional((isShedding) => isShedding === true),
 })

@@ -44,6 +44,7 @@ export class OutageMonitor {
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
   #lastSuccess: { readonly atMs: number; readonly rulesBusyMs: number } | undefined
+  #lastRenewal: PeerOutages | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
   /** When a peer first reported during the current outage that it can use the store. */
@@ -86,10 +87,16 @@ export class OutageMonitor {
     return this.#deps.runtime.monotonicNowMs() - (this.#peerHealthyAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
   }
 
+  /** Call this before `start`. Otherwise, all earlier time counts as an outage until the registry has been read. */
+  restore(lastRenewal: PeerOutages | undefined): void {
+    this.#lastRenewal = lastRenewal
+  }
+
   start(): void {
     const { runtime } = this.#deps
-    // Until the registry shows otherwise, all earlier time is an outage.
-    this.#lastSuccess = { atMs: 0, rulesBusyMs: 0 }
+    this.#recordSuccess()
+    // Until the registry shows a running peer, assume that there is none.
+    this.#ended = inheritOutages([], this.#lastRenewal, runtime.wallNowMs())
 
     const intervalMs = () =>
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
@@ -104,11 +111,11 @@ export class OutageMonitor {
   }
 
   /** Handles the other servers' leases after each read of the registry. */
-  recordPeers(peers: readonly PeerOutages[]): void {
+  recordPeers(peers: readonly PeerOutages[], lastRenewal?: PeerOutages): void {
     if (!this.#lastSuccess) return
     if (!this.#peers) {
       this.#recordSuccess()
-      this.#ended = inheritOutages(peers, this.#deps.runtime.wallNowMs())
+      this.#ended = inheritOutages(peers, lastRenewal, this.#deps.runtime.wallNowMs())
     }
     this.#peers = peers
 
@@ -146,10 +153,9 @@ export class OutageMonitor {
     if (!outage) return
 
     this.#ended = addOutage(this.#ended, this.#classify(outage))
-    if (outage.startMs > 0)
-      log.info('match clocks were paused, because this server was frozen or could not use the store', {
-        outage_ms: outage.endMs - outage.startMs,
-      })
+    log.info('match clocks were paused, because this server was frozen or could not use the store', {
+      outage_ms: outage.endMs - outage.startMs,
+    })
   }
 
   #classify(outage: Outage): Outage {

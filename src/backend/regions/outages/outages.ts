@@ -30,16 +30,22 @@ export function addOutage(outages: readonly Outage[], outage: Outage): readonly 
 }
 
 /**
- * Returns the outages with which a new server starts. The most recent lease covers the time up to its renewal, even if
- * its server has died since. No server was working after that.
+ * Returns the outages with which a new server starts. If a peer is running, its lease lists them. Otherwise, no server
+ * has worked since the last renewal, however recent that is.
  */
-export function inheritOutages(peers: readonly PeerOutages[], nowMs: number): readonly Outage[] {
-  const [latest = { renewedAt: 0, outages: [] }] = peers.toSorted((a, b) => b.renewedAt - a.renewedAt)
-  // A peer whose clock has jumped ahead can list an outage that ends in the future.
-  const outages = latest.outages.filter(({ endMs }) => endMs <= nowMs + GRACE_MS)
+export function inheritOutages(
+  peers: readonly PeerOutages[],
+  lastRenewal: PeerOutages | undefined,
+  nowMs: number,
+): readonly Outage[] {
+  // A server whose clock has jumped ahead writes times in the future.
+  const isPlausible = (atMs: number) => atMs <= nowMs + GRACE_MS
+  const [peer] = peers.toSorted((a, b) => b.renewedAt - a.renewedAt)
+  if (peer && nowMs - peer.renewedAt < MAX_LEASE_AGE_MS)
+    return peer.outages.filter(({ endMs }) => isPlausible(endMs))
 
-  if (nowMs - latest.renewedAt < MAX_LEASE_AGE_MS) return outages
-  return addOutage(outages, { startMs: latest.renewedAt, endMs: nowMs })
+  if (!lastRenewal || !isPlausible(lastRenewal.renewedAt)) return [{ startMs: 0, endMs: nowMs }]
+  return addOutage(lastRenewal.outages, { startMs: Math.min(lastRenewal.renewedAt, nowMs), endMs: nowMs })
 }
 
 /** Returns true if the peer's lease shows that the peer kept working through the outage. */

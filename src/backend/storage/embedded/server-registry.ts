@@ -2,6 +2,7 @@ import {
   type RegistryContent,
   type RegistryRow,
   parseRegistryRows,
+  toLastRenewalRow,
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
@@ -29,10 +30,12 @@ export class EmbeddedServerRegistry implements ServerRegistry {
 
   async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
     const { name, entry } = toLeaseRow(server)
+    const last = toLastRenewalRow(server)
     await this.#environment.transact(() => {
       this.#removeExpired()
       this.#cleanUp()
       this.#environment.tables.servers.putSync(name, { entry, renewedAtMs: uptimeMs(), ttlMs })
+      if (last) this.#environment.tables.servers.putSync(last.name, { entry: last.entry })
     })
   }
 

@@ -3,6 +3,7 @@ import {
   type RegistryContent,
   type RegistryRow,
   parseRegistryRows,
+  toLastRenewalRow,
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
@@ -75,7 +76,11 @@ export class SimServerRegistry implements ServerRegistry {
   }
 
   renewLease(server: ServerLease, forMs: number): Promise<void> {
-    return this.#statement((nowMs) => this.#put(toLeaseRow(server), nowMs, nowMs + forMs))
+    const last = toLastRenewalRow(server)
+    return this.#statement((nowMs) => {
+      this.#put(toLeaseRow(server), nowMs, nowMs + forMs)
+      if (last) this.#put(last, nowMs, Infinity)
+    })
   }
 
   read(): Promise<RegistryContent> {

@@ -3,6 +3,7 @@ import {
   type RegistryContent,
   type RegistryRow,
   parseRegistryRows,
+  toLastRenewalRow,
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
@@ -12,6 +13,7 @@ import type { ConsistencyLevels } from '../connection/levels.ts'
 
 /** The partition key. All rows share one partition, so that one query can read them. */
 export const PARTITION = 'servers'
+const NO_TTL = 0
 
 /** The server registry in Cassandra. Leases expire by TTL, so servers never compare their clocks. */
 export class CassandraServerRegistry implements ServerRegistry {
@@ -26,9 +28,17 @@ export class CassandraServerRegistry implements ServerRegistry {
   }
 
   async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
-    const { name, entry } = toLeaseRow(server)
-    const query = `INSERT INTO ${this.#table} (registry, name, entry) VALUES (?, ?, ?) USING TTL ?`
-    await this.#client.execute(query, [PARTITION, name, entry, Math.ceil(ttlMs / 1000)], {
+    const insert = ({ name, entry }: RegistryRow, ttlSeconds: number) => ({
+      query: `INSERT INTO ${this.#table} (registry, name, entry) VALUES (?, ?, ?) USING TTL ?`,
+      params: [PARTITION, name, entry, ttlSeconds],
+    })
+    const inserts = [insert(toLeaseRow(server), Math.ceil(ttlMs / 1000))]
+    const last = toLastRenewalRow(server)
+    if (last) inserts.push(insert(last, NO_TTL))
+
+    // Both rows are in one partition, so the batch is a single write.
+    await this.#client.batch(inserts, {
+      logged: false,
       prepare: true,
       consistency: this.#levels.global,
       isIdempotent: true,
