@@ -30,6 +30,9 @@ services:
       - ${BIND:-127.0.0.1}:7946:7946
     volumes:
       - game-data:/data
+    # Linux would otherwise buffer up to 4 MB for each stalled download.
+    sysctls:
+      net.ipv4.tcp_wmem: 4096 16384 262144
     stop_grace_period: 20s
 
   caddy:

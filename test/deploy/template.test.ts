@@ -39,6 +39,12 @@ describe("a generated project's deployment", () => {
     expect(game.ports).toEqual(['127.0.0.1:8080:8080', '127.0.0.1:7946:7946'])
   })
 
+  it('[OPS-601] limits the kernel memory of a stalled download', () => {
+    const [, , maxBytes] = game.sysctls['net.ipv4.tcp_wmem'].split(' ')
+
+    expect(Number(maxBytes)).toBeLessThanOrEqual(256 * 1024)
+  })
+
   it('[OPS-601] exposes only the page, the health check and the routes for players through Caddy', () => {
     const patterns = /@private path (.*)/.exec(readProjectFile('template/Caddyfile'))?.[1]?.split(' ') ?? []
     const isPrivate = (path: string) =>
