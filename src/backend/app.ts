@@ -86,9 +86,11 @@ export function createApp(deps: AppDeps): Express {
   app.use(lobbyCodesRouter(deps.tokenKey, middleware))
   if (deps.placement) app.use(placementRouter(deps.placement, runtime, middleware))
   app.use(metricsRouter(deps.metrics))
+  // Sending a large file takes many event loop turns, so a flood of downloads would slow down every other request.
+  app.use(['/docs', '/openapi.json', '/assets'], loadShedder.lowPriorityMiddleware)
   app.use(docsRouter(deps.version, regions ? 'main' : 'regional'))
   app.use(consoleRouter({ consoleFeeds, demo, gameDir, acceptWebSocket, runtime }, middleware))
-  if (gameDir) app.use(gameFiles(gameDir))
+  if (gameDir) app.use(gameFiles(gameDir, loadShedder.lowPriorityMiddleware))
 
   const onError = errorHandler(runtime, problemDetails(viewer), sendJson)
   app.use(onError)

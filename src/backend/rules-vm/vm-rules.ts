@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { Script } from 'node:vm'
 import { type Logger, silentLogger } from '../../base/logger-port.ts'
+import { threadCpuMs } from '../../platform/blocked-time.ts'
 import { callRules } from '../matches/rules/calls.ts'
 import type {
   CallResult,
@@ -97,9 +98,4 @@ function changedBuiltIn(key: string): Failure {
   return {
     failure: `the rules overwrote the built-in "${key}"; validate a player's input before using it as a key`,
   }
-}
-
-function threadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1_000
 }

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
+import { BlockedTime } from '../../platform/blocked-time.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -54,6 +55,8 @@ export async function openServices(
   const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
   const webhookClient = new HttpWebhookClient(webhookSecrets)
+  const blockedTime = new BlockedTime()
+  lifecycle.opened('event loop sampler', () => blockedTime.stop())
 
   return {
     ...access,
@@ -76,6 +79,7 @@ export async function openServices(
       // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
       tokenKey: await openValue(values, 'server_token_key', generateSecret()),
       guardTicket: beforeTicket && guardTickets(beforeTicket),
+      blockedMs: () => blockedTime.totalMs,
       metrics: metrics.matches,
       tracer,
     },

@@ -36,7 +36,7 @@ import { WriteArbiter } from '../matches/writes/write-arbiter.ts'
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { RegionHealth } from '../regions/failover/region-health.ts'
-import { OutageMonitor } from '../regions/outages/outage-monitor.ts'
+import { OutageMonitor, type OutageMonitorDeps } from '../regions/outages/outage-monitor.ts'
 import { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { serializeForSpectators } from '../schemas/spectator.ts'
 import type { StoreLimit } from '../storage/store-limit.ts'
@@ -51,6 +51,8 @@ export interface MatchPorts {
   readonly tokenKey: string
   readonly metrics?: MatchMetrics | undefined
   readonly tracer?: BackgroundTracer | undefined
+  /** Undefined in the simulation, where code takes no time. */
+  readonly blockedMs?: OutageMonitorDeps['blockedMs']
 }
 
 export interface MatchesDeps extends MatchPorts {
@@ -88,7 +90,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host:
     store,
     isPartitioned: () => discovery.isPartitioned(),
     canPeerUseStore: () => discovery.canPeerUseStore(),
-    rulesBusyMs: () => rules.busyMs + spectatorViews.busyMs,
+    blockedMs: deps.blockedMs ?? (() => 0),
     runtime,
     log,
   })

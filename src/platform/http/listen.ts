@@ -116,6 +116,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     prepareRequest(request, response)
     serve(request, response)
   }
+  const startSoon = createRequestPacer()
   let lastPipelined = Promise.resolve()
   const onRequest: RequestListener = (request, response) => {
     if (connections.countPending(request.socket) >= MAX_PIPELINED)
@@ -127,7 +128,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     }
     // Defer the request until Node has parsed all buffered input, so that the pipelined requests behind it count as
     // pending. Without this delay, one connection could block the event loop with 20,000 requests.
-    if (response.socket) return void setImmediate(start)
+    if (response.socket) return startSoon(start)
     // Start a pipelined request only after the previous response is sent. This keeps responses from piling up in memory
     // if the client never reads them. Start one pipelined request per event loop turn, so that a flood of requests
     // barely delays other clients.
@@ -176,6 +177,25 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
       handshakes.abortAll()
       return close(server, connections, graceMs, rejections)
     },
+  }
+}
+
+/** Exceeds the load shedder's largest batch, so that requests for the store still wait in that queue, which has a time limit. */
+export const MAX_STARTS_PER_TURN = 128
+
+/**
+ * Starts requests in order, and only so many per event loop turn. A store call takes several turns, so it would
+ * otherwise wait several times for every connection of a flood. The queue has one request per connection.
+ */
+function createRequestPacer(): (start: () => void) => void {
+  const queue: (() => void)[] = []
+  const startBatch = () => {
+    const batch = queue.splice(0, MAX_STARTS_PER_TURN)
+    if (queue.length > 0) setImmediate(startBatch)
+    for (const start of batch) start()
+  }
+  return (start) => {
+    if (queue.push(start) === 1) setImmediate(startBatch)
   }
 }
 

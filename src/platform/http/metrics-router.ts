@@ -8,10 +8,13 @@ export type MetricsSource = () => Promise<{ readonly contentType: string; readon
 /** Serves `GET /metrics`. The middleware in `guards` controls access. Without guards, the metrics are public. */
 export function metricsRouter(metrics: MetricsSource, ...guards: RequestHandler[]): Router {
   const router = createRouter()
+  // Concurrent requests share one rendering, which costs many times as much as a request.
+  let rendering: ReturnType<MetricsSource> | undefined
   router
     .route('/metrics')
     .get(logQuietly, ...guards, async (_req, res) => {
-      const { contentType, text } = await metrics()
+      rendering ??= metrics().finally(() => (rendering = undefined))
+      const { contentType, text } = await rendering
       res.type(contentType).send(text)
     })
     .all(methodNotAllowed)

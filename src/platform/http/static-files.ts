@@ -1,3 +1,4 @@
+import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { RequestHandler } from 'express'
 import expressStaticGzip from 'express-static-gzip'
@@ -18,5 +19,16 @@ export function webAssets(): RequestHandler {
     res.locals.routeName = '/assets/{file}'
     res.locals.logging = 'quiet'
     void serve(req, res, next)
+  }
+}
+
+/** Returns true if the URL's path names a file or a subfolder. */
+export async function existsInFolder(folder: string, urlPath: string): Promise<boolean> {
+  try {
+    // The inner join resolves "..", so that the path stays inside the folder.
+    await access(join(folder, join('/', decodeURIComponent(urlPath))))
+    return true
+  } catch {
+    return false
   }
 }

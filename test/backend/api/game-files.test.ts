@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
+import { createApp } from '../../../src/backend/app.ts'
+import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { newMain } from '../composed-main.ts'
 import { findProblems, loaded } from '../config/support.ts'
 import { get } from './fixture.ts'
@@ -64,6 +66,24 @@ describe('a server with GAME_DIR', () => {
     ['if-match', '"another version"', 412],
   ])('treats an unsatisfiable %s header as a client error', async (name, value, status) => {
     expect((await request(app).get('/').set(name, value)).status).toBe(status)
+  })
+})
+
+describe('an overloaded server', () => {
+  const { appDeps } = newMain({ gameDir })
+  const lowPriorityMiddleware = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
+  Object.assign(appDeps.loadShedder, { lowPriorityMiddleware })
+  const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
+
+  it.each(['/', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
+    '[HTTP-47] sheds a download of %s',
+    async (path) => {
+      expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
+    },
+  )
+
+  it.each(['/health', '/metrics', '/shop'])('[HTTP-47] still responds to %s', async (path) => {
+    expect((await get(app, path)).status).toBe(200)
   })
 })
 

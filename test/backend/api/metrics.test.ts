@@ -1,4 +1,7 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
+import { createApp } from '../../../src/backend/app.ts'
+import { serveInMemory } from '../../simulation/world/sim-http.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
 import { newMain } from '../composed-main.ts'
 import { fixture, get, post, SESSION_ID } from './fixture.ts'
 
@@ -7,6 +10,18 @@ describe('GET /metrics', () => {
     const { status, headers, text } = await get(fixture().app, '/metrics')
     expect([status, text]).toEqual([200, 'up 1\n'])
     expect(headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8')
+  })
+
+  it('[HTTP-38] renders the metrics once for concurrent requests', async () => {
+    const { runtime, advance } = manualRuntime()
+    const metrics = jest.fn(() => runtime.sleep(10).then(() => ({ contentType: 'text/plain', text: 'up 1' })))
+    const server = serveInMemory(createApp({ ...newMain().appDeps, metrics }))
+    const scrape = () => server.handle({ method: 'GET', target: '/metrics', headers: { host: 'localhost' } })
+
+    for (const renderings of [1, 2]) {
+      await Promise.all([scrape(), scrape(), advance(10)])
+      expect(metrics).toHaveBeenCalledTimes(renderings)
+    }
   })
 
   it('[TEL-3] labels requests with the route template instead of the path', async () => {

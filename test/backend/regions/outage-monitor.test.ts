@@ -11,31 +11,49 @@ const hang = (deadline: Deadline) => within(deadline, 'the probe', new Promise<v
 
 async function startMonitor(stoppedMs?: number) {
   const { runtime, advance, setClock } = manualRuntime()
-  const rules = { busyMs: 0 }
+  const loop = { blockedMs: 0 }
   const store = { check: async (_deadline: Deadline) => {} }
   const monitor = new OutageMonitor({
     store,
     isPartitioned: async () => false,
     canPeerUseStore: async () => false,
-    rulesBusyMs: () => rules.busyMs,
+    blockedMs: () => loop.blockedMs,
     runtime,
     log: silentLogger,
   })
   if (stoppedMs) monitor.restore({ renewedAt: runtime.wallNowMs() - stoppedMs, outages: [] })
   monitor.start()
   await advance(0)
-  return { monitor, store, rules, runtime, advance, freeze: setClock }
+  return { monitor, store, loop, runtime, advance, freeze: setClock }
 }
 
 describe('the outage monitor', () => {
-  it('[MATCH-200] counts a freeze, unless the server spent it in rules', async () => {
-    const { monitor, rules, freeze } = await startMonitor()
+  it('[MATCH-207] counts a freeze, unless the server spent it working', async () => {
+    const { monitor, loop, freeze } = await startMonitor()
     freeze(10_000)
-    rules.busyMs += 10_000
+    loop.blockedMs += 10_000
     expect(monitor.isInOutage).toBe(false)
     freeze(3_000)
     expect(monitor.isInOutage).toBe(true)
   })
+
+  it.each([
+    ['a healthy store', 4_000, false],
+    ['a stalled store', Infinity, true],
+  ])(
+    '[MATCH-207] recognizes %s while each turn of the event loop takes a second',
+    async (_name, latencyMs, isOutage) => {
+      const { monitor, store, loop, runtime, advance } = await startMonitor()
+      const { outages } = monitor
+      store.check = (deadline) =>
+        latencyMs === Infinity ? hang(deadline) : within(deadline, 'the probe', runtime.sleep(latencyMs))
+      for (let turn = 0; turn < 30; turn++) {
+        loop.blockedMs += 750
+        await advance(1_000)
+      }
+      expect(monitor.outages.at(-1)?.endMs !== outages.at(-1)?.endMs).toBe(isOutage)
+    },
+  )
 
   it('[MATCH-200] does not count a store that stays slow', async () => {
     const { monitor, store, runtime, advance } = await startMonitor()

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { once } from 'node:events'
-import type { HttpServer } from '../../../src/platform/http/listen.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { type HttpServer, listen, MAX_STARTS_PER_TURN } from '../../../src/platform/http/listen.ts'
 import { serveFake } from './fake-server.ts'
 import { Wire } from '../http-wire.ts'
 
@@ -28,6 +29,26 @@ function wire(port: number): Wire {
 afterEach(async () => {
   for (const { socket } of wires.splice(0)) socket.destroy()
   await Promise.all(servers.splice(0).map((server) => server.close(0)))
+})
+
+it('[HTTP-47] starts only some of a burst of requests in each event loop turn', async () => {
+  let startedInTurn = 0
+  let mostInTurn = 0
+  const server = await listen(
+    (_request, response) => {
+      if (startedInTurn++ === 0) setImmediate(() => (startedInTurn = 0))
+      mostInTurn = Math.max(mostInTurn, startedInTurn)
+      response.end()
+    },
+    { host: '127.0.0.1', port: 0, log: silentLogger },
+  )
+  servers.push(server)
+  const burst = Array.from({ length: 3 * MAX_STARTS_PER_TURN }, () => wire(server.port))
+
+  // The first round only opens the connections.
+  for (const count of [1, 2]) await Promise.all(burst.map((each) => each.write(HEALTH).responses(count)))
+  // The counter is reset during the next turn, after that turn's requests have started.
+  expect(mostInTurn).toBeLessThanOrEqual(2 * MAX_STARTS_PER_TURN)
 })
 
 describe('at the connection limit', () => {

@@ -61,11 +61,6 @@ export class RulesEngine {
     }
   }
 
-  /** The total time that this server has spent in rules. A freeze of the process adds at most one time limit. */
-  get busyMs(): number {
-    return this.#rulesByQueue.values().reduce((sum, { budget }) => sum + budget.busyMs, 0)
-  }
-
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
     // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.

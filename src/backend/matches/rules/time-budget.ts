@@ -63,7 +63,6 @@ function isHeavy({ heavyDebt, interruptedCpuMs }: CallerHistory, nowMs: number):
  * the player who moves or the match whose timer fires.
  */
 export class TimeBudget {
-  busyMs = 0
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
   readonly #debt: Debt
   readonly #callers = new Map<string, CallerHistory>()
@@ -120,7 +119,6 @@ export class TimeBudget {
   charge(caller: string, { results, cpuMs, reloadMs }: Run, limitMs: number): void {
     const isInterrupted = results.some((result) => 'isInterrupted' in result)
     const spentMs = (isInterrupted ? Math.max(cpuMs, limitMs) : cpuMs) + reloadMs
-    this.busyMs += spentMs
     if (spentMs < NEGLIGIBLE_MS && !this.#callers.has(caller)) return
 
     const nowMs = this.#clock.monotonicNowMs()

@@ -36,10 +36,6 @@ export class SpectatorViews {
     }
   }
 
-  get busyMs(): number {
-    return this.#rulesByQueue.values().reduce((sum, { budget }) => sum + budget.busyMs, 0)
-  }
-
   allowsSpectators(match: Match): boolean {
     // The match may have started before its queue had rules.
     if (!isVisible(match) || (hasStarted(match) && !hasRules(match))) return false

@@ -13,6 +13,7 @@ import {
 
 const MIN_PROBE_INTERVAL_MS = 500
 const MAX_PROBE_INTERVAL_MS = 1_000
+const MAX_PROBE_TIMEOUT_MS = 30_000
 /** Servers notice a recovery at slightly different times. A server is cut off only if it lags a peer by this much. */
 const CUT_OFF_AFTER_MS = 2_000
 const CUT_OFF_AFTER_CHECKS = 2
@@ -23,8 +24,8 @@ const PHASE_MS = 3_000
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
-  /** Returns the total time that this server has spent in rules. */
-  readonly rulesBusyMs: () => number
+  /** Returns the total time for which this server's own work has blocked its event loop. */
+  readonly blockedMs: () => number
   /** Resolves with true if at least half of the regions are unreachable. */
   readonly isPartitioned: () => Promise<boolean>
   readonly canPeerUseStore: () => Promise<boolean>
@@ -36,14 +37,15 @@ export interface OutageMonitorDeps {
  * Probes the store, and remembers this server's recent outages. An outage is a gap between two successful probes, so it
  * also covers a frozen process. The gap is measured in wall time, which keeps running while a machine is suspended.
  *
- * Players must not be able to cause an outage, so probes bypass the store's limit, and time in rules does not count.
+ * Clients must not be able to cause an outage, so probes bypass the store's limit, and the time for which the server's
+ * own work delays a probe does not count.
  */
 export class OutageMonitor {
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
-  #lastSuccess: { readonly atMs: number; readonly rulesBusyMs: number } | undefined
+  #lastSuccess: { readonly atMs: number; readonly blockedMs: number } | undefined
   #lastRenewal: PeerOutages | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
@@ -125,8 +127,10 @@ export class OutageMonitor {
 
   async #probe(): Promise<void> {
     const { store, runtime, log } = this.#deps
+    // A blocked event loop would otherwise let every probe time out before its response is read.
+    const timeoutMs = Math.min(MIN_OUTAGE_MS + this.#blockedSinceSuccessMs(), MAX_PROBE_TIMEOUT_MS)
     try {
-      await withDeadline(runtime, MIN_OUTAGE_MS, (deadline) => store.check(deadline))
+      await withDeadline(runtime, timeoutMs, (deadline) => store.check(deadline))
       this.#recordSuccess()
     } catch (error) {
       log.debug('failed to probe the store', { error: errorMessage(error) })
@@ -146,9 +150,9 @@ export class OutageMonitor {
   }
 
   #recordSuccess(): void {
-    const { rulesBusyMs, runtime, log } = this.#deps
+    const { blockedMs, runtime, log } = this.#deps
     const outage = this.#current()
-    this.#lastSuccess = { atMs: runtime.wallNowMs(), rulesBusyMs: rulesBusyMs() }
+    this.#lastSuccess = { atMs: runtime.wallNowMs(), blockedMs: blockedMs() }
     this.#peerHealthyAtMs = undefined
     if (!outage) return
 
@@ -165,9 +169,14 @@ export class OutageMonitor {
   #current(): Outage | undefined {
     if (!this.#lastSuccess) return undefined
 
-    const { atMs: startMs, rulesBusyMs } = this.#lastSuccess
+    const startMs = this.#lastSuccess.atMs
     const endMs = this.#deps.runtime.wallNowMs()
-    const inRulesMs = this.#deps.rulesBusyMs() - rulesBusyMs
-    return endMs - startMs - inRulesMs >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
+    // Every reading of a match clock comes here, and measuring the blocked time takes a system call.
+    if (endMs - startMs < MIN_OUTAGE_MS) return undefined
+    return endMs - startMs - this.#blockedSinceSuccessMs() >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
+  }
+
+  #blockedSinceSuccessMs(): number {
+    return this.#deps.blockedMs() - (this.#lastSuccess?.blockedMs ?? 0)
   }
 }
