@@ -90,8 +90,11 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const isListed = async () =>
         (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
       const lease = { name: 'short:1', descriptor: descriptor('asia'), meshAddress: 'short:2', renewedAt: 1 }
-      await a.serverRegistry.renewLease(lease, SHORT_MS)
+      await a.serverRegistry.renewLease(lease, LONG_MS)
       expect(await isListed()).toBe(true)
+
+      // Cassandra counts whole seconds, so this lease can expire at once.
+      await a.serverRegistry.renewLease(lease, SHORT_MS)
       while (await isListed()) await opened.pause()
     })
 
