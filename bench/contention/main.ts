@@ -1,5 +1,6 @@
-// `npm run bench -- contention [burst] [floods] [sites]` measures concurrent requests for one row on Cassandra.
+// `npm run bench -- contention [burst] [floods] [sites] [clock]` measures what concurrent requests cost other players.
 import { createReport, type Row } from '../matches/report.ts'
+import { measureClock } from './clock.ts'
 import { measureBurst, measureFloods } from './one-site.ts'
 import { measureSites } from './three-sites.ts'
 
@@ -7,6 +8,7 @@ const SCENARIOS = new Map([
   ['burst', measureBurst],
   ['floods', measureFloods],
   ['sites', measureSites],
+  ['clock', measureClock],
 ])
 
 const names = process.argv.slice(2)
