@@ -15,6 +15,9 @@ const BYSTANDERS = 120
 const BYSTANDER_SCORE = 1_000_000
 /** A server reads a new socket's session and ticket a second time after 2 s. */
 const SETTLE_MS = 3_000
+const SHORT_TURN_MS = 1_000
+/** Covers the time after a timer in which another server could also try to fire it. */
+const AFTER_TIMER_MS = 1_500
 /** Omits what a server without players also sends: its lease, its store probe, its settings and its session count. */
 const PLAYER_STATEMENTS = /^(?!\w+ servers$|SELECT (cluster_values|match_cursors|settings|active_session))/
 /** Includes the polls of a match. Subtracting their idle rate would understate the cost, because moves replace polls. */
@@ -117,6 +120,17 @@ export async function startMeteredCluster(directory: string, matches: number) {
     }
   }
 
+  /** Returns the statements for one timer with players on two servers, without the move that sets it. */
+  async function measureTimers(): Promise<number> {
+    const { twoServerStatements } = await meter(async () => {
+      await inRounds(twoServerTables, { rounds: 1, intervalMs: SHORT_TURN_MS }, (table) =>
+        table.moveAndTimeOut(SHORT_TURN_MS),
+      )
+      await sleep(AFTER_TIMER_MS)
+    }, MOVE_STATEMENTS)
+    return twoServerStatements / matches - 1
+  }
+
   let lastScore = 0
   /** Returns the bytes that the uninvolved server receives for one score. */
   async function measureScores(pace: Pace): Promise<number> {
@@ -129,7 +143,7 @@ export async function startMeteredCluster(directory: string, matches: number) {
     twoServerStatements: idleRate('twoServerStatements') / (2 * matches),
     bystanderMessages: idleRate('bystanderMessages') / BYSTANDERS,
   }
-  return Object.assign(stack.move(), { perIdlePlayerSecond, measureMoves, measureScores })
+  return Object.assign(stack.move(), { perIdlePlayerSecond, measureMoves, measureTimers, measureScores })
 }
 
 async function scoreAndWatch(bystanders: readonly GameSession[]): Promise<void> {

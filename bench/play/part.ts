@@ -26,12 +26,14 @@ export async function checkTraffic(directory: string): Promise<Check[]> {
   await using cluster = await startMeteredCluster(directory, MATCHES_PER_GROUP)
   const idle = cluster.perIdlePlayerSecond
   const move = await cluster.measureMoves({ rounds: POLL_CYCLE_SECONDS, intervalMs: 1_000 })
+  const statementsPerTimer = await cluster.measureTimers()
   const bytesPerFirstScore = await cluster.measureScores({ rounds: 1, intervalMs: 3_000 })
   const bytesPerScore = await cluster.measureScores({ rounds: 10, intervalMs: 1_500 })
 
   return [
     atMost('Statements per move, on one server', move.oneServerStatements, 1.2),
     atMost('Statements per move, on two servers', move.twoServerStatements, 1.2),
+    atMost('Statements per timer, on two servers', statementsPerTimer, 1.2),
     atMost(
       'Statements per second for an idle player in a match, on one server',
       idle.oneServerStatements,

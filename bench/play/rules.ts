@@ -2,7 +2,7 @@
 import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 export const HAND_SIZE = 7
-/** A timer is always pending, but never fires during a measurement. */
+/** A timer is always pending, but fires during a measurement only if a move shortens it. */
 const TURN_MS = 600_000
 
 export interface State {
@@ -16,6 +16,7 @@ export interface State {
 export interface Move {
   readonly card: number
   readonly endsMatch?: boolean
+  readonly nextTurnMs?: number
 }
 
 export type View = ReturnType<typeof view>
@@ -43,10 +44,12 @@ export function reduce(
 ): RulesOutcome<State> {
   const timerAtMs = nowMs + TURN_MS
   if (!state) return { state: deal(players.map(({ userId }) => userId).sort()), timerAtMs }
+  if (event.type === 'timer') return { state: { ...state, turn: state.turn + 1 }, timerAtMs }
   if (event.type !== 'move') return { state }
 
   if (!playCard(state, event.userId, event.move)) return { error: 'It is not your turn.' }
-  return event.move.endsMatch ? { state, result: { winner: event.userId } } : { state, timerAtMs }
+  if (event.move.endsMatch) return { state, result: { winner: event.userId } }
+  return { state, timerAtMs: nowMs + (event.move.nextTurnMs ?? TURN_MS) }
 }
 
 export function view({ turn, players, hands, deck }: State, userId: string) {

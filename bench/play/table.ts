@@ -40,6 +40,17 @@ export class Table {
     return { moverMs, opponentMs }
   }
 
+  /** Plays the next turn, and lets the turn after it time out. Resolves when both players have seen that. */
+  async moveAndTimeOut(nextTurnMs: number): Promise<void> {
+    const mover = this.#turn % 2
+    this.#turn += 2
+    await Promise.all([
+      this.#timeUntilSeen(mover),
+      this.#timeUntilSeen(1 - mover),
+      this.#seats[mover]?.send({ card: 0, nextTurnMs }),
+    ])
+  }
+
   async #timeUntilSeen(seat: number): Promise<number> {
     const startMs = performance.now()
     const { promise, resolve, reject } = Promise.withResolvers<void>()
