@@ -42,6 +42,9 @@ export type TotalOutage = (typeof TOTAL_OUTAGES)[number]
 export const SERVER_FAILURES = ['server crash', 'server freeze', 'server shutdown'] as const
 export type ServerFailure = (typeof SERVER_FAILURES)[number]
 
+export const DELAYS = ['request backlog', 'slow store'] as const
+export type Delay = (typeof DELAYS)[number]
+
 /**
  * A crash point that is enabled at `atMs`. Servers pass the point safely `passes` times. The next server that reaches
  * the point crashes.
@@ -86,6 +89,8 @@ export interface FleetPlan {
   readonly totalOutages?: readonly TotalOutage[]
   /** Set if this run tests presence. Its servers then fail one at a time, in this way. */
   readonly serverFailure?: ServerFailure
+  /** Set if this run tests moves at the last moment. These delays are then its only faults. */
+  readonly delays?: readonly Delay[]
 }
 
 export interface MatchPlan {

@@ -1,5 +1,5 @@
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
-import { createApp } from '../../../src/backend/app.ts'
+import { type AppDeps, createApp } from '../../../src/backend/app.ts'
 import { between, type RandomStream } from '../../../src/base/rng.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
 import type { PlayerStore } from '../../../src/backend/players/player-store.ts'
@@ -107,6 +107,7 @@ export class FleetServer {
   #isLost = false
   #isOff = false
   upSinceMs = 0
+  longestTurnMs = LONGEST_TURN_MS
 
   constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
     this.name = location.name
@@ -202,7 +203,7 @@ export class FleetServer {
 
   #compose(simProcess: SimProcess): Running {
     const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
-    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }))
+    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }), this)
     const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
     const log = this.#world.logger(this.name)
     const server = { name: this.name, runtime, sessionSettings: plan.sessionSettings, database }
@@ -274,7 +275,8 @@ export class FleetServer {
       isStopping: () => this.#running?.isStopping ?? false,
     }
     const composed = composeServer(deps)
-    const http = serveInMemory(createApp(composed.appDeps))
+    const appDeps = this.#sabotage.app?.(composed.appDeps, server) ?? composed.appDeps
+    const http = serveInMemory(createApp(appDeps))
     return {
       simProcess,
       repository,
@@ -293,9 +295,9 @@ export class FleetServer {
   }
 }
 
-function busy(runtime: Runtime): Runtime {
+function busy(runtime: Runtime, server: FleetServer): Runtime {
   const random = runtime.random('turns')
-  const turnMs = () => between(random, 0, LONGEST_TURN_MS)
+  const turnMs = () => between(random, 0, server.longestTurnMs)
   return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
 }
 
@@ -357,5 +359,6 @@ export interface Sabotage {
   webhooks?(webhooks: WebhookClient, server: SabotagedServer): WebhookClient
   registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
   mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
+  app?(deps: AppDeps, server: SabotagedServer): AppDeps
   http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer
 }

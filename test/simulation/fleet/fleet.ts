@@ -11,6 +11,7 @@ import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
+import { DeadlineFleet } from './turns/deadline-fleet.ts'
 import { PresenceFleet } from './turns/presence-fleet.ts'
 import { TurnFleet } from './turns/turn-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
@@ -88,7 +89,8 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 }
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
-  const { serverFailure, totalOutages, matches } = world.plan
+  const { delays, serverFailure, totalOutages, matches } = world.plan
+  if (delays) return new DeadlineFleet(world, delays, sabotage)
   if (serverFailure) return new PresenceFleet(world, serverFailure, sabotage)
   if (totalOutages) return new TurnFleet(world, totalOutages, sabotage)
   return matches ? new MatchFleet(world, matches, sabotage) : new SessionFleet(world, sabotage)

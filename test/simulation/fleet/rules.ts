@@ -108,6 +108,7 @@ type ClockRule =
   | 'match time drifted without a fault'
   | 'an outage cost a turn'
   | 'a failover cost a turn'
+  | 'a timer overtook a move that its server had read in time'
   | 'a failover made a member away'
   | 'away and back do not alternate'
   | 'away does not match the sockets'

@@ -1,6 +1,10 @@
 import { expect, it } from '@jest/globals'
 import { TOTAL_OUTAGES } from '../../../simulation/fleet/fleet-plan.ts'
-import { checkPresenceSeeds, checkTurnSeeds } from '../../../simulation/fleet/turns/turn-seeds.ts'
+import {
+  checkDeadlineSeeds,
+  checkPresenceSeeds,
+  checkTurnSeeds,
+} from '../../../simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn to any kind of total outage', async () => {
   const { failed, faults } = await checkTurnSeeds(6)
@@ -10,4 +14,8 @@ it('[MATCH-206] timed matches lose no turn to any kind of total outage', async (
 
 it('[MATCH-426] a failover costs no turn, and presence converges after the faults', async () => {
   expect((await checkPresenceSeeds(1)).failed).toEqual([])
+})
+
+it('[MATCH-207] a server applies a move that it read before the deadline before it fires the timer', async () => {
+  expect((await checkDeadlineSeeds(1)).failed).toEqual([])
 })

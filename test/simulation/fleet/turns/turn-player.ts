@@ -17,7 +17,7 @@ interface TurnMatch {
   readonly state: TurnState | null
 }
 
-/** Moves within half of a turn after seeing it. Every request and every connection goes to a random server. */
+/** By default, moves within half of a turn after seeing it. Every request and every connection goes to a random server. */
 export class TurnPlayer {
   hasStopped = false
   readonly closeCodes: (number | undefined)[] = []
@@ -26,11 +26,17 @@ export class TurnPlayer {
   readonly #simProcess: SimProcess
   readonly #runtime: Runtime
   readonly #random: RandomStream
+  readonly #thinkingMs: (state: TurnState) => number
   #turn = 0
   #connection: { readonly origin: string; close(): void } | undefined
   #offlineUntilMs = 0
 
-  constructor(world: FleetWorld, userId: string, origins: readonly string[]) {
+  constructor(
+    world: FleetWorld,
+    userId: string,
+    origins: readonly string[],
+    thinkingMs?: (state: TurnState) => number,
+  ) {
     const { scheduler, seed } = world
     const simProcess = new SimProcess(userId, scheduler)
     this.#world = world
@@ -38,6 +44,7 @@ export class TurnPlayer {
     this.#simProcess = simProcess
     this.#runtime = simRuntime({ scheduler, seed, simProcess, clock: new SimClock(scheduler) })
     this.#random = this.#runtime.random('behavior')
+    this.#thinkingMs = thinkingMs ?? (() => between(this.#random, 0, TURN_MS / 2))
   }
 
   get userId(): string {
@@ -90,7 +97,7 @@ export class TurnPlayer {
     const { turn } = match.state
     this.#turn = turn
 
-    await this.#runtime.sleep(between(this.#random, 0, TURN_MS / 2))
+    await this.#runtime.sleep(this.#thinkingMs(match.state))
     const body = { user_id: userId, move: turn, state_version: match.state_version, update_id: String(turn) }
     await this.#send('POST', `/game/matches/${match.match_id}/moves`, body)
   }

@@ -1,6 +1,7 @@
 import { seededStream } from '../../../../src/base/rng.ts'
-import { pick, SERVER_FAILURES, TOTAL_OUTAGES } from '../fleet-plan.ts'
+import { DELAYS, pick, SERVER_FAILURES, TOTAL_OUTAGES } from '../fleet-plan.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from '../fleet-seeds.ts'
+import { deadlinePlan } from './deadline-fleet.ts'
 import { presencePlan } from './presence-fleet.ts'
 import { turnsPlan } from './turn-fleet.ts'
 
@@ -21,6 +22,15 @@ export async function checkTurnSeeds(seeds: number): Promise<FleetSummary> {
 export async function checkPresenceSeeds(seeds: number): Promise<FleetSummary> {
   const checked = []
   for (const plan of SERVER_FAILURES.map(presencePlan))
+    for (let seed = 1; seed <= seeds; seed++)
+      checked.push(await checkFleetSeed(seed, { seconds: 0, twice: false, plan }))
+  return summarizeFleet(checked)
+}
+
+/** Runs the same seeds with each kind of delay, and with all of them. */
+export async function checkDeadlineSeeds(seeds: number): Promise<FleetSummary> {
+  const checked = []
+  for (const plan of [...DELAYS.map((delay) => deadlinePlan(delay)), deadlinePlan(...DELAYS)])
     for (let seed = 1; seed <= seeds; seed++)
       checked.push(await checkFleetSeed(seed, { seconds: 0, twice: false, plan }))
   return summarizeFleet(checked)
