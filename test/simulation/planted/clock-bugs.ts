@@ -1,4 +1,5 @@
 import { isRunningWithRules, type Match } from '../../../src/backend/matches/match.ts'
+import { deadlinePlan } from '../fleet/turns/deadline-fleet.ts'
 import { turnsPlan } from '../fleet/turns/turn-fleet.ts'
 import { matchBug, onWrite } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
@@ -38,6 +39,22 @@ const BUGS: readonly PlantedBug[] = [
         withMethods(registry, {
           renewLease: (lease, ttlMs) => registry.renewLease({ ...lease, outages: [] }, ttlMs),
         }),
+    }),
+  },
+  {
+    name: "a move's time starts after the load shedder",
+    rule: 'a timer overtook a move that its server had read in time',
+    plan: deadlinePlan('request backlog'),
+    plant: () => ({
+      app: (deps) => ({
+        ...deps,
+        matches: withMethods(deps.matches, {
+          async move(matchId, move, context, admit) {
+            await admit?.()
+            return deps.matches.move(matchId, move, context)
+          },
+        }),
+      }),
     }),
   },
 ]

@@ -62,6 +62,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   "a lease does not identify its server's run": 3,
   'the probe does not reach the store': 7,
   'a lease does not pass outages to a new server': 7,
+  "a move's time starts after the load shedder": 3,
   'a claim ignores the ticket version': 3,
   'a claim with an unknown outcome counts as applied': 79,
   'the matcher overwrites a void match': 31,
