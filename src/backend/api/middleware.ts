@@ -96,7 +96,7 @@ export function createMiddleware({
     }),
     moveBytes: jsonBytes({ ...bodyOptions, maxBytes: MAX_MOVE_BODY_BYTES }),
     shedLoad: loadShedder.middleware,
-    admit: (req, res) => loadShedder.admit(req, res),
+    admit: (...args) => loadShedder.admit(...args),
     charge,
   }
 }

@@ -1,6 +1,5 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { MOVES_PER_SECOND } from '../matches/rules/moves.ts'
 import { TokenBuckets } from './token-buckets.ts'
 
 /** An ordinary request or WebSocket message costs one unit. A game client needs a few units per second. */
@@ -29,20 +28,5 @@ export class PlayerRateLimiter extends TokenBuckets {
   /** Throws `rate_limited` if the bucket has too few units. */
   charge(userId: string, units: number): void {
     if (!this.tryCharge(userId, units)) throw new RequestRejectedError('rate_limited', RATE_LIMIT_EXCEEDED)
-  }
-}
-
-/** Counts every attempt, because an illegal move costs a server as much as a legal one. */
-export class MoveRateLimiter extends TokenBuckets {
-  constructor(clock: Pick<Runtime, 'monotonicNowMs'>) {
-    super(clock, { burstUnits: 2 * MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND })
-  }
-
-  charge(userId: string): void {
-    if (!this.tryCharge(userId, 1))
-      throw new RequestRejectedError(
-        'rate_limited',
-        `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal moves.`,
-      )
   }
 }

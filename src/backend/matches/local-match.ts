@@ -64,13 +64,14 @@ export class LocalMatch implements QueuedMatch {
   #row: Match | undefined
   /** The store may have this version. */
   #hintedVersion = 0
+  #hintCount = 0
   #changedAtMs = 0
   #polledAtMs = 0
   #serialReadAtMs = -Infinity
   #usedAtMs: number
   #activeCalls = 0
   /** True if this server has followed or written the match since it last left the timer to a reminder. */
-  #ownsTimer = false
+  #owesReminder = false
   /** The last row that this server sent to the store without learning the outcome. */
   #unconfirmedRow: Match | undefined
   #lastReadRequest = { key: '', atMs: -Infinity }
@@ -110,6 +111,7 @@ export class LocalMatch implements QueuedMatch {
 
     const nowMs = this.#deps.runtime.monotonicNowMs()
     this.#row = row
+    this.#usedAtMs = nowMs
     if (row.version !== previous?.version) this.#changedAtMs = nowMs
 
     if (this.#followers.size > 0) this.#vacancy.update(row, nowMs)
@@ -120,6 +122,7 @@ export class LocalMatch implements QueuedMatch {
   /** Notes that the store may have this version. The hint lasts until a row reaches it, or a serial read disproves it. */
   hint(version: number): void {
     this.#hintedVersion = Math.max(this.#hintedVersion, version)
+    this.#hintCount += 1
     this.update()
   }
 
@@ -127,7 +130,7 @@ export class LocalMatch implements QueuedMatch {
   attach(userId: string, feed?: MatchFeed): () => void {
     const follower = { userId, feed }
     this.#followers.add(follower)
-    this.#ownsTimer = true
+    this.#owesReminder = true
     if (feed) this.#presence.socketOpened(userId)
     if (this.#row) {
       this.#vacancy.update(this.#row, this.#deps.runtime.monotonicNowMs())
@@ -169,14 +172,16 @@ export class LocalMatch implements QueuedMatch {
     return this.#isStale ? undefined : this.#row
   }
 
+  /** Reads the store at once, without waiting in the queue. */
   async load(level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
     const { store, runtime } = this.#deps
-    const [startedAtMs, hintedVersion] = [runtime.monotonicNowMs(), this.#hintedVersion]
+    const [startedAtMs, hintCount] = [runtime.monotonicNowMs(), this.#hintCount]
     const row = await readRow<Match>(store, 'matches', this.matchId, level, deadline)
 
     if (level === 'serial') {
       this.#serialReadAtMs = startedAtMs
-      if (this.#hintedVersion === hintedVersion) this.#hintedVersion = 0
+      // A hint that arrived during the read can be about a later write.
+      if (this.#hintCount === hintCount) this.#hintedVersion = 0
     }
     if (row) this.accept(row)
     return row
@@ -212,7 +217,7 @@ export class LocalMatch implements QueuedMatch {
   /** Delivers a row that this server has committed to the members here, and to the other members' servers. */
   announce(row: Match, previous: Match | undefined): void {
     const { router, listener } = this.#deps
-    this.#ownsTimer = true
+    this.#owesReminder = true
     this.accept(row)
     // A rematch offer has its own notifications, and must not resend the webhook.
     if (previous?.status === 'ended') return
@@ -229,7 +234,7 @@ export class LocalMatch implements QueuedMatch {
       return
 
     this.#lastReadRequest = request
-    this.#ownsTimer = true
+    this.#owesReminder = true
     if (!isGameServerSave(row, previous)) router.requestRead(row, previous)
   }
 
@@ -243,7 +248,7 @@ export class LocalMatch implements QueuedMatch {
     const row = this.#row
     // A game server's saves are not announced.
     if (!row || row.hosting || this.#isStale) return false
-    // If the store has just stalled, the write would wait there and then take a turn that the outage should have paused.
+    // A timer reads first if the store may have stalled. Its write could otherwise wait out the stall, and then take a turn.
     if (needsCatchUp(this.#deps, row, runtime.wallNowMs())) return outageMonitor.canUseStore
     return router.isRoutedHere(row) || this.#followers.values().some(({ feed }) => feed)
   }
@@ -257,7 +262,7 @@ export class LocalMatch implements QueuedMatch {
     if (!isFollowed || tasks.stopped.aborted) this.#handOverTimer()
     if (tasks.stopped.aborted) return this.#alarm.cancel()
 
-    this.#sendClockIfPaused()
+    this.#sendClockIfChanged()
     const nowMs = runtime.monotonicNowMs()
     const { action, atMs } = nextAction(this.#deps, this.#row, {
       nowMs,
@@ -346,8 +351,8 @@ export class LocalMatch implements QueuedMatch {
     }
   }
 
-  /** A pause can begin and end without a write, so the members need a message of its own. */
-  #sendClockIfPaused(): void {
+  /** A pause can begin and end without a write, so it needs a message of its own. */
+  #sendClockIfChanged(): void {
     const { outageMonitor, peers } = this.#deps
     const row = this.#row
     if (!row || !isRunningWithRules(row) || outageMonitor.isCutOff) return
@@ -365,8 +370,8 @@ export class LocalMatch implements QueuedMatch {
 
   /** The last server to follow or write a match leaves its timer to a reminder, which any server can handle. */
   #handOverTimer(): void {
-    if (!this.#ownsTimer && !this.#deps.tasks.stopped.aborted) return
-    this.#ownsTimer = false
+    if (!this.#owesReminder && !this.#deps.tasks.stopped.aborted) return
+    this.#owesReminder = false
 
     const [row, unconfirmed] = [this.#row, this.#unconfirmedRow]
     if (row) this.#deps.remind(row)

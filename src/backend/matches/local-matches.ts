@@ -84,7 +84,7 @@ export class LocalMatches {
     if (!this.#isOutsider(matchId, change.userId)) return this.open(matchId).change(change, deadline)
 
     // Only a current member's move takes its place ahead of the load shedder.
-    await change.admit?.()
+    await change.admit?.(false)
     if (!(await this.#screen(matchId, change.userId, deadline))) return undefined
     return this.open(matchId).change({ ...change, admit: undefined }, deadline)
   }

@@ -88,7 +88,7 @@ export class MatchService {
     matchId: string,
     move: Move,
     { deadline }: RequestContext,
-    admit?: () => Promise<void>,
+    admit?: MatchChange['admit'],
   ): Promise<Match> {
     const actor = { kind: 'player', userId: move.userId } as const
     const decide = (match: Match, nowMs: number) => applyMove(match, move, this.#deps.rules, nowMs)

@@ -37,6 +37,7 @@ export interface LocalState {
   readonly usedAtMs: number
   /** True if the store may have a newer row, and no request is about to read it. */
   readonly isStale: boolean
+  /** When the row last changed, or a poll last confirmed it. */
   readonly confirmedAtMs: number
   readonly offersSeats: boolean
   /** Infinity while the row agrees with this server's sockets. */
@@ -60,12 +61,12 @@ export function nextAction(
 ): { readonly action: Action; readonly atMs: number } {
   const { nowMs, wallNowMs, isFollowed, presenceCheckAtMs } = local
   const followed = isFollowed && row && isActive(row) ? row : undefined
-  const timerInMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
+  const timerDelayMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
   const isNeeded = isFollowed || local.isInUse || presenceCheckAtMs < Infinity
 
   const dueAtMs: Record<Action, number> = {
-    catchUp: followed ? nowMs + catchUpDelayMs(deps, followed, timerInMs, wallNowMs) : Infinity,
-    pingServers: followed ? nowMs + pingDelayMs(deps, followed, timerInMs, wallNowMs) : Infinity,
+    catchUp: followed ? nowMs + catchUpDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
+    pingServers: followed ? nowMs + pingDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
     checkPresence: presenceCheckAtMs,
     poll: followed ? pollTimeMs(deps, followed, local) : Infinity,
     close: isNeeded ? Infinity : local.usedAtMs + LINGER_MS,
@@ -82,17 +83,17 @@ export function nextAction(
 function catchUpDelayMs(
   { runId, clock, peers }: ScheduleDeps,
   row: Match,
-  timerInMs: number,
+  timerDelayMs: number,
   wallNowMs: number,
 ): number {
   const first = connectedMembers(row).find(({ server }) => !peers.isGone(server))
   const lateMs = !first || first.server === runId ? TIMER_GRACE_MS : BACKUP_TIMER_MS
-  const deadlineInMs = Math.min(timerInMs, row.expiresAtMs - wallNowMs)
-  return Math.min(deadlineInMs + lateMs, clock.saveDelayMs(row, wallNowMs))
+  const deadlineDelayMs = Math.min(timerDelayMs, row.expiresAtMs - wallNowMs)
+  return Math.min(deadlineDelayMs + lateMs, clock.saveDelayMs(row, wallNowMs))
 }
 
 /** Servers are pinged only when a failure would cost a turn, or is likely because a member has switched servers. */
-function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerInMs: number, wallNowMs: number): number {
+function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerDelayMs: number, wallNowMs: number): number {
   const members = isRunningWithRules(row) ? connectedMembers(row) : []
   const hasSwitched = members.some(
     ({ previousConnection, connectedAtMs = 0 }) =>
@@ -101,8 +102,8 @@ function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerInMs: number, wal
   if (hasSwitched) return 0
 
   // A timer that is long overdue is stuck in the rules, and pings would not help.
-  const isWatched = timerInMs > -NEAR_TIMER_MS && members.some(({ server }) => server !== runId)
-  return isWatched ? timerInMs - NEAR_TIMER_MS : Infinity
+  const isWatched = timerDelayMs > -NEAR_TIMER_MS && members.some(({ server }) => server !== runId)
+  return isWatched ? timerDelayMs - NEAR_TIMER_MS : Infinity
 }
 
 function pollTimeMs({ peers, router }: ScheduleDeps, row: Match, local: LocalState): number {

@@ -20,7 +20,6 @@ import {
 
 export const WAITING_POLL_MS = 2_000
 const IDLE_POLL_MS = 30_000
-const UNATTENDED_POLL_MS = 15_000
 /** A local read can miss a write from another site until the store is repaired. A serial read sees every write. */
 const SERIAL_POLL_MS = 10_000
 /** If a player has no WebSocket on this server, each HTTP request for the ticket keeps it in the queue for this long. */
@@ -35,7 +34,7 @@ export interface FollowedTicketDeps {
   readonly runtime: Runtime
 }
 
-/** The match in which the player is seated. `detach` has an entry for each feed, and one for the HTTP requests. */
+/** The match in which the player is seated. In `detach`, the key `undefined` stands for a player without a feed. */
 interface Seat {
   readonly match: LocalMatch
   readonly detach: Map<TicketFeed | undefined, () => void>
@@ -89,7 +88,7 @@ export class FollowedTicket {
 
   addFeed(feed: TicketFeed): void {
     const { state } = this
-    if (!state || !this.#isAttended) this.#nextPollAtMs = 0
+    if (!state || !this.#isAttended) this.#pollNow()
 
     this.#feeds.add(feed)
     if (state) this.#deliver(state)
@@ -121,13 +120,19 @@ export class FollowedTicket {
     if (this.#seat && this.isOpen && ticketVersion === state?.ticket.version)
       return this.#seat.match.hint(matchVersion)
 
-    if (!this.#hinted || isBefore(this.#hinted, position)) this.#hinted = position
-    this.#nextPollAtMs = 0
+    // Even a repeated hint must outlast a read that is in flight, so it is always a new object.
+    this.#hinted = [...(this.#hinted && isBefore(position, this.#hinted) ? this.#hinted : position)]
+    this.#pollNow()
     this.#update()
   }
 
   stop(): void {
     this.#alarm.cancel()
+  }
+
+  /** A poll that is in flight serves as well. It handles a later hint when it finishes. */
+  #pollNow(): void {
+    if (this.#activity === 'idle') this.#nextPollAtMs = 0
   }
 
   get #isAttended(): boolean {
@@ -197,7 +202,7 @@ export class FollowedTicket {
     if (this.#activity === 'polling' || tasks.stopped.aborted) return
 
     const nowMs = runtime.monotonicNowMs()
-    // The row of a seated player's ticket cannot change.
+    // The row of a seated player's ticket cannot change until the seat ends.
     if (this.#nextPollAtMs <= nowMs && this.#seat && this.isOpen && !this.#hinted)
       this.#nextPollAtMs = nowMs + IDLE_POLL_MS
     if (this.#nextPollAtMs <= nowMs) return void tasks.run(() => this.#poll())
@@ -213,7 +218,7 @@ export class FollowedTicket {
 
     const { server, expiresAtMs } = this.#state.ticket
     // A ticket whose claim is stuck keeps waiting after it has expired.
-    return server === runId && runtime.wallNowMs() < expiresAtMs + UNATTENDED_POLL_MS
+    return server === runId && runtime.wallNowMs() < expiresAtMs + IDLE_POLL_MS
   }
 
   #close(): void {
@@ -232,6 +237,7 @@ export class FollowedTicket {
     try {
       await tasks.withTimeout(this.#pollPriority(), (deadline) => this.#refresh(deadline))
       this.#failures = 0
+      if (this.#hinted) this.#nextPollAtMs = 0
     } catch (error) {
       // Most players have no open ticket. Without backoff, their polls would multiply while the store is slow.
       const maxMs = (this.isOpen && this.#isAttended) || this.#isResuming ? WAITING_POLL_MS : IDLE_POLL_MS
@@ -255,7 +261,6 @@ export class FollowedTicket {
     const state = isBefore(before, position) && isBefore(positionOf(read), position) ? this.state : read
     const laterHint = this.#hinted === hinted ? undefined : this.#hinted
     this.#hinted = undefined
-    this.#nextPollAtMs ||= Infinity
     this.#accept(state)
     if (laterHint) this.hint(laterHint)
     if (!state || this.#seat) return
@@ -291,7 +296,7 @@ export class FollowedTicket {
   #pollDelayMs(): number {
     if (this.#state?.status !== 'waiting') return IDLE_POLL_MS
     if (this.#isAttended) return WAITING_POLL_MS
-    return between(this.#deps.runtime.random('ticket-polls'), UNATTENDED_POLL_MS / 3, UNATTENDED_POLL_MS)
+    return between(this.#deps.runtime.random('ticket-polls'), IDLE_POLL_MS / 2, 1.5 * IDLE_POLL_MS)
   }
 
   /** A poll of a waiting ticket keeps it in the queue. */

@@ -74,13 +74,13 @@ export interface MatchesCluster {
 }
 
 /** What the match runtime needs from matchmaking, which is built on top of it. */
-export interface MatchesHost extends MatchListener, Players {
+export interface MatchmakingHooks extends MatchListener, Players {
   /** Returns true if this server sweeps the shard of reminders. */
   readonly isAssigned: (shard: string) => boolean
 }
 
 /** Builds the match runtime. `localMatches` is its center, so its callbacks refer to services that come later. */
-export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host: MatchesHost) {
+export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, matchmaking: MatchmakingHooks) {
   const { queues, store, storeLimit, metrics, runtime, log } = deps
   const { servers, regionHealth, discovery, publisher } = cluster
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
@@ -97,7 +97,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host:
   const clock = new MatchClock(outageMonitor, peers, runtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
 
-  const router = new MatchRouter({ discovery, peers, publisher, players: host, runtime, log })
+  const router = new MatchRouter({ discovery, peers, publisher, players: matchmaking, runtime, log })
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
   const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
   const shared = { queues, store, rules, clock, peers, outageMonitor, tasks, runtime }
@@ -106,12 +106,12 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host:
     runId: discovery.runId,
     router,
     writeArbiter,
-    players: host,
+    players: matchmaking,
     presenceSlots: new Semaphore(MAX_WRITES_IN_FLIGHT),
     remind: (match) => timerReminders.add(match),
     listener: {
       matchChanged(match, previous) {
-        for (const listener of [host, rematches, resultSender]) listener.matchChanged(match, previous)
+        for (const listener of [matchmaking, rematches, resultSender]) listener.matchChanged(match, previous)
       },
     },
     recover,
@@ -130,7 +130,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, host:
   const resultSender = new ResultSender({ ...deps, localMatches, tasks })
   const timerReminders = new TimerReminders({ ...shared, discovery, localMatches, writer: reminderWriter })
   const sweeps = [new ResultReminders({ ...shared, localMatches, sender: resultSender }), timerReminders].map(
-    (handler) => new ReminderSweep({ handler, store, isAssigned: host.isAssigned, tasks, runtime }),
+    (handler) => new ReminderSweep({ handler, store, isAssigned: matchmaking.isAssigned, tasks, runtime }),
   )
 
   const spectatorViews = new SpectatorViews({ queues, metrics, runtime, log })

@@ -312,8 +312,8 @@ it('[RULES-5] a player’s illegal moves count toward a limit on attempts, which
   const illegal = { move: 'illegal', state_version: 0 }
 
   const codes = []
-  for (let count = 0; count < 11; count++) codes.push((await send(ALICE, path, illegal)).body.code)
-  expect(codes.slice(9)).toEqual(['illegal_move', 'rate_limited'])
+  for (let count = 0; count < 6; count++) codes.push((await send(ALICE, path, illegal)).body.code)
+  expect(codes.slice(4)).toEqual(['illegal_move', 'rate_limited'])
   await send(BOB, path, { move: 1, state_version: 0 }).expect(200)
 
   await advance(200)

@@ -59,6 +59,23 @@ describe('presence', () => {
     expect(await away()).toEqual(['ann'])
   })
 
+  it('[MATCH-420] starts a new count each time a member’s server fails', async () => {
+    const { play, connect, connectToMain, lease, advance } = await presenceCluster({ rules: undefined })
+    connectToMain('ann')
+    connect('bob')
+    const match = await play('ann', 'bob')
+    await advance(3_000)
+    const { version } = await match.get()
+
+    for (let count = 0; count < 2; count++) {
+      lease.isRenewed = false
+      await advance(10_000)
+      lease.isRenewed = true
+      await advance(30_000)
+    }
+    expect(await match.get()).toMatchObject({ version })
+  })
+
   it('[MATCH-420] writes nothing once a game server runs the match', async () => {
     const { play, connect, connectToMain, advance } = await presenceCluster({
       rules: undefined,

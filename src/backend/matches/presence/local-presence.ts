@@ -24,7 +24,7 @@ export const MAX_WRITES_IN_FLIGHT = 32
 const CHECK_INTERVAL_MS = 500
 /** A reload takes less time, and therefore causes no write. */
 const DISCONNECTED_AFTER_MS = 3_000
-/** A match without followers is given up after this many failed writes in a row, which take about 10 minutes. */
+/** A server gives up on a match without followers after this many failed writes in a row, which take about 10 minutes. */
 const MAX_FAILURES = 50
 
 export interface LocalPresenceDeps extends PresenceDeps {
@@ -73,6 +73,7 @@ export class LocalPresence {
   nextCheckAtMs(row: Match | undefined, failures: number): number {
     const nextMs = Math.min(this.#nextCheckAtMs, this.#deps.runtime.monotonicNowMs() + CHECK_INTERVAL_MS)
     this.#nextCheckAtMs = row && this.#needsCheck(row, failures) ? nextMs : Infinity
+    if (this.#nextCheckAtMs === Infinity) this.#absences.clear()
     return this.#nextCheckAtMs
   }
 
@@ -100,7 +101,7 @@ export class LocalPresence {
 
   /** A failed write is always repeated, because the row may contain it. */
   #needsCheck(row: Match, failures: number): boolean {
-    const { runId, outageMonitor } = this.#deps
+    const { runId } = this.#deps
     if (!hasPresence(row)) return false
 
     const members = currentMembers(row)
@@ -110,7 +111,6 @@ export class LocalPresence {
       const hasLocalMember = members.some(({ server, away }) => server === runId && !away)
       return (hasLocalMember || failures > 0) && failures < MAX_FAILURES
     }
-    if (outageMonitor.isInOutage) return false
 
     const online = this.#onlineUserIds()
     const differs = (member: Member) =>

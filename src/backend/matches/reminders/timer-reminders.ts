@@ -27,7 +27,7 @@ export interface TimerRemindersDeps {
 }
 
 /**
- * Fires the timers that no server polls for. The last server to write a match is responsible for its timer, and either
+ * Fires the timers that no server follows. The last server to write a match is responsible for its timer, and either
  * follows the match or adds a reminder. While every member is connected, none is needed, because a disconnect is a write.
  */
 export class TimerReminders implements ReminderHandler {

@@ -13,8 +13,6 @@ import type { WriteArbiter } from './write-arbiter.ts'
 const WRITE_INTERVAL_MS = 100
 /** This many writes can follow each other at once, so that an ordinary move never waits. */
 const WRITE_BURST = 6
-/** This close to the timer, a move stops waiting for the load shedder, so that it lands before another server fires. */
-const URGENT_MOVE_MS = 500
 
 export interface MatchQueueDeps extends CatchUpDeps {
   readonly writeArbiter: WriteArbiter
@@ -45,8 +43,8 @@ interface Round {
 /**
  * This server's pending changes and serial reads of one match. All that are waiting share one read and one write.
  *
- * A move takes its place here as soon as it arrives, even if the load shedder has not admitted it yet. It then starts no
- * round, but it joins any round that starts. Therefore, nothing that arrives later can fire the timer ahead of it.
+ * A move takes its place here as soon as it arrives, before the load shedder has admitted it. It starts no round until
+ * then, but it joins the round of any later request. No later request can therefore fire the timer ahead of it.
  */
 export class MatchQueue {
   readonly #deps: MatchQueueDeps
@@ -80,15 +78,16 @@ export class MatchQueue {
   ): Promise<Match | undefined> {
     const request = new QueuedRequest(change, userId, deadline, this.#deps.runtime)
     // Reads and changes have separate limits.
-    checkQueueLimit(
-      this.#requests.filter((other) => other.isPending && !other.change === !change),
-      request,
-    )
+    const others = this.#requests.filter((other) => other.isPending && !other.change === !change)
+    checkQueueLimit(others, request)
 
     const result = request.wait()
     const index = this.#requests.findLastIndex(({ arrivedAtMs }) => arrivedAtMs <= request.arrivedAtMs)
     this.#requests.splice(index + 1, 0, request)
-    if (!request.isAdmitted) void request.waitForAdmission().then(() => this.#schedule())
+
+    // The opponent's clock runs while a move waits, so a flood must not delay it. The clients send one move at a time.
+    const isHighPriority = this.#match.row !== undefined && others.every((other) => other.userId !== userId)
+    if (!request.isAdmitted) void request.waitForAdmission(isHighPriority).then(() => this.#schedule())
     this.#schedule()
     return result
   }
@@ -99,7 +98,8 @@ export class MatchQueue {
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
 
     const inFlight = new Set([...this.#rounds].flatMap(({ requests }) => requests))
-    const waiting = this.#requests.filter((request) => !inFlight.has(request))
+    const queued = this.#requests.filter((request) => !inFlight.has(request))
+    const waiting = queued.slice(0, queued.findLastIndex(({ isAdmitted }) => isAdmitted) + 1)
     if (waiting.length === 0) return this.#alarm.cancel()
 
     const atMs = this.#nextRoundAtMs(waiting)
@@ -111,17 +111,9 @@ export class MatchQueue {
     const lockEndMs = ({ startedAtMs }: Round) => startedAtMs + MAX_LOCK_MS
     if (!hasChange(waiting)) return Math.max(...[...this.#rounds].map(lockEndMs))
 
-    const admittedAtMs = waiting.some(({ isAdmitted }) => isAdmitted) ? -Infinity : this.#urgentAtMs()
     const nextWriteAtMs = this.#refilledAtMs - (WRITE_BURST - 1) * WRITE_INTERVAL_MS
     // A move does not wait for a poll, which can have a lower priority in the store limit.
-    return Math.max(admittedAtMs, nextWriteAtMs, ...this.#roundsWithChanges().map(lockEndMs))
-  }
-
-  #urgentAtMs(): number {
-    const { clock, runtime } = this.#deps
-    const { row } = this.#match
-    if (!row || !isRunningWithRules(row)) return Infinity
-    return runtime.monotonicNowMs() + clock.timerDelayMs(row) - URGENT_MOVE_MS
+    return Math.max(nextWriteAtMs, ...this.#roundsWithChanges().map(lockEndMs))
   }
 
   #roundsWithChanges(): Round[] {
@@ -182,7 +174,7 @@ export class MatchQueue {
     return batch.match === batch.previous ? this.#finishWithoutWrite(round, batch) : this.#write(round, batch)
   }
 
-  /** A request must not fire the timer while an earlier move may still land. If all of them would, the round only waits. */
+  /** While an earlier move may still land, leaves out the requests that would fire the timer. Waits if none remains. */
   async #reduce({ requests, slowRound }: Round, row: Match | undefined): Promise<Batch | 'deferred'> {
     const graceMs = row ? remainingGraceMs(this.#deps, row) : 0
     if (!row || (!slowRound && graceMs === 0)) return reduceBatch(this.#deps, row, requests)

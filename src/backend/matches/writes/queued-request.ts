@@ -13,7 +13,7 @@ export interface MatchChange extends Queued {
   /** In wall time. The default is the time at which the change enters the queue. */
   readonly arrivedAtMs?: number
   /** Waits for the load shedder, if the request has not passed it yet. Rejects if the request is shed. */
-  readonly admit?: (() => Promise<void>) | undefined
+  readonly admit?: ((isHighPriority: boolean) => Promise<void>) | undefined
   /** Leaves a due timer pending. The match does not expire either, because the timer may still decide it. */
   readonly skipsTimer?: boolean
 }
@@ -68,9 +68,9 @@ export class QueuedRequest {
     return this.#result.promise.finally(stopListening)
   }
 
-  async waitForAdmission(): Promise<void> {
+  async waitForAdmission(isHighPriority: boolean): Promise<void> {
     try {
-      await this.change?.admit?.()
+      await this.change?.admit?.(isHighPriority)
       this.isAdmitted = true
     } catch (error) {
       if (!this.isAdmitted) this.reject(error)

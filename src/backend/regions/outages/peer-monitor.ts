@@ -52,6 +52,8 @@ export class PeerMonitor {
   readonly #deps: PeerMonitorDeps
   readonly #peers = new Map<string, Peer>()
   #readAtMs = -Infinity
+  /** Reveals even a failure that begins and ends between two reads of `summary`. */
+  #silenceCount = 0
   #surges: readonly Outage[] = []
 
   constructor(deps: PeerMonitorDeps) {
@@ -76,7 +78,8 @@ export class PeerMonitor {
       this.isGone(runId),
       this.failures(runId).at(-1),
     ])
-    return JSON.stringify([peers, this.#deps.discovery.peerRunIds, this.#surges.at(-1), this.isSurging])
+    const { peerRunIds } = this.#deps.discovery
+    return JSON.stringify([peers, peerRunIds, this.#silenceCount, this.#surges.at(-1), this.isSurging])
   }
 
   /** Returns the run's recent failures, oldest first. A failure's end is Infinity while it lasts. */
@@ -162,6 +165,7 @@ export class PeerMonitor {
     const name = discovery.peerName(runId)
     const hasResponded = name !== undefined && (await discovery.send(name, 'ping', ''))
 
+    if (!hasResponded && peer.silentSinceMs === undefined) this.#silenceCount += 1
     if (hasResponded) peer.silentSinceMs = undefined
     else peer.silentSinceMs ??= runtime.wallNowMs()
   }

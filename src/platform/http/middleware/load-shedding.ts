@@ -47,6 +47,7 @@ export interface LoadShedderDeps {
 export class LoadShedder {
   readonly #deps: LoadShedderDeps
   readonly #queue: (() => void)[] = []
+  readonly #highPriorityQueue: (() => void)[] = []
   readonly #lowPriorityQueue: { readonly shedAtMs: number; readonly resume: () => void }[] = []
   #isDraining = false
   #hasNewConnection = false
@@ -62,10 +63,11 @@ export class LoadShedder {
     next()
   }
 
-  /** Resolves when the request may run, and rejects if it is shed. */
-  async admit(req: Request, res: Response): Promise<void> {
+  /** Resolves when the request may run, and rejects if it is shed. High priority has its own queue, which starves no other. */
+  async admit(req: Request, res: Response, isHighPriority = false): Promise<void> {
+    const queue = isHighPriority ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
-    await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
+    await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, res.locals))
     if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
   }
 
@@ -100,12 +102,12 @@ export class LoadShedder {
     this.#hasNewConnection = true
   }
 
-  async #waitInQueue(locals: RequestLocals): Promise<void> {
+  async #waitInQueue(queue: (() => void)[], locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+    if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
     await new Promise<void>((resolve) => {
-      this.#queue.push(resolve)
+      queue.push(resolve)
       if (!this.#isDraining) void this.#drainQueue()
     })
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
@@ -115,7 +117,7 @@ export class LoadShedder {
 
   async #drainQueue(): Promise<void> {
     this.#isDraining = true
-    while (this.#queue.length + this.#lowPriorityQueue.length > 0) {
+    while (this.#waitingCount + this.#lowPriorityQueue.length > 0) {
       await this.#nextTurn()
       // Accept new connections before starting queued requests. No deadline applies to a connection while it waits in
       // the kernel's backlog.
@@ -123,19 +125,25 @@ export class LoadShedder {
         this.#hasNewConnection = false
         await this.#nextTurn()
       }
-      const batch = this.#hasNewConnection ? 0 : Math.floor(this.#queue.length * QUEUE_RATIO_PER_TURN)
+      for (const queue of [this.#highPriorityQueue, this.#queue]) {
+        const batch = this.#hasNewConnection ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
+        for (const start of queue.splice(0, Math.max(REQUESTS_PER_TURN, batch))) start()
+      }
       this.#hasNewConnection = false
-      for (const start of this.#queue.splice(0, Math.max(REQUESTS_PER_TURN, batch))) start()
       this.#resumeLowPriority()
     }
     this.#isDraining = false
+  }
+
+  get #waitingCount(): number {
+    return this.#highPriorityQueue.length + this.#queue.length
   }
 
   /** While other requests are waiting, resumes only the requests that will be rejected. */
   #resumeLowPriority(): void {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     for (const { shedAtMs, resume } of this.#lowPriorityQueue.slice(0, REQUESTS_PER_TURN)) {
-      if (this.#queue.length > 0 && nowMs < shedAtMs) return
+      if (this.#waitingCount > 0 && nowMs < shedAtMs) return
       this.#lowPriorityQueue.shift()
       resume()
     }

@@ -130,6 +130,22 @@ describe('a move', () => {
     expect(bobSees()).toEqual([move])
   })
 
+  it('[MATCH-404] is read if its version is announced again during a read that misses it', async () => {
+    const { match, main, memory, read, runtime, advance, bobSees } = await startDuel()
+    const { version } = await match.get()
+    read.mockImplementation((...args) =>
+      memory.read(...args).then((row) => runtime.sleep(100).then(() => row)),
+    )
+
+    // This is what a write with an unknown outcome causes.
+    main.matches.localMatches.open(match.matchId).hint(version + 1)
+    await advance(50)
+    const move = '"'.repeat(8_000)
+    void match.move('ann', move)
+    await advance(1_000)
+    expect(bobSees()).toEqual([move])
+  })
+
   it('[MATCH-401] is read from the store if its row does not fit into a message', async () => {
     const { match, sent, advance, read, bobSees } = await startDuel()
     // The row escapes each quotation mark twice.

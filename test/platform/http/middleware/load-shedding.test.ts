@@ -18,6 +18,7 @@ function createServer(turnMs = 1) {
   const { app } = testApp((routes) => {
     routes.get('/health', (_req, res) => void res.json({}))
     routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
+    routes.get('/high', (req, res) => shedder.admit(req, res, true).then(() => res.json(started.length)))
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
       next()
@@ -35,6 +36,14 @@ function createServer(turnMs = 1) {
 }
 
 describe('the queue', () => {
+  it('[MATCH-247] starts a high-priority request ahead of a backlog, and keeps working on the backlog', async () => {
+    const { advance, get, send, started } = createServer()
+    void send(100)
+    const [first] = Array.from({ length: 100 }, () => get('/high'))
+    await advance(1)
+    expect([(await first)?.status, started.length]).toEqual([200, 16])
+  })
+
   it('[HTTP-44] starts 16 requests per event loop turn, in arrival order', async () => {
     const { advance, send, started } = createServer()
     void send(40)
