@@ -1,4 +1,4 @@
-import { testKeyspace } from '../test/cassandra/keyspaces.ts'
+import { testKeyspace } from '../test/integration/cassandra/keyspaces.ts'
 import { startCassandra } from '../test/support/cassandra/start.ts'
 
 /** Starts Cassandra unless `CASSANDRA_TEST_HOSTS` is set, and returns the server settings for a new keyspace. */

@@ -4,7 +4,7 @@ import { mkdtempDisposableSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeExportFile } from '../src/cli/transfer/export-file.ts'
-import { runGamemesh } from '../test/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../test/integration/e2e/gamemesh-process.ts'
 import { samplePlayers } from '../test/support/sample-players.ts'
 import { startCassandraStore } from './cassandra-store.ts'
 

@@ -121,7 +121,7 @@ jobs:
           # Naming the command makes a missing engine a failure instead of a skipped test.
           GAMEMESH_TEST_COMPOSE: docker compose
       # If Docker is running, the tests start Cassandra through testcontainers.
-      - run: npm test -- test/cassandra/cli
+      - run: npm test -- test/integration/cassandra/cli
 
   audit:
     runs-on: ubuntu-24.04
@@ -146,4 +146,4 @@ jobs:
       - name: Test the alerts
         run: >-
           docker run --rm --volume "$PWD:/gamemesh:ro" --entrypoint promtool prom/prometheus:v3.5.0
-          test rules /gamemesh/test/deploy/alerts.promtool.yml
+          test rules /gamemesh/test/repository/deploy/alerts.promtool.yml

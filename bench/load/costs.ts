@@ -1,6 +1,6 @@
 // Scenarios that count what an operation costs, and whether that cost grows with the cluster.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inTime, runtime } from '../../test/cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../test/integration/cassandra/keyspaces.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import { Cluster, inParallel, sumMetric } from '../server-cluster.ts'
 import { measureRoundTrips, startSiteServers } from '../sites/part.ts'

@@ -1,5 +1,10 @@
 import type { Offer } from '../../src/backend/matchmaking/ticket.ts'
-import { queueWith, runBackfill, runRound, vacancy } from '../../test/backend/matchmaking/matcher/support.ts'
+import {
+  queueWith,
+  runBackfill,
+  runRound,
+  vacancy,
+} from '../../test/unit/backend/matchmaking/matcher/support.ts'
 import { mean, median, percentile } from '../statistics.ts'
 import { Population, REGIONS } from './population.ts'
 import type { Row } from './report.ts'

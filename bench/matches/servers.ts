@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { TestKeyspace } from '../../test/cassandra/keyspaces.ts'
+import type { TestKeyspace } from '../../test/integration/cassandra/keyspaces.ts'
 import { DUEL_QUEUES } from '../../test/support/queues.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
 import { allMatched, matchErrors, type WaitingPlayer } from '../../test/support/waiting-player.ts'

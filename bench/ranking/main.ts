@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
-import { runtime } from '../../test/cassandra/keyspaces.ts'
+import { runtime } from '../../test/integration/cassandra/keyspaces.ts'
 import { startCassandraStore } from '../cassandra-store.ts'
 import { median } from '../statistics.ts'
 import { ACTIVE_PLAYERS, Game } from './game.ts'

@@ -4,9 +4,17 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { displayName } from '../../../examples/cards/names.ts'
-import { expectAccessible } from '../../browser/accessibility.ts'
-import { openBrowser } from '../../browser/browser.ts'
-import { click, openAs, PHONE, SLEEPER, status, WINNER, writeCardsQueue } from '../../browser/cards-table.ts'
+import { expectAccessible } from '../../integration/browser/accessibility.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
+import {
+  click,
+  openAs,
+  PHONE,
+  SLEEPER,
+  status,
+  WINNER,
+  writeCardsQueue,
+} from '../../integration/browser/cards-table.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { ServerProcess } from '../../support/server-process.ts'

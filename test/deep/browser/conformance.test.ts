@@ -8,8 +8,8 @@ import express from 'express'
 import { eventually } from '../../support/eventually.ts'
 import { Cluster, SERVERS } from '../conformance/cluster.ts'
 import { compileCSharp, skipsCSharp } from '../conformance/dotnet.ts'
-import { ROOT } from '../../tidy/project-files.ts'
-import { openBrowser } from '../../browser/browser.ts'
+import { ROOT } from '../../repository/tidy/project-files.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
 
 const TIMEOUT_MS = 180_000
 

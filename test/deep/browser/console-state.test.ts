@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { connect } from '../../../src/client/index.ts'
-import { openBrowser } from '../../browser/browser.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'

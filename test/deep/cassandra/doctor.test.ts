@@ -2,10 +2,10 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runGamemesh } from '../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
 
 let keyspace: TestKeyspace
 

@@ -6,7 +6,13 @@ import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { HasNodes } from '../../../src/backend/storage/opened-store.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { inTime, runtime, testHosts, testKeyspace, type TestKeyspace } from '../../cassandra/keyspaces.ts'
+import {
+  inTime,
+  runtime,
+  testHosts,
+  testKeyspace,
+  type TestKeyspace,
+} from '../../integration/cassandra/keyspaces.ts'
 
 /** The deadline for calls that must fail. */
 const SHORT_MS = 500

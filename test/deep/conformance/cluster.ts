@@ -4,12 +4,12 @@ import { once } from 'node:events'
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, type GameSession } from '../../../src/client/index.ts'
-import { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
+import { FaultyProxy } from '../../integration/e2e/client/faulty-proxy.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import type { ServerProcess } from '../../support/server-process.ts'
 import { WEBHOOK_ENV } from '../../support/studio-server.ts'
 
-const LOCK_HOLDER = join(import.meta.dirname, '../../contract/support/lock-holder.ts')
+const LOCK_HOLDER = join(import.meta.dirname, '../../integration/contract/support/lock-holder.ts')
 
 /** The offset of each server's port from the main server's port. */
 export const SERVERS = { main: 0, eu: 1, us: 2 }

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { errorMessage } from '../../../src/base/errors.ts'
 import { TEST_FOLDER } from '../../support/cassandra/own.ts'
-import { ROOT } from '../../tidy/project-files.ts'
+import { ROOT } from '../../repository/tidy/project-files.ts'
 
 const MIN_SDK_VERSION = 8
 const TIMEOUT_MS = 300_000

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
-import type { FaultyProxy } from '../../e2e/client/faulty-proxy.ts'
+import type { FaultyProxy } from '../../integration/e2e/client/faulty-proxy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'

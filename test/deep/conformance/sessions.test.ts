@@ -1,7 +1,7 @@
 // Scores and the life cycle of a session, on healthy servers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import { FeedClient } from '../../e2e/backend/live-server.ts'
+import { FeedClient } from '../../integration/e2e/backend/live-server.ts'
 import { Cluster } from './cluster.ts'
 import { scenario } from './scenario.ts'
 

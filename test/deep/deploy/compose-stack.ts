@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { findCompose } from '../../support/compose-command.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 /** Long enough to pull the images and build ours. */
 const COMMAND_TIMEOUT_MS = 480_000

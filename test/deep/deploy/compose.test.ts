@@ -8,7 +8,7 @@ import { WebSocket } from 'ws'
 import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { connect } from '../../../src/client/index.ts'
 import { ComposeStack, IMAGE } from './compose-stack.ts'
-import { PLAYER_KEY } from '../../deploy/server-environment.ts'
+import { PLAYER_KEY } from '../../repository/deploy/server-environment.ts'
 import { eventually } from '../../support/eventually.ts'
 
 /** Caddy signs the certificate for a `.localhost` name itself. */

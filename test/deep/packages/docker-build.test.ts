@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { filesWithPlantedBugs } from '../../simulation/planted/find-in-files.ts'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 const run = promisify(execFile)
 

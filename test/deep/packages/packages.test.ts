@@ -19,7 +19,7 @@ import supertest from 'supertest'
 import { filesWithPlantedBugs } from '../../simulation/planted/find-in-files.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 const run = promisify(execFile)
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')

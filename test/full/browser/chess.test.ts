@@ -1,8 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { expectAccessible } from '../../browser/accessibility.ts'
-import { openBrowser } from '../../browser/browser.ts'
+import { expectAccessible } from '../../integration/browser/accessibility.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
 import {
   ChessPage,
   type Players,
@@ -11,9 +11,9 @@ import {
   rematch,
   SCHOLARS_MATE,
   startLobby,
-} from '../../browser/chess-page.ts'
-import { buildChess, serveChess } from '../../browser/chess-project.ts'
-import { shell } from '../../browser/generated-game.ts'
+} from '../../integration/browser/chess-page.ts'
+import { buildChess, serveChess } from '../../integration/browser/chess-project.ts'
+import { shell } from '../../integration/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }

@@ -10,7 +10,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { openBrowser } from '../../browser/browser.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
 import {
   button,
   discs,
@@ -21,10 +21,10 @@ import {
   shell,
   startServing,
   status,
-} from '../../browser/generated-game.ts'
+} from '../../integration/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 /** Applies a diff whose hunks are separated by `@@` lines. Each hunk must match exactly one place. */
 function applyDiff(path: string, diff: string): void {

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { startCassandraStore } from '../../../bench/cassandra-store.ts'
-import { openBrowser } from '../../browser/browser.ts'
-import { click, openAs, PHONE, status } from '../../browser/cards-table.ts'
-import { takeScreenshots } from '../../browser/screenshots.ts'
+import { openBrowser } from '../../integration/browser/browser.ts'
+import { click, openAs, PHONE, status } from '../../integration/browser/cards-table.ts'
+import { takeScreenshots } from '../../integration/browser/screenshots.ts'
 import { CapacityProxy } from '../../support/capacity-proxy.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { ROOT } from '../../tidy/project-files.ts'
+import { ROOT } from '../../repository/tidy/project-files.ts'
 
 /** The stall is as long as a turn of the card game. */
 const STALL_MS = 20_000

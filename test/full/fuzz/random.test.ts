@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
-import { backend } from '../../fuzz/backend.ts'
-import { fuzz } from '../../fuzz/harness.ts'
-import { matches } from '../../fuzz/matches.ts'
-import { mesh } from '../../fuzz/mesh.ts'
-import { peers } from '../../fuzz/peers.ts'
+import { backend } from '../../support/fuzz/backend.ts'
+import { fuzz } from '../../support/fuzz/harness.ts'
+import { matches } from '../../support/fuzz/matches.ts'
+import { mesh } from '../../support/fuzz/mesh.ts'
+import { peers } from '../../support/fuzz/peers.ts'
 
 const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
 const campaign = {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { readProjectFile, ROOT } from '../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 const run = promisify(execFile)
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
@@ -12,7 +12,7 @@ const OLDEST_NODE = '22'
 const CAMPAIGNS = [
   'cluster/(chaos|found-by-seeds)\\.',
   'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies)\\.',
-].map((pattern) => `test/lab/simulator/${pattern}`)
+].map((pattern) => `test/unit/lab/simulator/${pattern}`)
 
 /** `test/deep/packages` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {

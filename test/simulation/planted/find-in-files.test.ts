@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../tidy/project-files.ts'
+import { ROOT } from '../../repository/tidy/project-files.ts'
 import { filesWithPlantedBugs } from './find-in-files.ts'
 
 it.each(['src', 'web'])(

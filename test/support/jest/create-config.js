@@ -1,7 +1,5 @@
 // JavaScript, because `jest.config.js` loads this file before it switches to the pinned Node.
-import { readdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
 import { root } from '../../../scripts/setup-state.js'
 
 const SUPPORT = '<rootDir>/test/support/jest'
@@ -9,37 +7,36 @@ const SUPPORT = '<rootDir>/test/support/jest'
 /** Each tier's folder, as a pattern relative to `test/`. */
 const TIER_FOLDERS = { quick: '(?!deep/|full/)', deep: 'deep/', full: 'full/' }
 
-/** The unit tests are in the folders of `test/` that mirror `src/` and `web/`. */
-const UNIT_FOLDERS = [...readdirSync(join(root, 'src')), 'web']
+/** The folders whose tests can need Cassandra, a browser or other tools. */
+const WITH_TOOLS = '(integration|deep|full)'
 
 /**
- * The tests, grouped by what they need, as patterns relative to a tier's folder. A file belongs to the
+ * The tests, grouped by what they need, as patterns relative to `test/`. A file belongs to the
  * first project that matches it. Jest runs a project's setup only if one of its files is selected.
  *
  * The site tests measure real failovers, so they run in a separate phase, in which only low-priority
  * simulations share the machine.
  */
 const PROJECTS = [
-  { name: 'sites', pattern: 'cassandra/own-cluster/sites', setup: 'check-own-cluster.ts', phase: 'sites' },
+  {
+    name: 'sites',
+    pattern: `${WITH_TOOLS}/cassandra/own-cluster/sites`,
+    setup: 'check-own-cluster.ts',
+    phase: 'sites',
+  },
   {
     name: 'simulations',
-    pattern: '(lab/simulator|simulation)/',
-    onlyIn: ['deep', 'full'],
+    pattern: '(deep|full)/(lab/simulator|simulation)/',
     phase: 'sites',
     workerSetup: ['lower-priority.ts'],
   },
-  { name: 'own-node', pattern: 'cassandra/own-node/', setup: 'check-own-node.ts' },
-  { name: 'own-cluster', pattern: 'cassandra/own-cluster/', setup: 'check-own-cluster.ts' },
-  { name: 'cassandra', pattern: 'cassandra/', setup: 'start-cassandra.ts' },
-  { name: 'compose', pattern: 'deploy/compose', setup: 'check-compose.ts' },
-  { name: 'conformance', pattern: 'conformance/', setup: 'build-drivers.ts' },
-  { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
-  {
-    name: 'unit',
-    pattern: `(${UNIT_FOLDERS.join('|')})/`,
-    onlyIn: ['quick'],
-    workerSetup: ['forbid-processes.ts'],
-  },
+  { name: 'own-node', pattern: `${WITH_TOOLS}/cassandra/own-node/`, setup: 'check-own-node.ts' },
+  { name: 'own-cluster', pattern: `${WITH_TOOLS}/cassandra/own-cluster/`, setup: 'check-own-cluster.ts' },
+  { name: 'cassandra', pattern: `${WITH_TOOLS}/cassandra/`, setup: 'start-cassandra.ts' },
+  { name: 'compose', pattern: `${WITH_TOOLS}/deploy/compose`, setup: 'check-compose.ts' },
+  { name: 'conformance', pattern: `${WITH_TOOLS}/conformance/`, setup: 'build-drivers.ts' },
+  { name: 'browser', pattern: `${WITH_TOOLS}/browser/`, setup: 'start-browser.ts' },
+  { name: 'unit', pattern: 'unit/', workerSetup: ['forbid-processes.ts'] },
   { name: 'node', pattern: '' },
 ]
 
@@ -62,21 +59,17 @@ export function createConfig(tiers, rootDir = root) {
 }
 
 function createProjects(tiers, rootDir) {
+  const inTiers = `(?=${tiers.map((tier) => TIER_FOLDERS[tier]).join('|')})`
   const projects = []
 
-  for (const project of PROJECTS) {
-    const { onlyIn = tiers, setup = 'global-setup.ts', phase = 'main', workerSetup = [] } = project
-    const folders = tiers.filter((tier) => onlyIn.includes(tier)).map((tier) => TIER_FOLDERS[tier])
-    if (folders.length === 0) continue
-
-    const prefix = `^${toPattern(rootDir)}/test/(${folders.join('|')})${project.pattern}`
+  for (const { name, pattern, setup = 'global-setup.ts', phase = 'main', workerSetup = [] } of PROJECTS) {
     projects.push({
-      displayName: project.name,
+      displayName: name,
       rootDir,
       // Jest runs projects with different runner options one after the other.
       runner: [`${SUPPORT}/runner.js`, { phase }],
       transform: {},
-      testRegex: String.raw`${prefix}.*\.test\.ts$`,
+      testRegex: String.raw`^${toPattern(rootDir)}/test/${inTiers}${pattern}.*\.test\.ts$`,
       testPathIgnorePatterns: projects.map((earlier) => earlier.testRegex),
       globalSetup: `${SUPPORT}/${setup}`,
       setupFiles: ['setup-worker.ts', 'timeouts.ts', ...workerSetup].map((file) => `${SUPPORT}/${file}`),

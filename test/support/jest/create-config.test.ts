@@ -41,11 +41,13 @@ describe.each([
   }
 
   it.each([
-    ['backend/storage/cassandra', 'quick', 'unit'],
-    ['lab/simulator', 'quick', 'unit'],
-    ['cassandra/faults', 'quick', 'cassandra'],
-    ['browser', 'quick', 'browser'],
-    ['e2e/backend', 'quick', 'node'],
+    ['unit/backend/storage/cassandra', 'quick', 'unit'],
+    ['unit/lab/simulator', 'quick', 'unit'],
+    ['integration/cassandra/faults', 'quick', 'cassandra'],
+    ['integration/browser', 'quick', 'browser'],
+    ['integration/e2e/backend', 'quick', 'node'],
+    ['simulation/fleet', 'quick', 'node'],
+    ['support/cassandra', 'quick', 'node'],
     ['deep/mesh', 'deep', 'node'],
     ['deep/lab/simulator', 'deep', 'simulations'],
     ['deep/cassandra/own-node', 'deep', 'own-node'],

@@ -1,7 +1,7 @@
 import { expect } from '@jest/globals'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { inTime } from '../../../cassandra/keyspaces.ts'
+import { inTime } from '../../../integration/cassandra/keyspaces.ts'
 import { type Entry, violations } from './history.ts'
 
 const DEADLINE_MS = 20_000

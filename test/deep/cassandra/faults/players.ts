@@ -3,7 +3,7 @@ import { integerBelow, type RandomStream } from '../../../../src/base/rng.ts'
 import type { Deadline, Runtime } from '../../../../src/base/runtime-port.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { inTime } from '../../../cassandra/keyspaces.ts'
+import { inTime } from '../../../integration/cassandra/keyspaces.ts'
 import type { CallResult, Entry } from './history.ts'
 
 const PLAYERS = 3

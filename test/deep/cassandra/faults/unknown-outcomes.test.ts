@@ -12,7 +12,7 @@ import { consistencyLevels } from '../../../../src/backend/storage/cassandra/con
 import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { FAULT_NAMES, StatementFaults } from './statement-faults.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../integration/cassandra/keyspaces.ts'
 import { expectConsistentHistory } from './final-state.ts'
 import type { Entry } from './history.ts'
 import { play } from './players.ts'

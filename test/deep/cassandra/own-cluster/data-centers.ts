@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
 import { DEADLINE_MS, start } from './play.ts'
 import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from './shared-rig.ts'
 

@@ -1,6 +1,6 @@
 import type { ExitResult, SessionStore, StartResult } from '../../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { inTime, runtime } from '../../../cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
 
 /** Long enough for two consecutive statement timeouts of 5 s each. */
 export const DEADLINE_MS = 10_000

@@ -11,7 +11,7 @@ import { noStoreEvents } from '../../../support/no-events.ts'
 import { SITES } from '../../../support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../../support/sites/network.ts'
 import { Rig } from '../../../support/sites/rig.ts'
-import { runtime } from '../../../cassandra/keyspaces.ts'
+import { runtime } from '../../../integration/cassandra/keyspaces.ts'
 import { operator } from '../../../support/cassandra/operator.ts'
 import { find, start } from './play.ts'
 

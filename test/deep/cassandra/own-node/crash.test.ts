@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { runCampaign } from '../../../crash/campaign.ts'
-import { Servers, type Victim } from '../../../crash/servers.ts'
-import { tableHead, tableRow } from '../../../crash/table.ts'
+import { runCampaign } from '../../../support/crash/campaign.ts'
+import { Servers, type Victim } from '../../../support/crash/servers.ts'
+import { tableHead, tableRow } from '../../../support/crash/table.ts'
 import type { CassandraCluster, ClusterNode } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
 

@@ -13,7 +13,12 @@ import { markerKey } from '../../../../src/backend/storage/cassandra/deletion/se
 import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
 import { msToNanos } from '../../../../src/mesh/crdt/hlc.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../../cassandra/keyspaces.ts'
+import {
+  runtime,
+  testHosts,
+  testKeyspace,
+  type TestKeyspace,
+} from '../../../integration/cassandra/keyspaces.ts'
 import { callCli } from '../../../support/cli.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { readCassandraRows, readEmbeddedRows, tablesContaining } from '../../../support/stored-rows.ts'

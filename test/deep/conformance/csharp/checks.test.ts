@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { readProjectFile } from '../../../tidy/project-files.ts'
+import { readProjectFile } from '../../../repository/tidy/project-files.ts'
 import { compileCSharp } from '../dotnet.ts'
 
 const TIMEOUT_MS = 120_000

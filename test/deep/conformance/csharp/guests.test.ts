@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { createDecoder, createSigner } from 'fast-jwt'
 import { InProcessCluster } from '../../../support/cluster.ts'
-import { readProjectFile, ROOT } from '../../../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../../../repository/tidy/project-files.ts'
 import { compileCSharp } from '../dotnet.ts'
 
 const CARDS_BOT = 'packages/csharp/Samples~/Cards/Program.cs'

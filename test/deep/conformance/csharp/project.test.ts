@@ -2,7 +2,7 @@ import { cpSync, globSync, mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../../tidy/project-files.ts'
+import { ROOT } from '../../../repository/tidy/project-files.ts'
 import { runDotnet } from '../dotnet.ts'
 
 it('[CLIENT-17] `dotnet build` builds the C# client without any NuGet package', async () => {

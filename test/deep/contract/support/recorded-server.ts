@@ -1,9 +1,9 @@
 import { expect } from '@jest/globals'
 import { tmpdir } from 'node:os'
-import { readFinalState } from '../../../crash/final-state.ts'
-import { checkHistory } from '../../../crash/checker.ts'
-import { Client } from '../../../crash/client.ts'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { readFinalState } from '../../../support/crash/final-state.ts'
+import { checkHistory } from '../../../support/crash/checker.ts'
+import { Client } from '../../../support/crash/client.ts'
+import { type Running, runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 /** One server on a data folder, with clients that record every response. */

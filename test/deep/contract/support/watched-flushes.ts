@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Running, runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { FLUSH_CALLS, WATCHED_CALLS } from './flush-order.ts'

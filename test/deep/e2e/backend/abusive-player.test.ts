@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import { readUsage, slowdown } from '../process-usage.ts'
-import { FeedClient, startSession } from '../../../e2e/backend/live-server.ts'
+import { FeedClient, startSession } from '../../../integration/e2e/backend/live-server.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
 

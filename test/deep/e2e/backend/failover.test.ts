@@ -1,4 +1,4 @@
-// Main and one region as real processes. The time limits are tested on virtual time, in test/backend/regions.
+// Main and one region as real processes. The time limits are tested on virtual time, in test/unit/backend/regions.
 import { describe, expect, it } from '@jest/globals'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'

@@ -1,5 +1,5 @@
 import { expect } from '@jest/globals'
-import type { Servers } from '../../../crash/servers.ts'
+import type { Servers } from '../../../support/crash/servers.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { type Behavior, StubRegion } from './stub-region.ts'
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { REGIONAL_NAMES } from '../../../crash/server-names.ts'
+import { REGIONAL_NAMES } from '../../../support/crash/server-names.ts'
 import { FaultyRegions } from './faulty-regions.ts'
 import { type Behavior, JSON_TYPE, rawResponse, proxy, proxyTo } from './stub-region.ts'
 import { eventually } from '../../../support/eventually.ts'

@@ -9,7 +9,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 
 const SOLO = { teams: 1, team_size: 1 }
 const VIEW = 'export const view = (state) => state\n'

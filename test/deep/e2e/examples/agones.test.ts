@@ -6,7 +6,7 @@ import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
-import { readProjectFile } from '../../../tidy/project-files.ts'
+import { readProjectFile } from '../../../repository/tidy/project-files.ts'
 import { AgonesStandIn, type GameServer } from './agones-stand-in.ts'
 import { ExamplePrograms, postSigned, type Program } from './example-programs.ts'
 

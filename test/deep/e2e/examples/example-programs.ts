@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { Webhook } from 'standardwebhooks'
 import { eventually } from '../../../support/eventually.ts'
-import { ROOT } from '../../../tidy/project-files.ts'
+import { ROOT } from '../../../repository/tidy/project-files.ts'
 
 const run = promisify(execFile)
 

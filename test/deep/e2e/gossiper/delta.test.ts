@@ -9,7 +9,7 @@ import {
   isServing,
   metric,
   update,
-} from '../../../e2e/gossiper/gossiper-nodes.ts'
+} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
 
 const TEST_MS = 180_000
 const FAST = ['--gossip-interval=200ms']

@@ -9,7 +9,7 @@ import {
   metric,
   stateOf,
   update,
-} from '../../../e2e/gossiper/gossiper-nodes.ts'
+} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
 import { PartitionProxy } from '../mesh-node/partition-proxy.ts'
 
 const FAST = '--gossip-interval=100ms'

@@ -1,6 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { freePorts } from '../../../support/ports.ts'
-import { GossiperNodes, isServing, stateOf, update } from '../../../e2e/gossiper/gossiper-nodes.ts'
+import {
+  GossiperNodes,
+  isServing,
+  stateOf,
+  update,
+} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
 
 const TEST_MS = 120_000
 

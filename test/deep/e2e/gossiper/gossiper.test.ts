@@ -10,7 +10,7 @@ import {
   stateOf,
   textAt,
   update,
-} from '../../../e2e/gossiper/gossiper-nodes.ts'
+} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
 
 const TEST_MS = 120_000
 

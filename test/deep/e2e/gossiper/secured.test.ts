@@ -6,12 +6,14 @@ import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import type { Running } from '../../../e2e/gamemesh-process.ts'
-import { GossiperNodes, clusterOf } from '../../../e2e/gossiper/gossiper-nodes.ts'
+import type { Running } from '../../../integration/e2e/gamemesh-process.ts'
+import { GossiperNodes, clusterOf } from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const TEST_MS = 120_000
-const CERTIFICATES = fileURLToPath(new URL('../../../contract/mesh-transport/certificates/', import.meta.url))
+const CERTIFICATES = fileURLToPath(
+  new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
+)
 const at = (name: string) => `${CERTIFICATES}${name}.pem`
 const TOKEN = 'authorization: Bearer s3cret'
 

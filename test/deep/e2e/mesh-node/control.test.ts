@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
+import { type MeshNode, MeshNodes } from '../../../integration/e2e/mesh-node/mesh-nodes.ts'
 
 const mesh = new MeshNodes()
 

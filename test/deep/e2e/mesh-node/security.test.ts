@@ -7,10 +7,12 @@ import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../e2e/mesh-node/mesh-nodes.ts'
+import { type MeshNode, MeshNodes } from '../../../integration/e2e/mesh-node/mesh-nodes.ts'
 
 const TIMEOUT_MS = 90_000
-const CERTIFICATES = fileURLToPath(new URL('../../../contract/mesh-transport/certificates/', import.meta.url))
+const CERTIFICATES = fileURLToPath(
+  new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
+)
 const mesh = new MeshNodes()
 
 afterEach(() => mesh.stopAll(), TIMEOUT_MS)

@@ -4,8 +4,8 @@ import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.t
 import { serveInMemory } from '../../../simulation/world/sim-http.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { bearer, JSON_HEADERS } from '../../../backend/api/fixture.ts'
-import { guestToken, matchServer, OPERATOR } from '../../../backend/api/match-fixture.ts'
+import { bearer, JSON_HEADERS } from '../../../unit/backend/api/fixture.ts'
+import { guestToken, matchServer, OPERATOR } from '../../../unit/backend/api/match-fixture.ts'
 
 interface State {
   readonly last: unknown

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/backend/storage/cassandra/schema/schema-steps.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
-import { runtime } from '../../../cassandra/keyspaces.ts'
+import { runtime } from '../../../integration/cassandra/keyspaces.ts'
 import { admin, defaultOptions, rig } from '../../../deep/cassandra/own-cluster/shared-rig.ts'
 
 const NEXT_STEP: SchemaStep = {

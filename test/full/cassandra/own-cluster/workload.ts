@@ -1,7 +1,7 @@
 import { expect } from '@jest/globals'
 import { seededStream } from '../../../../src/base/rng.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { runtime } from '../../../cassandra/keyspaces.ts'
+import { runtime } from '../../../integration/cassandra/keyspaces.ts'
 import { expectConsistentHistory } from '../../../deep/cassandra/faults/final-state.ts'
 import type { Entry } from '../../../deep/cassandra/faults/history.ts'
 import { play } from '../../../deep/cassandra/faults/players.ts'

@@ -4,8 +4,13 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { type Move, type State, TURN_MS } from '../../../../bench/load/timed-play/rules.ts'
 import { writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
 import { connect, type GameSession, type Match } from '../../../../src/client/index.ts'
-import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../../cassandra/keyspaces.ts'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import {
+  inTime,
+  testHosts,
+  testKeyspace,
+  type TestKeyspace,
+} from '../../../integration/cassandra/keyspaces.ts'
+import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../../support/queues.ts'

@@ -11,8 +11,8 @@ import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
-import { readProjectFile } from '../../../tidy/project-files.ts'
-import { runGamemesh } from '../../../e2e/gamemesh-process.ts'
+import { readProjectFile } from '../../../repository/tidy/project-files.ts'
+import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { ExamplePrograms, type Program } from '../../../deep/e2e/examples/example-programs.ts'
 
 const run = promisify(execFile)

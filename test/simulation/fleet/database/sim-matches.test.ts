@@ -9,7 +9,11 @@ import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
 import { SimClock } from '../../world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
 import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
-import { matchStoreClient, matchStoreContract, row } from '../../../contract/match-store-contract.ts'
+import {
+  matchStoreClient,
+  matchStoreContract,
+  row,
+} from '../../../integration/contract/match-store-contract.ts'
 
 const STEP_MS = 10
 

@@ -1,0 +1,132 @@
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from '@jest/globals'
+import { ROW_TTL_MS } from '../../../src/backend/matches/ports.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
+import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
+import { matchStoreClient, matchStoreContract, row } from './match-store-contract.ts'
+
+const LEASE = {
+  name: 'main',
+  meshAddress: 'main:7946',
+  renewedAt: 0,
+  descriptor: {
+    role: 'main',
+    region: 'main',
+    instance: 'default',
+    baseUrl: 'http://main',
+    intervalMs: 30_000,
+    draining: false,
+    isAuthenticated: true,
+  },
+} as const
+
+/** Opens a new data folder. The test controls the wall clock. */
+async function openFolder() {
+  const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-matches-'))
+  const clock = { nowMs: 1_800_000_000_000, uncertaintyMs: 0 }
+  const runtime = {
+    ...systemRuntime(),
+    wallNowMs: () => clock.nowMs,
+    clockUncertaintyMs: () => clock.uncertaintyMs,
+  }
+  const open = () =>
+    openEmbeddedSessionStore(
+      { dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS },
+      runtime,
+      noStoreEvents,
+      silentLogger,
+    )
+  const store = await open()
+  return {
+    dataDir,
+    clock,
+    runtime,
+    open,
+    store,
+    client: matchStoreClient(store.matches, { runtime }),
+    async [Symbol.asyncDispose]() {
+      await store.close()
+      rmSync(dataDir, { recursive: true })
+    },
+  }
+}
+
+matchStoreContract('embedded', async () => {
+  const folder = await openFolder()
+  const other = await folder.open()
+  return {
+    runtime: folder.runtime,
+    stores: [folder.store.matches, other.matches],
+    async dispose() {
+      await other.close()
+      await folder[Symbol.asyncDispose]()
+    },
+  }
+})
+
+describe('expiry in the embedded match store', () => {
+  it('[MATCH-8] expires tickets, matches and reminders seven days after their last write', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.write('tickets', 'ann', undefined, row(1))
+    await client.put('shard', 'reminder')
+    await client.write('matches', 'old', undefined, row(1))
+    await client.write('matches', 'updated', undefined, row(1))
+    clock.nowMs += ROW_TTL_MS - 1
+    expect(await client.write('matches', 'updated', 1, row(2))).toBe(true)
+    expect(await client.read('matches', 'old')).toEqual(row(1))
+
+    clock.nowMs += 2
+    expect([await client.read('tickets', 'ann'), await client.list('shard')]).toEqual([undefined, []])
+    expect(await client.read('matches', 'old')).toBeUndefined()
+    expect(await client.write('matches', 'old', 1, row(2))).toBe(false)
+    expect(await client.write('matches', 'old', undefined, row(5))).toBe(true)
+    expect(await client.read('matches', 'old')).toEqual(row(5))
+    expect(await client.read('matches', 'updated')).toEqual(row(2))
+  })
+
+  it('[MATCH-8] keeps a match when the clock jumps forward', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.write('matches', 'running', undefined, row(1))
+    clock.uncertaintyMs = 2 * ROW_TTL_MS
+    clock.nowMs += clock.uncertaintyMs
+    await client.write('matches', 'other', undefined, row(1))
+    expect(await client.read('matches', 'running')).toEqual(row(1))
+  })
+
+  it('[MATCH-8] deletes expired rows when an idle server renews its lease', async () => {
+    await using folder = await openFolder()
+    const { client, clock, store, dataDir } = folder
+    await client.write('matches', 'old-match', undefined, row(1))
+    clock.nowMs += 1_000
+    await client.write('matches', 'new-match', undefined, row(1))
+    await client.put('old-match 1', 'writer', '1', 'match_heartbeats')
+    clock.nowMs += ROW_TTL_MS - 1
+    await store.serverRegistry.renewLease(LEASE, 60_000)
+    await store.close()
+    const rows = await readEmbeddedRows(dataDir)
+    expect(tablesContaining(rows, ['old-match'])).toEqual([])
+    expect(tablesContaining(rows, ['new-match'])).toEqual(['match-expiry', 'match-rows'])
+  })
+
+  it('[MATCH-8] stops growing under a steady flow of matches', async () => {
+    await using folder = await openFolder()
+    const { client, clock, dataDir } = folder
+    const sizes = []
+    for (let week = 0; week < 12; week++) {
+      const ids = Array.from({ length: 200 }, (_, index) => `${week}-${index}`)
+      await Promise.all(ids.map((id) => client.write('matches', id, undefined, row(1, 'x'.repeat(1_000)))))
+      clock.nowMs += ROW_TTL_MS + 1
+      sizes.push(statSync(join(dataDir, DATA_FILE)).size)
+    }
+    expect(sizes[11]).toBeLessThan(1.5 * Number(sizes[3]))
+  })
+})

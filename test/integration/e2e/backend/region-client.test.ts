@@ -1,0 +1,92 @@
+import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
+import { createServer, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { UndiciRegionClient } from '../../../../src/backend/forwarding/undici-region-client.ts'
+import { eventually } from '../../../support/eventually.ts'
+
+let server: Server
+let port: number
+const requestedUrls: (string | undefined)[] = []
+/** Open responses, whose chunks the test sends. */
+const open: ServerResponse[] = []
+beforeAll(async () => {
+  server = createServer(({ url }, response) => {
+    requestedUrls.push(url)
+    if (url === '/pieces') open.push(response.writeHead(200))
+    else
+      response.writeHead(url === '/moved' ? 302 : 200, { location: '/elsewhere', connection: 'close' }).end()
+  })
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  ;({ port } = server.address() as AddressInfo)
+})
+afterAll(() => void server.close())
+
+let client: UndiciRegionClient
+afterEach(() => client.close())
+
+const get = (host: string, path = '/') =>
+  client.send({
+    method: 'GET',
+    url: `http://${host}:${port}${path}`,
+    headers: {},
+    signal: AbortSignal.timeout(5_000),
+    maxResponseBytes: 100,
+  })
+
+describe('requests to other servers', () => {
+  it('[FWD-29] are sent to a host name only while it resolves to an allowed address', async () => {
+    let addresses = ['127.0.0.1']
+    client = new UndiciRegionClient(async () => addresses.map((address) => ({ address, family: 4 })))
+    expect((await get('eu.example')).status).toBe(200)
+    addresses = ['169.254.169.254', '0.0.0.0']
+    await expect(get('eu.example')).rejects.toMatchObject({
+      message: expect.stringContaining('resolves only to blocked IP addresses'),
+      stateChanged: 'no',
+    })
+    addresses = ['169.254.169.254', '127.0.0.1']
+    expect((await get('eu.example')).status).toBe(200)
+  })
+
+  it('[FWD-29] use the system resolver and do not follow redirects', async () => {
+    client = new UndiciRegionClient()
+    requestedUrls.length = 0
+    expect((await get('localhost', '/moved')).status).toBe(302)
+    expect(requestedUrls).toEqual(['/moved'])
+  })
+
+  it.each(['ends', 'breaks off'])(
+    '[FWD-31, FWD-25] stream each chunk of a response immediately, until the response %s',
+    async (end) => {
+      client = new UndiciRegionClient()
+      const pieces: string[] = []
+      let onPiece = () => {}
+      const piece = () => new Promise<void>((resolve) => (onPiece = resolve))
+      const pending = client.send({
+        method: 'POST',
+        url: `http://127.0.0.1:${port}/pieces`,
+        headers: {},
+        signal: AbortSignal.timeout(5_000),
+        maxResponseBytes: 100,
+        onChunk: (text) => {
+          pieces.push(text)
+          onPiece()
+        },
+      })
+      const response = await eventually('the request is there', async () => open.pop())
+      const bytes = Buffer.from('eins, zwölf')
+      const first = piece()
+      // Split in the middle of a multibyte character.
+      response.write(bytes.subarray(0, 9))
+      await first
+      expect(pieces).toEqual(['eins, zw'])
+      const second = piece()
+      response.write(bytes.subarray(9))
+      await second
+      expect(pieces.join('')).toBe('eins, zwölf')
+      if (end === 'ends') response.end()
+      else response.destroy()
+      if (end === 'ends') expect(await pending).toMatchObject({ status: 200, body: '' })
+      else await expect(pending).rejects.toMatchObject({ stateChanged: 'unknown' })
+    },
+  )
+})

@@ -1,0 +1,137 @@
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { toLeasedRow } from '../../../../src/backend/regions/discovery/server-registry.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
+import { withFolderValues } from '../../../../src/backend/storage/embedded/data-folder.ts'
+import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { callCli } from '../../../support/cli.ts'
+import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
+import { noStoreEvents } from '../../../support/no-events.ts'
+import { regionServer } from '../../../support/region-server.ts'
+
+const cluster = new InProcessCluster()
+let main: InProcessServer
+const empty = mkdtempSync(join(tmpdir(), 'gamemesh-empty-'))
+
+beforeAll(async () => {
+  main = (await cluster.addLocalServers()).main
+})
+
+afterAll(async () => {
+  await cluster.close()
+  rmSync(empty, { recursive: true })
+})
+
+const run = (...args: string[]) => cluster.run(args)
+
+it('[CLI-20] top prints the regions once to a pipe, and reports an unreachable server', async () => {
+  const output = await callCli(['top', main.url], { folder: empty })
+  expect(output).toMatchObject({ status: 0, stderr: '' })
+  expect(output.stdout).toMatch(/^.*0 sessions in 2 regions\..*$/m)
+  expect(output.stdout).toMatch(/^eu +available +0 +1$/m)
+  const failed = await callCli(['top', 'http://127.0.0.1:9'], { folder: empty })
+  expect(failed).toMatchObject({ status: 1, stdout: '' })
+  expect(failed.stderr.trim().split('\n')).toHaveLength(1)
+  expect(await callCli(['top', 'localhost'], { folder: empty })).toMatchObject({ status: 2, stdout: '' })
+})
+
+it('[CLI-20] top prints its first line in bold if color is enabled', async () => {
+  const environment = { FORCE_COLOR: '1' }
+  const output = await callCli(['top', main.url], { folder: empty, environment })
+  expect(stripVTControlCharacters(output.stdout)).toMatch(/^0 sessions in 2 regions\.\n/)
+  expect(output.stdout.startsWith('\u001B[1m')).toBe(true)
+})
+
+it('[CLI-21] doctor passes a healthy cluster, and fails if no server is running', async () => {
+  const healthy = await run('doctor')
+  expect(healthy.stdout).not.toMatch(/^(error|warn)/m)
+  for (const region of ['main', 'eu', 'us'])
+    expect(healthy.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
+  expect(healthy.status).toBe(0)
+  const alone = await callCli(['doctor'], { folder: empty, environment: { STORAGE: 'embedded' } })
+  expect(alone.stdout).toMatch(/^error +no server is running with this store\n +start one/m)
+  expect(alone.status).toBe(1)
+  // Creating a store would save this environment's session settings.
+  expect(readdirSync(empty)).toEqual([])
+})
+
+it('[CLI-21] doctor notes that the session TTL and retention are off, and still passes', async () => {
+  const { status, stdout } = await run('doctor')
+  expect(stdout).toMatch(/^note +sessions never expire.*\n +set SESSION_TTL_SECONDS/m)
+  expect(stdout).toMatch(/^note +ended sessions are kept forever.*\n +set SESSION_RETENTION_DAYS/m)
+  expect(status).toBe(0)
+})
+
+it('[CLI-21] doctor fails while a region has no server, until the region is drained or removed', async () => {
+  await using own = new InProcessCluster()
+  await own.addLocalServers()
+
+  // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
+  const options = { dataDir: own.dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }
+  const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
+  await store.serverRegistry.put(toLeasedRow('asia'))
+  await store.serverRegistry.put(toLeasedRow('oceania'))
+  await store.close()
+  const dead = await own.run(['doctor'])
+  expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)
+  expect(dead.status).toBe(1)
+
+  const [, command = ''] = /remove it: \S+ (.+ oceania)/.exec(dead.stdout) ?? []
+  expect((await own.run(['regions', 'drain', 'asia'])).status).toBe(0)
+  expect((await own.run(command.split(' '))).status).toBe(0)
+  const drained = await own.run(['doctor'])
+  expect(drained.stdout).toMatch(/^note +region asia is drained/m)
+  expect(drained.stdout).not.toMatch(/region (asia|oceania) is unavailable/)
+})
+
+/** Adds a server to the registry, and lets `respond` handle the requests to that server's address. */
+async function addStandIn({ dataDir }: InProcessCluster, region: string, respond: RequestListener) {
+  const server = createServer(respond)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+  const descriptor = { ...regionServer(region, { baseUrl: url }), role: 'regional' as const }
+  const lease = { name: region, descriptor, meshAddress: '127.0.0.1:1', renewedAt: Date.now() }
+  await withFolderValues(dataDir, silentLogger, (_values, registry) => registry.renewLease(lease, 600_000))
+  return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
+}
+
+it("[CLI-21] doctor detects another program on a server's port", async () => {
+  await using own = new InProcessCluster()
+  await own.addRegion(await own.addServer(), 'us')
+  using other = await addStandIn(own, 'eu', (_request, response) => response.end('<html>'))
+
+  const checked = await own.run(['doctor'])
+  expect(checked).toMatchObject({ status: 1, stderr: '' })
+  expect(checked.stdout).toMatch(/^error +eu at \S+ is unreachable: another program is using the port/m)
+  expect(checked.stdout).toMatch(/^ok +us at \S+ is reachable/m)
+
+  const ofRegion = await own.run(['doctor'], { REGION: 'us', MAIN_SERVER_URL: other.url })
+  expect(ofRegion.stdout).toMatch(/^error +the main server at \S+ is unreachable: another program/m)
+})
+
+function respondWithClock(skewMs: number, delayMs: number): RequestListener {
+  return (_request, response) => {
+    response.writeHead(200, { date: new Date(Date.now() + skewMs).toUTCString() }).flushHeaders()
+    setTimeout(() => response.end('{"info":{"version":"0"}}'), delayMs)
+  }
+}
+
+it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response for one', async () => {
+  await using own = new InProcessCluster()
+  await own.addServer()
+  using standIns = new DisposableStack()
+  standIns.use(await addStandIn(own, 'eu', respondWithClock(0, 2_100)))
+  standIns.use(await addStandIn(own, 'us', respondWithClock(-3_600_000, 0)))
+
+  const { stdout } = await own.run(['doctor'])
+  expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])
+})

@@ -1,0 +1,118 @@
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { spawnSync } from 'node:child_process'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { placeNode } from './place-node.ts'
+
+const SCRIPTS = join(import.meta.dirname, '../../../../scripts')
+const PLACE_NODE = new URL('place-node.ts', import.meta.url).href
+const INSTALL_TIMEOUT_MS = 120_000
+
+let root: string
+
+function put(path: string, content = ''): string {
+  const target = join(root, path)
+  mkdirSync(dirname(target), { recursive: true })
+  writeFileSync(target, content)
+  return target
+}
+
+/** Creates a checkout that has its dependencies but no build. */
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'gamemesh-set-up-'))
+  for (const file of ['package.json', 'package-lock.json', 'node_modules/.gamemesh-lock.json'])
+    put(file, '{"type":"module"}')
+  for (const file of ['tsconfig.json', 'tsconfig.build.json', 'src/main.ts', 'web/page.tsx', 'dist/main.js'])
+    put(file)
+  for (const tool of ['node_modules/typescript/bin/tsc', 'scripts/build-web.js']) put(tool)
+  for (const script of ['setup.js', 'setup-state.js'])
+    copyFileSync(join(SCRIPTS, script), join(root, 'scripts', script))
+  placeNode(join(root, 'node_modules/node'))
+})
+
+afterEach(() => rmSync(root, { recursive: true }))
+
+function setUp(timeout: number, variables: Record<string, string> = {}) {
+  const env = { ...process.env, ...variables }
+  return spawnSync(process.execPath, [join(root, 'scripts/setup.js')], { timeout, env, encoding: 'utf8' })
+}
+
+it('[CLI-10] setup takes over the lock of a killed setup process', () => {
+  const { pid } = spawnSync(process.execPath, ['--version'])
+  put('.setup-running/pid', String(pid))
+  expect(setUp(20_000)).toMatchObject({ status: 0, stderr: '' })
+  expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  expect(existsSync(join(root, '.setup-running'))).toBe(false)
+})
+
+it('[CLI-10] setup waits for a concurrent setup process', () => {
+  put('.setup-running/pid', String(process.pid))
+  expect(setUp(1_500)).toMatchObject({ status: null, signal: 'SIGTERM' })
+  expect(existsSync(join(root, 'dist/.built'))).toBe(false)
+})
+
+it('[CLI-10] setup runs on early versions of Node 20, whose directory entries have no parentPath', () => {
+  for (const file of ['examples/cards/game.ts', 'dist/.built']) put(file)
+  const earlyNode = `import { Dirent } from 'node:fs'
+    Object.defineProperty(Dirent.prototype, 'parentPath', { set() {} })`
+  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(earlyNode)}"`
+
+  expect(setUp(20_000, { NODE_OPTIONS })).toMatchObject({ status: 0, stderr: '' })
+})
+
+describe('a checkout without its build tools', () => {
+  /** Declares the tools as local packages, so that the real npm can install them offline. */
+  beforeEach(() => {
+    rmSync(join(root, 'node_modules'), { recursive: true })
+    put(
+      'tools/node/package.json',
+      '{"name":"node","version":"1.0.0","scripts":{"preinstall":"node install.mjs"}}',
+    )
+    put('tools/node/install.mjs', `import { placeNode } from ${JSON.stringify(PLACE_NODE)}; placeNode('.')`)
+    put('tools/typescript/package.json', '{"name":"typescript","version":"1.0.0"}')
+    put('tools/typescript/bin/tsc')
+    put('.npmrc', 'install-links=true\n')
+
+    const dependencies = {
+      devDependencies: { node: 'file:tools/node' },
+      // The real compiler's native binary is an optional dependency.
+      optionalDependencies: { typescript: 'file:tools/typescript' },
+    }
+    const packages = {
+      '': dependencies,
+      'node_modules/node': {
+        version: '1.0.0',
+        resolved: 'file:tools/node',
+        dev: true,
+        hasInstallScript: true,
+      },
+      'node_modules/typescript': { version: '1.0.0', resolved: 'file:tools/typescript', optional: true },
+    }
+    const allowScripts = { 'file:tools/node': true }
+    put('package.json', JSON.stringify({ type: 'module', ...dependencies, allowScripts }))
+    put('package-lock.json', JSON.stringify({ lockfileVersion: 3, packages }))
+  })
+
+  it('[CLI-10] is set up with NODE_ENV=production, even if an earlier setup recorded success', () => {
+    copyFileSync(join(root, 'package-lock.json'), put('node_modules/.gamemesh-lock.json'))
+
+    expect(setUp(INSTALL_TIMEOUT_MS, { NODE_ENV: 'production' })).toMatchObject({ status: 0 })
+    expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  })
+
+  it('[CLI-10] is set up if npm is configured to omit dependencies and ignore scripts', () => {
+    appendFileSync(join(root, '.npmrc'), 'omit[]=dev\nomit[]=optional\nignore-scripts=true\n')
+
+    expect(setUp(INSTALL_TIMEOUT_MS)).toMatchObject({ status: 0 })
+    expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  })
+})

@@ -1,0 +1,3 @@
+import { maelstrom } from '../../../../src/cli/glomers/maelstrom.ts'
+
+process.exitCode = await maelstrom(process.argv.slice(2))

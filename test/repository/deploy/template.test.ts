@@ -1,0 +1,72 @@
+import { describe, expect, it } from '@jest/globals'
+import { Ajv2020 } from 'ajv/dist/2020.js'
+import type { Router } from 'express'
+import { parse } from 'yaml'
+import { fixture } from '../../unit/backend/api/fixture.ts'
+import { readProjectFile } from '../tidy/project-files.ts'
+import { longestStopMs, parseConfig, unknownVariables } from './server-environment.ts'
+
+/** The file as Compose resolves it if `.env` sets only DOMAIN. */
+const compose = parse(
+  readProjectFile('template/compose.yaml')
+    .replaceAll(/\$\{DOMAIN:\?[^}]*\}/g, 'game.example')
+    .replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1'),
+  { merge: true },
+)
+const { game } = compose.services
+
+function listPaths({ stack }: Pick<Router, 'stack'>): string[] {
+  return stack.flatMap(
+    ({ route, handle }) => route?.path ?? ('stack' in handle ? listPaths(handle as Router) : []),
+  )
+}
+
+describe("a generated project's deployment", () => {
+  it('conforms to the Compose Specification', () => {
+    const ajv = new Ajv2020({ strict: false, validateFormats: false })
+    ajv.validate(
+      JSON.parse(readProjectFile('test/repository/deploy/schemas/compose-spec.schema.json')),
+      compose,
+    )
+
+    expect(ajv.errors).toBeNull()
+  })
+
+  it('configures the server for the domain, and gives it time to shut down', () => {
+    expect(unknownVariables(game.environment)).toEqual(['GAMEMESH_COMMAND'])
+    expect(parseConfig(game.environment).allowedHosts).toEqual(['game.example'])
+    expect(Number.parseInt(game.stop_grace_period) * 1000).toBeGreaterThan(longestStopMs(game.environment))
+  })
+
+  it("[OPS-601] publishes the server's own ports only on localhost", () => {
+    expect(game.ports).toEqual(['127.0.0.1:8080:8080', '127.0.0.1:7946:7946'])
+  })
+
+  it('[OPS-601] limits the kernel memory of a stalled download', () => {
+    const [, , maxBytes] = game.sysctls['net.ipv4.tcp_wmem'].split(' ')
+
+    expect(Number(maxBytes)).toBeLessThanOrEqual(256 * 1024)
+  })
+
+  it('[OPS-601] exposes only the page, the health check and the routes for players through Caddy', () => {
+    const patterns = /@private path (.*)/.exec(readProjectFile('template/Caddyfile'))?.[1]?.split(' ') ?? []
+    const isPrivate = (path: string) =>
+      patterns.some((pattern) => new RegExp(`^${pattern.replace('*', '.*')}$`).test(path))
+    const exposed = listPaths(fixture('main').app.router).filter((path) => !isPrivate(path))
+
+    expect(exposed).toContain('/game/start')
+    expect(exposed.filter((path) => !path.startsWith('/game/')).toSorted()).toEqual(['/', '/health'])
+  })
+
+  it('[OPS-601] keeps secrets and player data out of the image', () => {
+    const ignored = readProjectFile('template/.dockerignore').split('\n')
+
+    expect(ignored).toEqual(expect.arrayContaining(['.env*', 'data', 'backups']))
+  })
+
+  it("runs on the same version of Node as Gamemesh's own image", () => {
+    const images = (path: string) => new Set(readProjectFile(path).match(/node:\d+-slim/g))
+
+    expect(images('template/Dockerfile')).toEqual(images('Dockerfile'))
+  })
+})

@@ -1,0 +1,45 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { channel, checkTag, readVersion } from '../../../scripts/release/version.ts'
+import { ROOT } from '../tidy/project-files.ts'
+
+const MANIFESTS = ['package.json', 'package-lock.json', 'packages/csharp/package.json']
+
+let root: string
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'gamemesh-version-'))
+  mkdirSync(join(root, 'packages/csharp'), { recursive: true })
+  writeFileSync(join(root, 'CHANGELOG.md'), '## 1.1.0 (unreleased)\n\n## 1.0.0 (2030-01-31)\n')
+})
+
+afterEach(() => rmSync(root, { recursive: true }))
+
+const check = (version: string, tag: string) => () => checkTag({ root, version, isDryRun: true }, tag)
+
+it('[PACK-840] all packages have the same version', () => {
+  expect(() => readVersion(ROOT)).not.toThrow()
+})
+
+it.each(MANIFESTS)('[PACK-840] rejects another version in %s', (outdated) => {
+  for (const path of MANIFESTS)
+    writeFileSync(join(root, path), JSON.stringify({ version: path === outdated ? '1.0.0' : '1.1.0' }))
+
+  expect(() => readVersion(root)).toThrow('change it to')
+})
+
+it.each(['1.0.0', 'v1.0.1', 'v1.0.0-rc.1'])('[PACK-840] rejects the tag %s for version 1.0.0', (tag) => {
+  expect(check('1.0.0', tag)).toThrow('need the tag v1.0.0')
+})
+
+it('requires dated release notes, except for a prerelease', () => {
+  expect(check('1.1.0', 'v1.1.0')).toThrow('CHANGELOG.md')
+  expect(check('1.0.0', 'v1.0.0')).not.toThrow()
+  expect(check('1.1.0-rc.1', 'v1.1.0-rc.1')).not.toThrow()
+})
+
+it('[PACK-840] a prerelease does not become latest', () => {
+  expect(['1.0.0', '1.0.0-rc.1'].map(channel)).toEqual(['latest', 'next'])
+})

@@ -1,0 +1,75 @@
+import type { Import } from './import-graph.ts'
+
+/** A file may import from its own area or from one with a lower rank. The longest matching prefix wins. */
+const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
+  ['package.json', -1],
+  ['src/base/', 0],
+  // The client runs inside games, so it imports nothing else.
+  ['src/client/', 0],
+  ['src/mesh/', 1],
+  ['src/mesh/transport/', 1.1],
+  ['src/mesh/sdk/', 1.2],
+  ['src/platform/', 2],
+  ['src/mesh-node/', 3],
+  ['src/backend/sessions/', 4],
+  ['src/backend/players/', 4.1],
+  ['src/backend/regions/', 4.1],
+  ['src/backend/matches/', 4.15],
+  ['src/backend/matchmaking/', 4.17],
+  ['src/backend/auth/', 4.25],
+  ['src/backend/schemas/', 4.2],
+  ['src/backend/storage/', 4.2],
+  ['src/backend/storage/cassandra/', 4.3],
+  ['src/backend/storage/embedded/', 4.3],
+  ['src/backend/forwarding/', 4.3],
+  ['src/backend/rules-vm/', 4.3],
+  ['src/backend/webhook-client/', 4.3],
+  ['src/backend/live/', 4.3],
+  ['src/backend/console/', 4.4],
+  ['src/backend/api/', 4.5],
+  ['src/backend/config/', 4.6],
+  ['src/backend/telemetry/', 4.7],
+  ['src/backend/app.ts', 4.75],
+  ['src/backend/hooks.ts', 4.75],
+  ['src/backend/wiring/', 4.8],
+  ['src/backend/startup/', 4.85],
+  ['src/backend/', 4.9],
+  ['src/gossiper/', 5],
+  ['src/testing/', 5],
+  ['src/lab/simulator/', 6],
+  ['src/lab/maelstrom/', 6],
+  ['src/status-text/', 6.5],
+  ['src/cli/', 7],
+  ['src/index.ts', 8],
+  ['src/vite/', 8],
+]
+
+interface Area {
+  readonly name: string
+  readonly rank: number
+}
+
+export function findArea(path: string): Area | undefined {
+  const matches = AREAS.filter(([prefix]) => path.startsWith(prefix))
+  const [name, rank] = matches.toSorted(([a], [b]) => b.length - a.length)[0] ?? []
+  return name === undefined || rank === undefined ? undefined : { name, rank }
+}
+
+export function directionViolations(imports: readonly Import[]): string[] {
+  return imports.flatMap(({ from, to, internal }) => {
+    if (!internal) return []
+    const violation = check(from, to)
+    return violation === undefined ? [] : [`${from} imports ${to}: ${violation}`]
+  })
+}
+
+function check(from: string, to: string): string | undefined {
+  const source = findArea(from)
+  const target = findArea(to)
+  if (!source || !target)
+    return `${source ? to : from} is in no area; list it in test/repository/tidy/areas.ts`
+  if (source.name === target.name || target.rank < source.rank) return undefined
+  return source.rank === target.rank
+    ? 'these areas must stay independent'
+    : `${target.name} is above ${source.name}`
+}

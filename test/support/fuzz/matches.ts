@@ -1,0 +1,320 @@
+import assert from 'node:assert/strict'
+import type { z } from 'zod'
+import type { ticketRequest } from '../../../src/backend/schemas/match-requests.ts'
+import { matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
+import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
+import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
+import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
+import { readRow } from '../../../src/backend/matches/versioned-rows.ts'
+import { withDeadline } from '../../../src/base/runtime-port.ts'
+import { serveInMemory } from '../../simulation/world/sim-http.ts'
+import { bearer, JSON_HEADERS, type LogLine } from '../../unit/backend/api/fixture.ts'
+import { matchServer, OPERATOR } from '../../unit/backend/api/match-fixture.ts'
+import { vacancy } from '../../unit/backend/matchmaking/matcher/support.ts'
+import { manualRuntime } from '../manual-runtime.ts'
+import type { Suite, Target } from './harness.ts'
+import { toJson, toQuery } from './mutations.ts'
+import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
+
+/** Long enough for an offer to reach the matcher and for a round to run. */
+const MATCH_DELAY_MS = 300
+/** Long enough for a server to check each match that it follows. */
+const FOLLOW_TICK_MS = 500
+
+interface UnusedMatch {
+  readonly userId: string
+  readonly path: string
+  readonly view: Exact
+}
+
+/**
+ * A server in virtual time. The targets need hundreds of matches, and a real process would wait for a matching round
+ * each time.
+ */
+async function startServer() {
+  const server = matchServer()
+  const { advance, app, lines } = server
+  await advance(0)
+
+  function request(line: string, body = '', token = OPERATOR) {
+    const [method = '', target = ''] = line.split(' ')
+    return serveInMemory(app).handle({
+      method,
+      target,
+      headers: { ...JSON_HEADERS, ...bearer(token) },
+      body,
+    })
+  }
+  const enter = async (userId: string, queue: string, pool: string) =>
+    bodyOf(await request(`PUT ${ticketPath(userId)}`, toJson({ queue, pool })))
+  const readTicket = async (userId: string) =>
+    ticketResponse.parse(bodyOf(await request(`GET ${ticketPath(userId)}`)))
+  async function readMatch(userId: string): Promise<UnusedMatch> {
+    const path = `/game/matches/${(await readTicket(userId)).match?.match_id}`
+    return { userId, path, view: bodyOf(await request(`GET ${path}`)) }
+  }
+
+  return {
+    ...server,
+    request,
+    enter,
+    readTicket,
+    /** The match that the next input uses. It is replaced once an input has changed it. */
+    unusedMatch: undefined as UnusedMatch | undefined,
+    async newMatch(userId: string, queue: string): Promise<UnusedMatch> {
+      for (const id of [userId, `${userId}-opponent`]) await enter(id, queue, userId)
+      await advance(MATCH_DELAY_MS)
+      return readMatch(userId)
+    },
+    /** Returns a lobby in the queue `trios` that has a host and `guests` other members. */
+    async newLobby(userId: string, guests: number): Promise<UnusedMatch> {
+      const { match } = bodyOf(
+        await request(`PUT ${ticketPath(userId)}`, toJson({ queue: 'trios', lobby: 'new' })),
+      )
+      for (let guest = 0; guest < guests; guest++)
+        await request(`PUT ${ticketPath(`${userId}-${guest}`)}`, toJson({ lobby: match.code }))
+      return readMatch(userId)
+    },
+    check() {
+      const isBug = (line: LogLine) => line.level === 'error' || ENGINE_ERROR.test(JSON.stringify(line))
+      assert.deepEqual(lines.splice(0).filter(isBug), [])
+    },
+    // Nothing runs unless virtual time advances.
+    stop: async () => {},
+  }
+}
+
+type Server = Awaited<ReturnType<typeof startServer>>
+
+const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
+
+/** Sends a body to an unused match in the queue, or to a full lobby. `verify` checks an accepted body, and a rejected body must change nothing. */
+function matchWrite(
+  [method, action]: [string, string],
+  queue: string,
+  createSample: (id: string) => object,
+  verify: (stored: Exact, sent: Exact) => void,
+): Target<Server> {
+  return async (server, mutate, id) => {
+    const { userId, path, view } = (server.unusedMatch ??= await (queue === 'lobby'
+      ? server.newLobby(id, 5)
+      : server.newMatch(id, queue)))
+    const body = toJson(mutate(createSample(userId)))
+    const isApplied = isAccepted(await server.request(`${method} ${path}/${action}`, body))
+    const stored = bodyOf(await server.request(`GET ${path}`))
+    if (!isApplied) {
+      assert.deepEqual(stored, view)
+      return false
+    }
+    server.unusedMatch = undefined
+    verify(matchResponse.parse(stored), parseExactly(body))
+    return true
+  }
+}
+
+/** Sends a body as the game server of a running match. No body may change the match. */
+function hostRequest(action: string, createSample: (match: Exact) => object): Target<Server> {
+  return async (server, mutate, id) => {
+    const { path, view } = (server.unusedMatch ??= await server.newMatch(id, 'hosted'))
+    const token = server.allocations.findLast(({ match_id }) => path.endsWith(match_id))?.server_token
+    // The token's rate limit needs time to refill.
+    await server.advance(20)
+    const response = await server.request(`POST ${path}/${action}`, toJson(mutate(createSample(view))), token)
+    assert.deepEqual(bodyOf(await server.request(`GET ${path}`)), view)
+    return isAccepted(response)
+  }
+}
+
+const targets: Record<string, Target<Server>> = {
+  async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
+    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'team' | 'rematch_of'>> = {
+      queue: 'trios',
+      number: 1,
+      skill: 1500,
+      pool: id,
+      party: [id, 'friend'],
+      latencies_ms: { main: 24 },
+      data: { hero: 'mage' },
+      profile: { name: 'Ann' },
+    }
+    const body = toJson(mutate(sample))
+    if (!isAccepted(await request(`PUT ${ticketPath(id)}`, body))) return false
+    await advance(MATCH_DELAY_MS)
+    const { queue, pool } = await readTicket(id)
+    const sent = parseExactly(body)
+    assert.deepEqual([queue, pool], [sent.queue, sent.pool ?? ''])
+    // A request with a number must be recognized as a retry.
+    assert.equal(isAccepted(await request(`PUT ${ticketPath(id)}`, body)), 'number' in sent)
+    return true
+  },
+  async 'GET /game/matches/:match_id'(server, mutate, id) {
+    const { userId, path } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
+    return isAccepted(await server.request(`GET ${path}?${toQuery(mutate({ view: userId }))}`))
+  },
+  async 'GET /game/matches/:match_id/public'(server, mutate, id) {
+    const { view } = (server.unusedMatch ??= await server.newMatch(id, 'secrets'))
+    const input = toQuery(mutate({ id: view.match_id })).replace('id=', '')
+    const response = await server.request(`GET /game/matches/${input}/public`)
+    if (!isAccepted(response)) return false
+    assert.equal(spectatedMatchResponse.parse(bodyOf(response)).state, 'start')
+    return true
+  },
+  async 'GET /api/lobby-codes/:code'({ request }, mutate) {
+    const input = toQuery(mutate({ code: 'K7Q2-9XMA' })).replace('code=', '')
+    return isAccepted(await request(`GET /api/lobby-codes/${input}`))
+  },
+  async 'a ticket for a lobby'(server, mutate, id) {
+    const { path, view } = (server.unusedMatch ??= await server.newLobby(`${id}-host`, 0))
+    const body = toJson(
+      mutate({
+        queue: 'trios',
+        lobby: view.code,
+        team: 1,
+        number: 1,
+        data: { hero: 'mage' },
+        profile: { name: 'Ann' },
+      }),
+    )
+    const isCreated = isAccepted(await server.request(`PUT ${ticketPath(id)}`, body))
+    const stored = bodyOf(await server.request(`GET ${path}`))
+    const sent = isCreated ? parseExactly(body) : {}
+    if (sent.lobby === undefined || sent.lobby === 'new') assert.deepEqual(stored, view)
+    else {
+      server.unusedMatch = undefined
+      assert.ok(matchResponse.parse(stored).teams[sent.team ?? 1]?.includes(id))
+    }
+    return isCreated
+  },
+  async 'a ticket for a rematch'(server, mutate, id) {
+    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
+    await server.request(`POST ${path}/end`, '{}')
+
+    const body = toJson(mutate({ rematch_of: view.match_id, number: 2 }))
+    const isCreated = isAccepted(await server.request(`PUT ${ticketPath(userId)}`, body))
+    assert.equal((await server.readTicket(userId)).match?.rematch_of, isCreated ? view.match_id : undefined)
+    if (isCreated) server.unusedMatch = undefined
+    return isCreated
+  },
+  async 'DELETE /game/players/:player_id/ticket'({ request, enter, readTicket }, mutate, id) {
+    await enter(id, 'duel', id)
+    const isCanceled = isAccepted(await request(`DELETE ${ticketPath(id)}?${toQuery(mutate({ number: 1 }))}`))
+    assert.equal((await readTicket(id)).status, isCanceled ? 'canceled' : 'waiting')
+    return isCanceled
+  },
+  'PUT /game/matches/:match_id/state': matchWrite(
+    ['PUT', 'state'],
+    'duel',
+    () => ({ state_version: 0, state: { board: ['X'] }, update_id: 'one' }),
+    (stored, sent) => assert.deepEqual([stored.state_version, stored.state], [1, sent.state]),
+  ),
+  'POST /game/matches/:match_id/end': matchWrite(
+    ['POST', 'end'],
+    'duel',
+    (id) => ({ result: { winner: id } }),
+    (stored, sent) => assert.deepEqual([stored.status, stored.result], ['ended', sent.result ?? null]),
+  ),
+  'POST /game/matches/:match_id/leave': matchWrite(
+    ['POST', 'leave'],
+    'duel',
+    (id) => ({ user_id: id }),
+    (stored, sent) => assert.deepEqual(stored.left, [sent.user_id]),
+  ),
+  'PUT /game/matches/:match_id/lobby': matchWrite(
+    ['PUT', 'lobby'],
+    'lobby',
+    (id) => ({
+      ready: true,
+      profile: { name: 'Ann' },
+      settings: { minutes: 5 },
+      settings_version: 0,
+      version: 1,
+      user_id: id,
+    }),
+    (stored, sent) =>
+      assert.deepEqual(
+        [stored.ready, stored.profiles[0]?.profile ?? null, stored.settings],
+        [sent.ready ? [sent.user_id] : [], sent.profile ?? null, sent.settings ?? null],
+      ),
+  ),
+  'POST /game/matches/:match_id/start': matchWrite(
+    ['POST', 'start'],
+    'lobby',
+    (id) => ({ user_id: id }),
+    (stored) => assert.equal(stored.status, 'running'),
+  ),
+  'POST /game/matches/:match_id/moves': matchWrite(
+    ['POST', 'moves'],
+    'secrets',
+    (id) => ({ move: { card: ['7♣'] }, state_version: 1, update_id: 'one', user_id: id }),
+    (stored, sent) => assert.deepEqual(stored.state.events, ['start', `move ${sent.user_id}`]),
+  ),
+  'PUT /game/matches/:match_id/backfill': matchWrite(
+    ['PUT', 'backfill'],
+    'duel',
+    () => ({ open: true }),
+    (stored, sent) => assert.equal(stored.backfill, sent.open),
+  ),
+  'POST /game/matches/:match_id/unreachable': matchWrite(
+    ['POST', 'unreachable'],
+    'hosted',
+    (id) => ({ epoch: 1, user_id: id }),
+    (stored, sent) => assert.equal(stored.epoch, sent.epoch === 1 && !('user_id' in sent) ? 2 : 1),
+  ),
+  'POST /game/matches/:match_id/ready': hostRequest('ready', ({ server }) => ({ server })),
+  async 'a batch of offers'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
+    // The real ticket waits in another queue, so only the mutated offer can match the opponent.
+    const { version } = await enter(id, 'duel', id)
+    const offer: Offer = {
+      userId: id,
+      version,
+      number: 1,
+      createdAtMs: 0,
+      expiresAtMs: 4e12,
+      request: {
+        queue: 'ranked',
+        skill: 0,
+        pool: id,
+        party: { key: id, size: 1 },
+        latenciesMs: { main: 24 },
+        dataJson: '1',
+        profileJson: '2',
+      },
+      trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
+    }
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])))
+    await enter(`${id}-opponent`, 'ranked', id)
+    await advance(MATCH_DELAY_MS)
+    bodyOf(await request(`GET ${ticketPath(id)}`))
+    return (await readTicket(`${id}-opponent`)).status === 'matched'
+  },
+  async 'a match row from another server'(server, mutate, id) {
+    const { request, store, advance, meshEvents } = server
+    const { path, view } = await server.newMatch(id, 'secrets')
+    const readStored = () =>
+      withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
+        readRow(store, 'matches', view.match_id, 'serial', deadline),
+      )
+    const row = await readStored()
+
+    const json = toJson(mutate({ rows: [row], versions: [[id, [1, 1]]] }))
+    meshEvents().onMessage('matches', json)
+    await advance(FOLLOW_TICK_MS)
+
+    assert.deepEqual(await readStored(), row)
+    assert.ok(isAccepted(await request(`POST ${path}/end`, toJson({ result: null }))))
+    return parseMatchMessage(json).rows.length > 0
+  },
+  async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
+    // The match does not exist, so no offer may seat the ticket.
+    const offer = vacancy(id, { pool: id, regions: ['main'], lowestSkill: 0, highestSkill: 0, excluded: [1] })
+    meshEvents().onMessage('offers', toJson(mutate([{ offer, isWithdrawn: false }])))
+    const { version } = await enter(id, 'duel', id)
+    await advance(MATCH_DELAY_MS)
+    const ticket = await readTicket(id)
+    assert.equal(ticket.status, 'waiting')
+    assert.ok(isAccepted(await request(`DELETE ${ticketPath(id)}`)))
+    return ticket.version > version
+  },
+}
+
+export const matches: Suite<Server> = { name: 'matches', isInProcess: true, start: startServer, targets }

@@ -1,0 +1,110 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from '@jest/globals'
+import request from 'supertest'
+import { createApp } from '../../../../src/backend/app.ts'
+import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
+import { newMain } from '../composed-main.ts'
+import { findProblems, loaded } from '../config/support.ts'
+import { get } from './fixture.ts'
+
+const project = mkdtempSync(join(tmpdir(), 'gamemesh-game-'))
+const gameDir = join(project, 'dist')
+mkdirSync(join(gameDir, 'assets'), { recursive: true })
+for (const file of [
+  'index.html',
+  'rules.ts',
+  'dist/index.html',
+  'dist/assets/game.js',
+  'dist/health',
+  'dist/.env',
+])
+  writeFileSync(join(project, file), `the file ${file}`)
+
+afterAll(() => rmSync(project, { recursive: true }))
+
+describe('a server with GAME_DIR', () => {
+  const { app } = newMain({ gameDir }, 'a secret that turns on authentication')
+
+  it.each([
+    ['/', 'dist/index.html'],
+    ['/assets/game.js', 'dist/assets/game.js'],
+  ])('[OPS-600] serves %s from the folder without a token', async (path, file) => {
+    expect(await get(app, path)).toMatchObject({ status: 200, text: `the file ${file}` })
+  })
+
+  it('[OPS-600] serves the console at /console, with its scripts', async () => {
+    const [, script = ''] = /<script[^>]* src="\.([^"]+)"/.exec((await get(app, '/console')).text) ?? []
+
+    expect(script).toContain('/assets/console')
+    expect((await get(app, script)).status).toBe(200)
+  })
+
+  it('lets browsers keep a file until it changes', async () => {
+    const { headers } = await get(app, '/')
+    const repeated = await request(app)
+      .get('/')
+      .set('if-none-match', headers['etag'] ?? '')
+
+    expect([headers['cache-control'], repeated.status]).toEqual(['no-cache', 304])
+  })
+
+  it('prefers a route to a file with the same path', async () => {
+    expect((await get(app, '/health')).body).toHaveProperty('status')
+  })
+
+  it.each(['/.env', '/..%2frules.ts', '/assets/', '/%00', `/${'a'.repeat(300)}`])(
+    '[OPS-600] responds with 404 to %s',
+    async (path) => {
+      expect((await get(app, path)).body).toMatchObject({ status: 404, code: 'not_found' })
+    },
+  )
+
+  it.each([
+    ['range', 'bytes=1000-', 416],
+    ['if-match', '"another version"', 412],
+  ])('treats an unsatisfiable %s header as a client error', async (name, value, status) => {
+    expect((await request(app).get('/').set(name, value)).status).toBe(status)
+  })
+})
+
+describe('an overloaded server', () => {
+  const { appDeps } = newMain({ gameDir })
+  const lowPriorityMiddleware = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
+  Object.assign(appDeps.loadShedder, { lowPriorityMiddleware })
+  const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
+
+  it.each(['/', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
+    '[HTTP-47] sheds a download of %s',
+    async (path) => {
+      expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
+    },
+  )
+
+  it.each(['/health', '/metrics', '/shop'])('[HTTP-47] still responds to %s', async (path) => {
+    expect((await get(app, path)).status).toBe(200)
+  })
+})
+
+describe('GAME_DIR', () => {
+  it('accepts a built game next to the store', () => {
+    expect(loaded({ GAME_DIR: gameDir, DATA_DIR: `${gameDir}-data` }).config.gameDir).toBe(gameDir)
+  })
+
+  it('is unset if it is empty', () => {
+    expect(loaded({ GAME_DIR: '' }).config).not.toHaveProperty('gameDir')
+  })
+
+  it('rejects a game that has not been built', () => {
+    expect(findProblems({ GAME_DIR: join(project, 'missing') })).toEqual({
+      GAME_DIR: expect.stringContaining('npm run build'),
+    })
+  })
+
+  it('[OPS-600] rejects a folder that contains the store', () => {
+    expect(findProblems({ GAME_DIR: project, DATA_DIR: join(project, 'data') })).toEqual({
+      GAME_DIR: expect.stringContaining('its files are public'),
+    })
+  })
+})

@@ -1,0 +1,74 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import { matchResponse } from '../../../../src/backend/schemas/match.ts'
+import { directRules } from '../../../support/direct-rules.ts'
+import { testQueues } from '../../../support/memory-matches.ts'
+import * as secretRules from '../../../support/secret-rules.ts'
+import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
+
+const serverWithView = (view: typeof secretRules.view) =>
+  matchServer('protected', { queues: testQueues({ rules: directRules({ ...secretRules, view }) }) })
+
+describe('a player’s view in a match response', () => {
+  it.each([
+    ['an operator', OPERATOR],
+    ['a read-only operator', READER],
+  ])('[CON-646] shows %s what the player receives', async (_role, token) => {
+    const { send, startMatch } = matchServer()
+    const path = await startMatch('secrets')
+    const { body: own } = await send(BOB, `GET ${path}`).expect(200)
+
+    const { body } = await send(token, `GET ${path}?view=bob`).expect(200)
+    expect(matchResponse.parse(body).view).toEqual({ user_id: 'bob', state: own.state })
+    expect(body.state.secrets).toEqual({ alice: expect.any(Number), bob: own.state.secret })
+  })
+
+  it.each(['protected', 'open'] as const)(
+    '[CON-646] needs an operator token if the cluster is %s',
+    async (cluster) => {
+      const { send, startMatch } = matchServer(cluster)
+      const request = `GET ${await startMatch('secrets')}?view=bob`
+
+      await send(undefined, request).expect(401)
+      await send(GAME_SERVER, request).expect(403)
+      for (const token of [ALICE, BOB, MALLORY])
+        await send(token, request).expect(cluster === 'open' ? 401 : 403)
+    },
+  )
+
+  it('[CON-646] reveals no join token, and is not available with a server token', async () => {
+    const { send, startMatch, allocations } = matchServer()
+    const request = `GET ${await startMatch('hosted')}?view=bob`
+
+    expect((await send(READER, request).expect(200)).text).not.toContain('token')
+    await send(allocations[0]?.server_token, request).expect(401)
+  })
+
+  it('[CON-646] has no state if the view fails, or if the player is not a member', async () => {
+    const { send, startMatch } = serverWithView((state, userId) => {
+      if (userId === 'bob') throw new Error('a bug in the view')
+      return secretRules.view(state, userId)
+    })
+    const path = await startMatch()
+
+    for (const userId of ['bob', 'mallory'])
+      expect((await send(READER, `GET ${path}?view=${userId}`).expect(200)).body.view).toEqual({
+        user_id: userId,
+      })
+  })
+
+  it('[CON-646] adds no read to a poll, and runs no rules for a state that it has seen', async () => {
+    const view = jest.fn(secretRules.view)
+    const { send, startMatch, store } = serverWithView(view)
+    const request = `GET ${await startMatch()}`
+    await send(READER, `${request}?view=bob`).expect(200)
+
+    view.mockClear()
+    const read = jest.spyOn(store, 'read')
+    for (const query of ['', '?view=bob']) {
+      read.mockClear()
+      await send(READER, request + query).expect(200)
+      expect(read.mock.calls.map(([, , level]) => level)).toEqual(['local', 'serial'])
+    }
+    expect(view).not.toHaveBeenCalled()
+  })
+})

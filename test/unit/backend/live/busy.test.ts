@@ -1,0 +1,61 @@
+// Tests what a feed does while its score waits for the store.
+import { expect, it, jest } from '@jest/globals'
+import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { createFeeds } from './feeds-fixture.ts'
+
+const STUCK_SCORE = { type: 'score', score: 13 }
+
+/** Creates a server whose store fails to save `STUCK_SCORE`, and saves any other score. */
+async function createServer() {
+  let leaseRenewedAtMs = -Infinity
+  const server = await createFeeds({ leaseRenewedAtMs: () => leaseRenewedAtMs })
+  const { players, runtime } = server
+  const failedAtMs: number[] = []
+  const write = players.write.bind(players)
+  jest.spyOn(players, 'write').mockImplementation(async (...args) => {
+    if (args[1].score !== 13n) return write(...args)
+    failedAtMs.push(runtime.monotonicNowMs())
+    throw new StoreUnavailableError('timed out')
+  })
+  const [waiting, other] = [await server.connect(), await server.connect()]
+  const writes = {
+    'another score': () => other.say({ type: 'score', score: 1 }),
+    'a lease renewal': () => void (leaseRenewedAtMs = runtime.monotonicNowMs()),
+  }
+  return { ...server, waiting, other, writes, failedAtMs }
+}
+
+it.each(['another score', 'a lease renewal'] as const)(
+  '[LIVE-20] only a waiting client is notified that the server is busy, for 3 s after %s',
+  async (evidence) => {
+    const { waiting, other, writes, advance } = await createServer()
+    waiting.say(STUCK_SCORE)
+    await advance(500)
+    writes[evidence]()
+    await advance(3_000)
+    expect(waiting.take('busy')).toHaveLength(3)
+    await advance(10_000)
+    expect([waiting.take('busy'), other.take('busy')]).toEqual([[], []])
+  },
+)
+
+it('[LIVE-20] a server that was just cut off is not busy, even though it can still read', async () => {
+  const { waiting, writes, advance, connect } = await createServer()
+  for (const write of Object.values(writes)) write()
+  waiting.say(STUCK_SCORE)
+  await advance(500)
+  expect((await connect()).take('session')).toHaveLength(1)
+  await advance(10_000)
+  expect(waiting.take('busy')).toEqual([])
+})
+
+it('[LIVE-20] the retries of a score slow down to one every 2 to 4 s, at random times', async () => {
+  const { waiting, advance, failedAtMs } = await createServer()
+  waiting.say(STUCK_SCORE)
+  await advance(60_000)
+  const delays = failedAtMs.slice(1).map((atMs, index) => atMs - (failedAtMs[index] ?? 0))
+  expect(delays[0]).toBeLessThanOrEqual(1_000)
+  expect(Math.min(...delays.slice(2))).toBeGreaterThanOrEqual(2_000)
+  expect(Math.max(...delays)).toBeLessThanOrEqual(4_000)
+  expect(new Set(delays.map(Math.round)).size).toBeGreaterThan(10)
+})

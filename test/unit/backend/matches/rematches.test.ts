@@ -1,0 +1,296 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import { rematchId } from '../../../../src/backend/matches/lobbies/rematch.ts'
+import { findMember } from '../../../../src/backend/matches/roster.ts'
+import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
+import type { TicketRequest } from '../../../../src/backend/matchmaking/ticket.ts'
+import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { directRules } from '../../../support/direct-rules.ts'
+import * as secretRules from '../../../support/secret-rules.ts'
+import { ALLOCATOR, createCluster, player, READY } from './cluster.ts'
+
+const MINUTE_MS = 60_000
+const OPERATOR = { kind: 'operator' } as const
+const RULES = { rules: directRules(secretRules) }
+const TRIO = { teams: 3, minPlayers: 2 }
+
+const waiting = (...userIds: string[]) => ({ match: { rematch_accepted: userIds } })
+const crash = () => Promise.reject(new StoreUnavailableError('the server crashed'))
+
+async function startMatch(queue: Partial<Queue> = {}, userIds = ['ann', 'bob']) {
+  const cluster = createCluster(queue)
+  const match = await cluster.play(...userIds)
+  const started = await match.get()
+
+  /** Ann uses the main server, and the others use the regional server. */
+  const rematch = (userId: string, fields: Partial<TicketRequest> = {}, number?: number) => {
+    const { tickets } = (userId === 'ann' ? cluster.main : cluster.regional).appDeps
+    const seat = { lobby: 'rematch', rematchOf: match.matchId, team: findMember(started, userId)?.team }
+    const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: { eu: 10 }, ...seat, ...fields }
+    return tickets.create({ userId, number, request }, cluster.context())
+  }
+  return { ...cluster, match, rematch, next: cluster.matchOf(rematchId(match.matchId)) }
+}
+
+async function finishMatch(...args: Parameters<typeof startMatch>) {
+  const cluster = await startMatch(...args)
+  await cluster.match.end(OPERATOR, null)
+  return cluster
+}
+
+describe('a rematch', () => {
+  it.each([
+    ['shared_state', {}],
+    ['rules', RULES],
+    ['game_server', { allocator: ALLOCATOR }],
+  ])('[LOBBY-760] starts in %s mode when both players request it at once', async (mode, queue) => {
+    const { rematch, next, advance } = await finishMatch(queue)
+    const [ann, bob] = await Promise.all([rematch('ann'), rematch('bob'), advance(500)])
+
+    expect([ann.match?.matchId, bob.match?.matchId]).toEqual([next.matchId, next.matchId])
+    expect(await next.get()).toMatchObject({ status: 'running', mode })
+  })
+
+  it('[LOBBY-760] is started by the write that seats the last player, also after a crash', async () => {
+    const { rematch, next, advance, beforeNextMatchWrite } = await finishMatch()
+    await rematch('ann')
+    await advance(1)
+    const { version } = await next.get()
+
+    beforeNextMatchWrite(crash)
+    await expect(rematch('bob', {}, 2)).rejects.toThrow('crashed')
+    expect((await rematch('bob', {}, 2)).match).toMatchObject({ status: 'running', version: version + 1 })
+  })
+
+  it('[LOBBY-761] is only for those who stayed, and needs all of them', async () => {
+    const { match, rematch, next } = await startMatch({ teams: 4, minPlayers: 2 }, ['ann', 'bob', 'cy', 'di'])
+    await expect(rematch('ann')).rejects.toMatchObject({ code: 'ticket_open' })
+    await match.leave('di')
+    await match.end(OPERATOR, null)
+
+    await rematch('ann')
+    await rematch('bob')
+    await expect(next.start('ann')).rejects.toMatchObject({ code: 'not_enough_players' })
+    await expect(next.remove('ann', 'bob')).rejects.toMatchObject({ code: 'forbidden' })
+    expect((await rematch('cy')).match?.status).toBe('running')
+  })
+
+  it('[LOBBY-761] is not offered to a player who left', async () => {
+    const { match, rematch, advance, connect } = await startMatch(TRIO, ['ann', 'bob', 'cy'])
+    await match.leave('cy')
+    await match.end(OPERATOR, null)
+    await rematch('ann')
+    await advance(15_000)
+
+    const cy = connect('cy')
+    await advance(1)
+    expect(cy.latest()).toMatchObject({ match: { status: 'ended' } })
+    expect(cy.latest()).not.toHaveProperty('match.rematch_accepted')
+    await expect(rematch('cy')).rejects.toMatchObject({ code: 'forbidden' })
+  })
+
+  it('[LOBBY-761] needs min_players', async () => {
+    const { match, rematch } = await startMatch()
+    await match.leave('bob')
+    await match.end(OPERATOR, null)
+    await expect(rematch('ann')).rejects.toMatchObject({ code: 'not_enough_players' })
+  })
+
+  it('[LOBBY-763] rejects a player who is in another match, and lets the other leave without a penalty', async () => {
+    const { rematch, next, play, put } = await finishMatch()
+    await play('bob', 'cy')
+    await rematch('ann')
+    await expect(rematch('bob')).rejects.toMatchObject({ code: 'ticket_open' })
+
+    await next.leave('ann')
+    expect((await put('ann')).status).toBe('waiting')
+  })
+
+  it('[LOBBY-763] stays a lobby if the rules reject the start', async () => {
+    const { rematch, next } = await finishMatch(RULES)
+    await rematch('ann')
+    const { match } = await rematch('bob', { dataJson: '"banned"' })
+    expect(match).toMatchObject({ status: 'lobby', lobby: { startError: 'rejected' } })
+    await expect(next.start('ann')).rejects.toThrow('That deck is banned.')
+
+    await next.leave('bob')
+    expect((await rematch('bob')).match?.status).toBe('running')
+  })
+
+  it('[LOBBY-763] lets the host retry a failed allocation', async () => {
+    const { rematch, next, faults, advance } = await finishMatch({ allocator: ALLOCATOR })
+    faults.allocate = async () => ({ kind: 'no_capacity', retryAfterMs: 0 })
+    await rematch('ann')
+    await rematch('bob')
+    await advance(100)
+    expect(await next.get()).toMatchObject({ status: 'lobby', lobby: { startError: 'no_capacity' } })
+
+    faults.allocate = async () => READY
+    await next.start('ann')
+    await advance(100)
+    expect((await next.get()).status).toBe('running')
+  })
+
+  it('[LOBBY-764] does not let a player have game servers allocated in a loop', async () => {
+    const { rematch, next, faults } = await finishMatch({ allocator: ALLOCATOR })
+    faults.allocate = async () => ({ kind: 'starting' })
+    await rematch('ann')
+
+    for (let count = 0; count < 4; count++) {
+      await rematch('bob')
+      await next.leave('bob')
+    }
+    await expect(rematch('bob')).rejects.toMatchObject({ code: 'cooldown' })
+  })
+
+  it('[LOBBY-764] counts as one match toward the cooldown, and can have its own rematch', async () => {
+    const { match, rematch, matchOf, advance } = await finishMatch()
+    let rematchOf = match.matchId
+    const playAgain = async (durationMs: number) => {
+      await rematch('ann', { rematchOf })
+      await rematch('bob', { rematchOf })
+      await advance(durationMs)
+      rematchOf = rematchId(rematchOf)
+      await matchOf(rematchOf).end(player('ann'), null)
+    }
+
+    for (let count = 0; count < 10; count++) await playAgain(10_000)
+    for (let count = 0; count < 4; count++) await playAgain(1)
+    await expect(playAgain(1)).rejects.toMatchObject({ code: 'cooldown' })
+  })
+
+  it('[LOBBY-881] has no cooldown if the backend creates the tickets', async () => {
+    const { match, put, matchOf } = await finishMatch()
+    let rematchOf = match.matchId
+
+    for (let count = 0; count < 7; count++) {
+      for (const userId of ['ann', 'bob']) await put(userId, undefined, { lobby: 'rematch', rematchOf }, true)
+      rematchOf = rematchId(rematchOf)
+      expect((await matchOf(rematchOf).get()).status).toBe('running')
+      await matchOf(rematchOf).end(OPERATOR, null)
+    }
+  })
+})
+
+describe('a rematch offer', () => {
+  it('[LOBBY-762] reaches a player on another server at once, minutes after the end', async () => {
+    const { rematch, connect, advance, faults } = await finishMatch()
+    await advance(15_000)
+    const bob = connect('bob')
+    await advance(5 * MINUTE_MS)
+
+    await rematch('ann')
+    await advance(1)
+    expect(bob.latest()).toMatchObject(waiting('ann'))
+
+    // Ann's server polls the lobby, which must not make it poll the ended match too.
+    bob.close()
+    const read = jest.spyOn(faults.store, 'read')
+    await advance(8_000)
+    expect(new Set(read.mock.calls.map(([, key]) => key)).size).toBe(1)
+  })
+
+  it('[LOBBY-762] can be withdrawn, and then made by either player', async () => {
+    const { rematch, next, connect, connectToMain, advance } = await finishMatch()
+    const [ann, bob] = [connectToMain('ann'), connect('bob')]
+    await rematch('ann')
+    await next.leave('ann')
+    await advance(1)
+    expect(bob.latest()).toMatchObject(waiting())
+
+    await rematch('bob')
+    await advance(1)
+    expect(ann.latest()).toMatchObject(waiting('bob'))
+    expect((await rematch('ann')).match?.status).toBe('running')
+  })
+
+  it('[LOBBY-762] is sent by another server if the first one crashes after seating the player', async () => {
+    const { match, rematch, connect, advance, faults, memory, main, get } = await finishMatch()
+    const bob = connect('bob')
+    faults.store.compareAndSet = (table, key, ...args) =>
+      key === match.matchId ? crash() : memory.compareAndSet(table, key, ...args)
+    await rematch('ann')
+    await Promise.all([main.stop(), advance(1_000)])
+    expect(bob.latest()).not.toMatchObject(waiting('ann'))
+
+    Object.assign(faults.store, memory)
+    await get('ann')
+    await advance(3_000)
+    expect(bob.latest()).toMatchObject(waiting('ann'))
+  })
+
+  it('[LOBBY-882] is broadcast by only one of the servers that poll the lobby', async () => {
+    const { rematch, connect, advance, sent } = await finishMatch(TRIO, ['ann', 'bob', 'cy'])
+    connect('ann')
+    sent.broadcasts.length = 0
+
+    await rematch('ann')
+    await advance(15_000)
+    expect(sent.broadcasts.filter((userId) => userId === 'cy')).toHaveLength(1)
+  })
+
+  it('[LOBBY-882] arrives with polls once a large match has used up its broadcasts', async () => {
+    const userIds = Array.from({ length: 40 }, (_, index) => `p${index}`)
+    const { rematch, next, connect, advance, sent } = await finishMatch(
+      { teamSize: 20, minPlayers: 40 },
+      userIds,
+    )
+    const feed = connect('p2')
+    sent.broadcasts.length = 0
+
+    for (let count = 0; count < 20; count++) {
+      await Promise.all([rematch('p0'), advance(200)])
+      await Promise.all([next.leave('p0'), advance(200)])
+    }
+    expect(sent.broadcasts.filter((userId) => userId !== 'p0').length).toBeLessThanOrEqual(400)
+
+    await rematch('p1')
+    await advance(30_000)
+    expect(feed.latest()).toMatchObject(waiting('p1'))
+  })
+
+  it('[LOBBY-762] is withdrawn when its player is erased', async () => {
+    const { rematch, connect, advance, main, context } = await finishMatch()
+    const bob = connect('bob')
+    await rematch('ann')
+    await main.appDeps.tickets.erase('ann', context())
+    await advance(1)
+    expect(bob.latest()).toMatchObject(waiting())
+  })
+
+  it('[LOBBY-765] does not repeat a webhook that is in flight', async () => {
+    const { match, rematch, faults, runtime, advance, deliveries } = await startMatch({
+      webhook: 'http://studio',
+    })
+    faults.receive = () => runtime.sleep(1_000)
+    await match.end(OPERATOR, null)
+    await rematch('ann')
+
+    await advance(MINUTE_MS)
+    expect(deliveries).toHaveLength(1)
+    expect(await match.get()).toMatchObject({ webhook: 'delivered', rematchOffer: { userIds: ['ann'] } })
+  })
+
+  it('[LOBBY-765] does not trigger a retry of a failed webhook', async () => {
+    const { match, rematch, faults, advance, deliveries } = await startMatch({ webhook: 'http://studio' })
+    faults.receive = crash
+    await match.end(OPERATOR, null)
+    await advance(1)
+
+    await rematch('ann')
+    await advance(1)
+    expect(deliveries).toHaveLength(1)
+  })
+
+  it('[LOBBY-765] expires 30 minutes after the end, without another write to the ended match', async () => {
+    const { match, rematch, connect, advance } = await finishMatch()
+    await rematch('ann')
+    await advance(31 * MINUTE_MS)
+    const { version } = await match.get()
+
+    const bob = connect('bob')
+    await expect(rematch('bob')).rejects.toMatchObject({ code: 'lobby_closed' })
+    await advance(1)
+    expect(bob.latest()).not.toHaveProperty('match.rematch_accepted')
+    expect((await match.get()).version).toBe(version)
+  })
+})

@@ -1,0 +1,136 @@
+import { describe, expect, it } from '@jest/globals'
+import { EXPORTS_NAME } from '../../../../src/backend/rules-vm/bundle.ts'
+import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+
+const NO_LIMIT_MS = 60_000
+const NOW_MS = 1_700_000_000_000
+
+/** `body` is the body of a function that returns the new state or a view. For a view, `input` is the user ID. */
+function load(body: string, topLevel = '') {
+  const code = `'use strict'; ${topLevel}
+    const run = (state, input, context) => { ${body} }
+    var ${EXPORTS_NAME} = { reduce: (state, event, context) => ({ state: run(state, event, context) }), view: run }`
+  const lines: unknown[] = []
+  const runner = compileRules({ code }).createRunner({
+    ...silentLogger,
+    info: (_message, fields) => lines.push(fields),
+  })
+
+  const common = { stateJson: '[[0]]', nowMs: NOW_MS }
+  return {
+    lines,
+    /** Returns the new state, or the failure. */
+    reduce: (input: unknown = null, timeoutMs = NO_LIMIT_MS) => {
+      const call = {
+        ...common,
+        eventJson: JSON.stringify(input),
+        playersJson: '[{}]',
+        settingsJson: 'null',
+        random: () => 0.25,
+      }
+      const [result] = runner.run('match', [call], timeoutMs).results
+      return result && 'json' in result ? JSON.parse(JSON.parse(result.json).state) : result
+    },
+    view: () => runner.run('match', [{ ...common, userId: 'ann' }], NO_LIMIT_MS).results,
+  }
+}
+
+const failure = (message: string) => ({ failure: expect.stringContaining(message) })
+
+describe('rules in a context', () => {
+  it.each([
+    ['a loop', 'for (;;);'],
+    ['a loop that catches errors', 'for (;;) try { for (;;); } catch {}'],
+    ['a loop that draws numbers and prints', 'for (;;) console.log(Math.random())'],
+    ['a regular expression', `/(a+)+$/.test('a'.repeat(99) + '!')`],
+    ['a getter in the state', 'return { get cell() { for (;;); } }'],
+    ['the toString of a thrown value', 'throw { toString() { for (;;); } }'],
+  ])('[MATCH-221] are interrupted in %s, and then start afresh', (_what, hang) => {
+    const { reduce } = load(`calls++; if (input) { ${hang} } return calls`, 'let calls = 0')
+    expect([reduce(), reduce()]).toEqual([1, 2])
+    expect(reduce(true, 5)).toEqual({ isInterrupted: true })
+    expect(reduce()).toBe(1)
+  })
+
+  it.each([
+    ['__proto__', 'departure', 'not extensible'],
+    ['map', 'call', 'not extensible'],
+    ['__proto__', 'map', 'overwrote the built-in "map"'],
+    ['constructor', 'from', 'overwrote the built-in "from"'],
+  ])('[MATCH-222] cannot damage the next call by writing to grid.%s.%s', (row, column, message) => {
+    const { reduce } = load(
+      `if (input) state[input.row][input.column] = 'ann'; else return Array.from(state).map(String); return 0`,
+    )
+    expect(reduce({ row, column })).toMatchObject(failure(message))
+    expect(reduce()).toEqual(['0'])
+  })
+
+  it('[MATCH-222] receive no object of the server', () => {
+    const { reduce } = load(`
+      const values = [state, input, context, context.players[0], context.random, structuredClone(state), console.log]
+      return [values.every((value) => value instanceof Object), typeof process, typeof setTimeout, input]`)
+    for (const input of [{ '\\': 1 }, { '\n': 1 }])
+      expect(reduce(input)).toEqual([true, 'undefined', 'undefined', input])
+  })
+
+  it('[MATCH-222] can use polyfills, and override inherited properties', () => {
+    const { reduce } = load(
+      `const error = new Error(); error.name = 'Foul'; return [error.name, [1, 2].last()]`,
+      'Array.prototype.last = function () { return this.at(-1) }',
+    )
+    expect(reduce()).toEqual(['Foul', 2])
+  })
+
+  it.each([
+    ['state[100_000_000] = 1; return state', 'more than 16384 values'],
+    [`return 'x'.repeat(2 ** 28)`, 'exceeds the limit'],
+    [`return Array(16_000).fill('x'.repeat(16_000))`, 'exceeds the limit'],
+    ['return { seen: new Set() }', 'Set, Map or typed array at "seen"'],
+    ['return [new Map()]', 'Set, Map or typed array at "0"'],
+    ['throw Object.create(null)', 'cannot be converted'],
+    ['return run()', 'call stack'],
+  ])('[MATCH-223] fail with a reason for: %s', (body, message) => {
+    const { reduce, view } = load(body)
+    expect([reduce(), ...view()]).toMatchObject([failure(message), failure(message)])
+  })
+
+  it.each([
+    'row.every(Boolean)',
+    'row.fill(0)',
+    'state.flat()',
+    'state.flatMap((cells) => cells)',
+    '[].concat(row)',
+    'structuredClone(state)',
+  ])('[MATCH-223] cannot call %s on a huge array, which no timeout could interrupt', (call) => {
+    const { reduce } = load(`const [row] = state; row[input] = 1; ${call}; return 'ok'`)
+    expect([reduce(8), reduce(3_000_000)]).toMatchObject(['ok', failure('an array has 3000001 elements')])
+  })
+
+  it('[MATCH-224] get the match’s time and random numbers from Date and Math, but a view gets no secret numbers', () => {
+    const { reduce, view } = load('return [Math.random(), Date.now(), +new Date(), +new Date(5)]')
+    const before = view()
+    expect(reduce()).toEqual([0.25, NOW_MS, NOW_MS, 5])
+    expect(view()).toEqual(before)
+    expect(JSON.stringify(before)).not.toContain('0.25,')
+  })
+
+  it('[MATCH-224] can copy values with structuredClone', () => {
+    const { reduce } = load(`
+      const original = { state, map: new Map([[1, new Set([state])]]), date: new Date(5) }
+      original.self = original
+      const copy = structuredClone(original)
+      copy.state[0][0] = 1
+      return [state, [...copy.map.get(1)][0], +copy.date, copy.self === copy]`)
+    expect(reduce()).toEqual([[[0]], [[1]], 5, true])
+  })
+
+  it('[MATCH-224] can print a limited number of lines to the log', () => {
+    const { reduce, lines } = load(
+      `for (let line = 0; line < 500; line++) console.log('at', { line }); return 0`,
+    )
+    reduce()
+    expect(lines).toHaveLength(100)
+    expect(lines[0]).toEqual({ match_id: 'match', output: 'at { line: 0 }' })
+  })
+})

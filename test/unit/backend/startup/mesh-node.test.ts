@@ -1,0 +1,117 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { createNode } from '../../../../src/mesh/sdk/create-node.ts'
+import type { QueryHandler } from '../../../../src/mesh/sdk/queries.ts'
+import { MemoryHub } from '../../../../src/mesh/transport/memory.ts'
+import { type Transport, Traffic, type TransportHandler } from '../../../../src/mesh/transport/transport.ts'
+import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
+import { openMeshNode } from '../../../../src/backend/startup/mesh-node.ts'
+
+const HOUR_MS = 3_600_000
+const ADDRESS = '10.0.0.1:1'
+const PEER = { name: 'peer', address: '10.0.0.2:1', generation: 1, incarnation: 0, status: 'alive' } as const
+
+/** Timers on virtual time. */
+class Clock {
+  readonly #armed = new Set<{ readonly atMs: number; readonly fire: () => void }>()
+  nowMs = 0
+
+  readonly arm = (ms: number, fire: () => void) => {
+    const timer = { atMs: this.nowMs + ms, fire }
+    this.#armed.add(timer)
+    return () => void this.#armed.delete(timer)
+  }
+
+  play(ms: number): void {
+    const expiresAtMs = this.nowMs + ms
+    for (;;) {
+      const [next] = [...this.#armed].toSorted((a, b) => a.atMs - b.atMs)
+      if (!next || next.atMs > expiresAtMs) break
+      this.#armed.delete(next)
+      this.nowMs = next.atMs
+      next.fire()
+    }
+    this.nowMs = expiresAtMs
+  }
+}
+
+describe('the mesh node of a server', () => {
+  it('[REG-3] reports a failed mesh member once', async () => {
+    const clock = new Clock()
+    const changes: string[] = []
+    let handler: TransportHandler | undefined
+    const transport: Transport = {
+      address: ADDRESS,
+      counts: new Traffic().snapshot({ links: 0, queuedFrames: 0 }),
+      listen: async (own) => void (handler = own),
+      send: () => {},
+      drop: () => {},
+      close: () => Promise.resolve(),
+    }
+    await openMeshNode({
+      addresses: { listen: ADDRESS, advertise: ADDRESS },
+      httpPort: 80,
+      log: silentLogger,
+      events: {
+        onMemberChange: ({ status }) => changes.push(status),
+        onProbeResponse: () => {},
+        onBroadcast: () => {},
+        onMessage: () => {},
+        onQueuesQuery: () => ({}),
+        onStop: () => {},
+      },
+      overrides: {
+        transport,
+        timers: { monotonicNowMs: () => clock.nowMs, arm: clock.arm },
+        wallMs: () => clock.nowMs,
+      },
+    })
+    const join = { type: 'join', cluster: 'gamemesh-servers', oldestVersion: 1, newestVersion: 1 } as const
+    handler?.onFrame(PEER.address, encodeFrame({ ...join, row: PEER, seedAddress: '' }, 1))
+    clock.play(HOUR_MS + 60_000)
+    expect(changes).toEqual(['alive', 'suspect', 'dead'])
+  })
+
+  async function openWithPeer(view: QueryHandler) {
+    const hub = new MemoryHub()
+    const clock = new Clock()
+    const timers = { monotonicNowMs: () => clock.nowMs, arm: clock.arm }
+    const mesh = await openMeshNode({
+      addresses: { listen: ADDRESS, advertise: ADDRESS },
+      httpPort: 80,
+      log: silentLogger,
+      events: {
+        onMemberChange: () => {},
+        onProbeResponse: () => {},
+        onBroadcast: () => {},
+        onMessage: () => {},
+        onQueuesQuery: () => ({}),
+        onStop: () => {},
+      },
+      overrides: { transport: hub.transport(ADDRESS), timers },
+    })
+    const options = { name: PEER.name, cluster: 'gamemesh-servers' }
+    const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
+    peer.respond('views', view)
+    await peer.join([ADDRESS])
+    return { mesh, clock }
+  }
+
+  it.each([null, { peer: 7 }])(
+    '[CON-7] treats the malformed view %j from a member as no response',
+    async (view) => {
+      const { mesh } = await openWithPeer(() => view)
+      expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
+    },
+  )
+
+  it('[CLIENT-2] pings the given members, and waits at most 1 s', async () => {
+    let isFrozen = false
+    const { mesh, clock } = await openWithPeer(() => (isFrozen ? new Promise(() => {}) : {}))
+    expect([await mesh.ping(['gone', PEER.name]), await mesh.ping(['gone'])]).toEqual([true, false])
+    isFrozen = true
+    const ping = mesh.ping([PEER.name])
+    clock.play(1_000)
+    expect(await ping).toBe(false)
+  })
+})

@@ -1,0 +1,119 @@
+import { describe, expect, it } from '@jest/globals'
+import {
+  OutcomeUnknownError,
+  SessionIdTakenError,
+  StoreUnavailableError,
+} from '../../../../src/backend/sessions/errors.ts'
+import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
+import { INITIAL_LIMIT } from '../../../../src/backend/storage/adaptive-limit.ts'
+import { createMetrics } from '../../../../src/backend/telemetry/metrics.ts'
+import type { ComposeDeps } from '../../../../src/backend/wiring/deps.ts'
+import { limitStores } from '../../../../src/backend/wiring/limited-stores.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { memoryMatchPorts } from '../../../support/memory-matches.ts'
+import { memoryPlayers } from '../../../support/memory-players.ts'
+import { memorySessionStore } from '../../../support/memory-session-store.ts'
+import { get, post, SESSION_ID } from '../api/fixture.ts'
+import { newMain } from '../composed-main.ts'
+
+function limited(change: Partial<SessionStore>) {
+  const { runtime, advance } = manualRuntime()
+  const reported: [string, string][] = []
+  const metrics = createMetrics('eu')
+  metrics.storeOperationFinished = (operation, outcome) => void reported.push([operation, outcome])
+  const deps: Partial<ComposeDeps> = {
+    config: { sessionSettings: DEFAULT_SESSION_SETTINGS } as ComposeDeps['config'],
+    store: Object.assign(memorySessionStore(runtime), change),
+    players: Object.assign(memoryPlayers(), { write: () => new Promise<never>(() => {}) }),
+    matchmaking: memoryMatchPorts(),
+    metrics,
+    runtime,
+    log: silentLogger,
+  }
+  const { store, players } = limitStores(deps as ComposeDeps)
+  return { store, players, reported, advance, deadline: () => runtime.deadline(5_000) }
+}
+
+describe('a store call', () => {
+  it("returns the store's result and records the outcome", async () => {
+    const { store, reported, deadline } = limited({})
+    expect(await store.find('unknown', 0, deadline())).toBeUndefined()
+    expect(reported).toEqual([['find', 'ok']])
+  })
+
+  it.each([
+    [new StoreUnavailableError('gone'), 'unavailable'],
+    [new OutcomeUnknownError('lost'), 'unknown'],
+    [new SessionIdTakenError('taken'), 'rejected'],
+  ])('rethrows %s unchanged and records it as %s', async (error, outcome) => {
+    const { store, reported, deadline } = limited({ find: () => Promise.reject(error) })
+    await expect(store.find('any', 0, deadline())).rejects.toBe(error)
+    expect(reported).toEqual([['find', outcome]])
+  })
+
+  it("[LOAD-2] does not wait for one user's flood of starts, exits and scores", async () => {
+    const stuck = () => new Promise<never>(() => {})
+    const { store, players, reported, advance, deadline } = limited({ start: stuck, exit: stuck })
+    const start = {
+      sessionId: SESSION_ID,
+      userId: 'eve',
+      region: 'eu',
+      nowMs: 0,
+      idFrom: 'here',
+      mayRepeat: false,
+    } as const
+    for (let index = 0; index < INITIAL_LIMIT; index++) {
+      void store.start(start, deadline())
+      void store.exit(SESSION_ID, 0, deadline(), 'eve')
+      void store.exit(SESSION_ID, 0, deadline())
+      void players.write('eve', { score: 1n, metadata: 'keep' }, 0n, deadline())
+    }
+    await advance(0)
+    void store.find('any', 0, deadline())
+    await advance(0)
+    expect(reported).toEqual([['find', 'ok']])
+  })
+
+  it('[LOAD-2, CAS-31] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {
+    const slow = Promise.withResolvers<undefined>()
+    const sent: unknown[] = []
+    const { store, advance, deadline } = limited({
+      find: () => slow.promise,
+      countActive: async () => sent.push('count'),
+      keepAlive: async (_sessionId, nowMs) => void sent.push(nowMs),
+    })
+    for (let index = 0; index < INITIAL_LIMIT; index++) void store.find('any', 0, deadline())
+    const calls = [store.countActive('eu', deadline()), store.keepAlive('any', 7_000, deadline())]
+    await advance(2_000)
+    slow.resolve(undefined)
+    await Promise.all(calls)
+    expect(sent).toEqual([9_000, 'count'])
+  })
+})
+
+it('[LOAD-3, LOAD-4, LOAD-6] a server whose store is overloaded responds with 503, stays ready and reports the overload', async () => {
+  const { app, appDeps, store, advance, lines } = newMain()
+  store.find = () => new Promise(() => {})
+  const { runtime, log, sessions } = appDeps
+  for (let index = 0; index < INITIAL_LIMIT; index++)
+    void sessions.find(SESSION_ID, { requestId: 'stuck', log, deadline: runtime.deadline(60_000) })
+  const metrics = async () => (await get(app, '/metrics')).text
+
+  const start = post(app, '/game/start', { user_id: 'ann' }).then((response) => response)
+  while (!/^gamemesh_store_calls_queued\{priority="normal".*\} 1$/m.test(await metrics()));
+  expect((await get(app, '/ready')).status).toBe(200)
+  await advance(5_000)
+
+  expect(await start).toMatchObject({
+    status: 503,
+    headers: { 'retry-after': '1' },
+    body: { code: 'overloaded' },
+  })
+  const text = await metrics()
+  expect(text).toContain('gamemesh_store_calls_shed_total{priority="normal",server_region="main"} 1')
+  expect(text).toContain(`gamemesh_store_limit{server_region="main"} ${INITIAL_LIMIT}`)
+  expect(text).toContain(`gamemesh_store_calls_in_flight{server_region="main"} ${INITIAL_LIMIT}`)
+  expect(lines.filter(({ level }) => level !== 'debug')).toMatchObject([{ level: 'warn' }])
+})

@@ -1,0 +1,64 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { describe, expect, it } from '@jest/globals'
+import * as fc from 'fast-check'
+import { parseBigIntJson, parseJson } from '../../../src/base/exact-json.ts'
+import { jsonCodec } from '../../../src/mesh/crdt/codecs.ts'
+
+const parsers: [string, (text: string) => unknown][] = [
+  ['player metadata', parseBigIntJson],
+  ['a mesh value over HTTP', parseJson],
+  ['a mesh value from a peer', (text) => jsonCodec.decode(new TextEncoder().encode(text))],
+]
+
+describe.each(parsers)('the keys of %s', (_name, read) => {
+  it("[PLAYER-2] are not affected by another user's earlier input", () => {
+    const hostile = JSON.parse(String.raw`{"first":"","\\":""}`)
+    expect(read(String.raw`{"first":"","\n":""}`)).toEqual({ first: '', '\n': '' })
+    expect(Object.keys(hostile)).toEqual(['first', '\\'])
+  })
+
+  it('[PLAYER-2] read back unchanged, regardless of escaping', () => {
+    const text = fc.string({ unit: fc.constantFrom('a', ':', '"', '\\', '\n', '\udc00', '0'), maxLength: 3 })
+    const key = fc.oneof(text, fc.constant('__proto__'))
+    const value = fc.dictionary(key, fc.oneof(text, fc.array(fc.dictionary(key, text), { maxLength: 2 })))
+    fc.assert(
+      fc.property(value, (input) => {
+        expect(JSON.stringify(read(JSON.stringify(input)))).toBe(JSON.stringify(input))
+      }),
+      { numRuns: 500 },
+    )
+  })
+})
+
+it('decodes an escaped key that is an array index', () => {
+  expect(parseJson(String.raw`{"b":1,"\u0037":2,"\n":3}`)).toEqual({ b: 1, 7: 2, '\n': 3 })
+  expect(parseJson(String.raw`{"\u0037":2}`)).toEqual({ 7: 2 })
+})
+
+describe.each([
+  ['parseJson', parseJson],
+  ['parseBigIntJson', parseBigIntJson],
+])('the memory that %s uses', (_name, read) => {
+  setFlagsFromString('--expose-gc')
+  const collectGarbage: () => void = runInNewContext('gc')
+  // A changed flag would invalidate the compile cache for the worker's remaining files.
+  setFlagsFromString('--no-expose-gc')
+
+  function heapBytes(): number {
+    collectGarbage()
+    return process.memoryUsage().heapUsed
+  }
+
+  // Copying any of these objects would allocate 12 KB, which is over 700 times its size.
+  it.each(['{"999":0}', String.raw`{"999":0,"\n":0}`, String.raw`{"\u003999":0}`])(
+    '[HTTP-46] is proportional to the size of a list of %s',
+    (item) => {
+      const json = `[${String.raw`{"\n":0}`}${`,${item}`.repeat(10_000)}]`
+      const before = heapBytes()
+      const value = read(json)
+      expect((heapBytes() - before) / json.length).toBeLessThan(100)
+      expect(value).toHaveLength(10_001)
+    },
+  )
+})

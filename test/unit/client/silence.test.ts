@@ -1,0 +1,182 @@
+// Tests how the client detects an unresponsive server, in virtual time.
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { mock } from 'node:test'
+import { Servers } from '../../../src/client/servers.ts'
+import { GameSession } from '../../../src/client/session.ts'
+import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { MATCH } from './virtual-match.ts'
+import { enableMockTimers } from '../../support/mock-timers.ts'
+
+useFakeSockets()
+
+const STATE = { session_id: 'id', user_id: 'ann', region: 'us', status: 'active' } as const
+
+let servers: Servers
+let session: GameSession
+let home: FakeSocket
+let states: string[]
+
+beforeEach(async () => {
+  enableMockTimers({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  servers = new Servers([], undefined)
+  for (const [region, latencyMs] of Object.entries({ asia: 150, us: 20, eu: 80 }))
+    servers.add(`http://${region}`, region).latencyMs = latencyMs
+  session = new GameSession(servers, STATE)
+  home = FakeSocket.newest
+  home.receive()
+  states = []
+  session.on('connection', ({ status }) => states.push(status))
+  // Only later changes count, so discard the current status.
+  await Promise.resolve()
+  states = []
+})
+
+afterEach(() => {
+  session.disconnect()
+  mock.timers.reset()
+  jest.restoreAllMocks()
+})
+
+/** Lets time pass, while `responder` responds to each message with a pong. */
+async function pass(ms: number, responder?: FakeSocket): Promise<void> {
+  for (let passedMs = 0; passedMs < ms; passedMs += 10) {
+    const sent = responder?.sent.length
+    mock.timers.tick(10)
+    if (responder?.sent.length !== sent) responder?.receive()
+  }
+  await Promise.resolve()
+}
+
+const hosts = () => FakeSocket.all.map(({ url }) => new URL(url).host)
+
+function receiveTicket(fields: object): void {
+  home.receive({ type: 'ticket', number: 1, version: 1, status: 'matched', ...fields })
+}
+
+it.each([
+  ['without a ticket', 12, undefined],
+  ['in a queue', 40, { status: 'waiting' }],
+  ['in a lobby', 40, { match: { ...MATCH, status: 'lobby' } }],
+  ['in a match', 40, { match: MATCH }],
+  ['on a game server', 12, { match: { ...MATCH, join_token: 'token' } }],
+  ['after a match', 12, { match: { ...MATCH, status: 'ended' } }],
+])('[CLIENT-480, LOAD-503] an idle client %s sends %i pings per minute', async (_title, pings, ticket) => {
+  if (ticket) receiveTicket(ticket)
+  await pass(60_000, home)
+  expect(home.sent).toHaveLength(pings)
+  expect(hosts()).toEqual(['us'])
+})
+
+it.each([
+  ['is idle', 6_100, () => {}],
+  ['is in a match', 2_600, () => receiveTicket({ match: MATCH })],
+  ['has sent a message', 2_100, () => session.watch(['ben'])],
+])('[CLIENT-480] a client that %s leaves a frozen server within %i ms', async (_title, ms, act) => {
+  act()
+  await pass(ms - 100)
+  expect(hosts()).toEqual(['us'])
+  await pass(100)
+  expect(hosts()).toEqual(['us', 'eu'])
+})
+
+it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
+  await pass(6_100)
+  expect(FakeSocket.newest.url).toBe(
+    'ws://eu/game/sessions/id/live?after=0&nearest=us,eu,asia&unreachable=us',
+  )
+  await pass(1_700)
+  expect(hosts()).toEqual(['us', 'eu', 'asia'])
+  const moved = jest.fn()
+  session.on('moved', moved)
+  FakeSocket.newest.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
+  await pass(10)
+  expect(states).toEqual(['reconnecting', 'live'])
+  expect(moved).toHaveBeenCalledWith({ from: 'us', to: 'asia', pausedMs: 2_800 })
+})
+
+it('[CLIENT-2] a late pong cancels the search for another server without affecting the game', async () => {
+  await pass(6_100)
+  home.receive()
+  FakeSocket.newest.receive()
+  await pass(20_000, home)
+  session.setScore(1)
+  await pass(10)
+  expect(home.sent.at(-1)?.text).toContain('"score":1')
+  expect([hosts(), states]).toEqual([['us', 'eu'], []])
+})
+
+it('[CLIENT-2] a page whose timers were suspended reads the pending pong before it reports the server', async () => {
+  await pass(5_000)
+  mock.timers.setTime(Date.now() + 60_000)
+  mock.timers.tick(0)
+  home.receive()
+  await pass(5_000, home)
+  expect(hosts()).toEqual(['us'])
+})
+
+it('[CLIENT-2] a failed socket that fires only `error`, as in Node 20, does not delay trying the next server', async () => {
+  await pass(6_100)
+  FakeSocket.newest.dispatchEvent(new Event('error'))
+  await pass(100)
+  expect(hosts()).toEqual(['us', 'eu', 'asia'])
+})
+
+describe('a server that responds to pings but does not save scores', () => {
+  const failed = () => servers.ranked().flatMap(({ region, failedAtMs }) => (failedAtMs ? [region] : []))
+
+  /** Waits for the next socket, which opens and responds. */
+  async function nextSocket(ms: number): Promise<FakeSocket> {
+    await pass(ms, home)
+    const socket = FakeSocket.newest
+    await socket.open()
+    socket.receive()
+    return socket
+  }
+
+  it('[CLIENT-2] is replaced by the first server that saves the score', async () => {
+    session.setScore(7)
+    await nextSocket(2_600)
+    const asia = await nextSocket(1_700)
+    expect(hosts()).toEqual(['us', 'eu', 'asia'])
+    expect(asia.sent.at(-1)?.text).toContain('"score":7')
+    asia.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
+    asia.acknowledgeScore()
+    await pass(20_000, asia)
+    expect([hosts().length, session.region, await session.waitForSave()]).toEqual([3, 'asia', true])
+    expect([states, failed()]).toEqual([
+      ['reconnecting', 'live'],
+      ['us', 'eu'],
+    ])
+  })
+
+  it('[CLIENT-2] is neither replaced nor reported if the store has stalled everywhere', async () => {
+    session.setScore(7)
+    await nextSocket(2_600)
+    await nextSocket(1_700)
+    await pass(4_000, home)
+    home.acknowledgeScore()
+    const socketCount = FakeSocket.all.length
+    await pass(20_000, home)
+    expect([FakeSocket.all.length, states, failed()]).toEqual([socketCount, [], []])
+  })
+
+  it.each([
+    [0, 2_000],
+    [0.99, 3_000],
+  ])(
+    '[CLIENT-2] triggers a search for another server after a random delay (%d: %d ms)',
+    async (random, delayMs) => {
+      session.disconnect()
+      jest.spyOn(Math, 'random').mockReturnValue(random)
+      session = new GameSession(servers, STATE)
+      home = FakeSocket.newest
+      home.receive()
+      session.setScore(7)
+      await pass(delayMs - 10, home)
+      expect(FakeSocket.newest).toBe(home)
+      await pass(10, home)
+      expect(hosts().at(-1)).toBe('eu')
+    },
+  )
+})

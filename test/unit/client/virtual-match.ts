@@ -1,0 +1,112 @@
+import { mock } from 'node:test'
+import { jest } from '@jest/globals'
+import type { Match } from '../../../src/client/index.ts'
+import { Servers } from '../../../src/client/servers.ts'
+import { GameSession } from '../../../src/client/session.ts'
+import { enableMockTimers } from '../../support/mock-timers.ts'
+import { FakeSocket } from './fake-socket.ts'
+
+export type Reply = readonly [status: number, body: object, retryAfter?: string]
+
+const STEP_MS = 100
+export const MATCH = {
+  match_id: 'm',
+  version: 1,
+  status: 'running',
+  teams: [['ann']],
+  left: [],
+  state_version: 0,
+}
+
+const ticketWith = (fields: object) => ({
+  number: 1,
+  version: 1,
+  status: 'matched',
+  match: { ...MATCH, ...fields },
+})
+export const delayed = (ms: number, reply: Reply) =>
+  new Promise<Reply>((resolve) => setTimeout(resolve, ms, reply))
+
+/** A player in a match, with scripted servers and virtual time. Requires `useFakeSockets`. */
+export class VirtualMatch {
+  readonly session: GameSession
+  readonly match: Match
+  /** The hosts that reject all connections. */
+  downHosts: readonly string[] = []
+  rejectsSockets = false
+  /** Responds to the requests that need the store. For a poll, a match is wrapped in a ticket. */
+  respond: (host: string) => Reply | Promise<Reply> = () => [200, MATCH]
+  /** The socket that a server accepted last. */
+  socket: FakeSocket
+  /** The device's monotonic clock. */
+  elapsedMs = 1
+  readonly #requests: { action: string | undefined; host: string; atMs: number; body: unknown }[] = []
+  #handledSockets = 1
+
+  /** Each region has one host of the same name. The first region hosts the session. */
+  constructor(regions: readonly [string, ...string[]], fields: object = {}) {
+    enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'] })
+    jest.spyOn(performance, 'now').mockImplementation(() => this.elapsedMs)
+    globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init?.body)
+
+    const servers = new Servers([], undefined)
+    for (const region of regions) servers.add(`http://${region}`, region)
+    this.session = new GameSession(servers, {
+      session_id: 'id',
+      user_id: 'ann',
+      region: regions[0],
+      status: 'active',
+    })
+    this.socket = FakeSocket.newest
+    this.socket.receive({ type: 'ticket', ...ticketWith(fields) })
+    this.match = this.session.match as Match
+  }
+
+  feed(fields: object): void {
+    this.socket.receive({ type: 'match', match: { ...MATCH, ...fields } })
+  }
+
+  sendClock(fields: object): void {
+    this.socket.receive({ type: 'clock', match_id: 'm', now_ms: 0, resumes_in_ms: 5_000, ...fields })
+  }
+
+  /** Returns the requests whose path ends with `action`. */
+  sent(action: string) {
+    return this.#requests.filter((request) => request.action === action)
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
+      this.#handleSockets()
+      await new Promise(setImmediate)
+      this.elapsedMs += STEP_MS
+      mock.timers.tick(STEP_MS)
+    }
+    await new Promise(setImmediate)
+  }
+
+  close(): void {
+    this.session.disconnect()
+    mock.timers.reset()
+  }
+
+  #handleSockets(): void {
+    for (const socket of FakeSocket.all.slice(this.#handledSockets)) {
+      this.#handledSockets += 1
+      if (this.rejectsSockets || this.downHosts.includes(new URL(socket.url).host)) socket.closeWith(1006)
+      else this.socket = socket
+    }
+    this.socket.receive()
+  }
+
+  async #fetch({ host, pathname }: URL, body: unknown): Promise<Response> {
+    const action = pathname.split('/').at(-1)
+    this.#requests.push({ action, host, atMs: this.elapsedMs, body })
+    if (this.downHosts.includes(host)) throw new TypeError('refused')
+
+    const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host)
+    const headers = new Headers(retryAfter ? { 'retry-after': retryAfter } : {})
+    const payload = action === 'ticket' && status === 200 ? ticketWith(json) : json
+    return { ok: status < 300, status, headers, text: async () => JSON.stringify(payload) } as Response
+  }
+}

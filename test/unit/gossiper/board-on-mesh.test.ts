@@ -1,0 +1,166 @@
+import { describe, expect, it } from '@jest/globals'
+import { seededStream } from '../../../src/base/rng.ts'
+import { HybridClock, msToNanos } from '../../../src/mesh/crdt/hlc.ts'
+import { createNode } from '../../../src/mesh/sdk/create-node.ts'
+import type { GossipNode } from '../../../src/mesh/sdk/gossip-node.ts'
+import { MemoryHub } from '../../../src/mesh/transport/memory.ts'
+import { PlayerBoard } from '../../../src/gossiper/player-board.ts'
+import { type PlayerForm, lastWriterForm, siblingsForm } from '../../../src/gossiper/player-form.ts'
+import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
+import { keep } from '../backend/players/samples.ts'
+
+const NOON_MS = 1_700_000_000_000
+const TOO_FAR_MS = 120_000
+const SETTLE_MS = 5_000
+const DEAD_MS = 20_000
+
+interface Gossiper<V> {
+  readonly node: GossipNode
+  readonly board: PlayerBoard<V>
+  readonly update: (id: string, score: bigint) => void
+  /** While `isCut` is true, this node's outgoing frames are dropped. */
+  readonly link: { isCut: boolean }
+}
+
+/** Creates gossipers that are connected by a mesh and run on virtual time. */
+function createMesh<V>(form: PlayerForm<V>) {
+  const scheduler = new Scheduler()
+  const hub = new MemoryHub((run) => void scheduler.after(1, run))
+  const timers = {
+    monotonicNowMs: () => scheduler.nowMs,
+    arm: (ms: number, fire: () => void) => scheduler.after(ms, fire),
+  }
+  const play = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
+  const add = async (name: string, skewMs = 0): Promise<Gossiper<V>> => {
+    const wallMs = () => NOON_MS + scheduler.nowMs + skewMs
+    const wallNanos = () => msToNanos(wallMs())
+    const clock = new HybridClock(msToNanos(60_000))
+    const board = new PlayerBoard({ actor: `${name}:${wallMs()}`, form, clock })
+    const link = { isCut: false }
+    const transport = hub.transport(`${name}:1`)
+    const send = transport.send.bind(transport)
+    transport.send = (to, frame, priority) => void (link.isCut || send(to, frame, priority))
+    const environment = { transport, timers, wallMs, clock, random: seededStream(7, name) }
+    const node = await createNode({ name, types: [form.type] }, environment)
+    board.connect(node, wallNanos, () => {})
+    node.join(['a:1'], { keepTrying: true }).catch(() => {})
+    const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
+    return { node, board, update, link }
+  }
+  return { add, play }
+}
+
+/** Returns the owners that have at least one entry, according to this node. */
+function writersAt({ node }: Gossiper<unknown>): Set<string> {
+  const writers = new Set<string>()
+  node.on('delta', ({ owner, isDeletion }) => void (isDeletion ? writers.delete(owner) : writers.add(owner)))
+  return writers
+}
+
+describe('player boards on a mesh', () => {
+  it('show writes from any node, and the last writer wins', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    a.update('x', 1n)
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(1n)
+    b.update('x', 2n)
+    b.update('y', 3n)
+    await play(SETTLE_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(a.board.state('x')?.score).toBe(2n)
+  })
+
+  it('[GSP-2] ignore a player with an invalid ID, which would make the whole state unreadable', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    for (const id of ['', 'line\nbreak', 'x']) a.update(id, 1n)
+    await play(SETTLE_MS)
+    expect([...b.board.ids()]).toEqual(['x'])
+  })
+
+  it('share existing writes with a joining node, and converge on one entry owned by the last writer', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const a = await add('a')
+    const writers = writersAt(a)
+    a.update('x', 1n)
+    await play(SETTLE_MS)
+    const b = await add('b')
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(1n)
+    expect([...writers]).toEqual(['a'])
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect([...writers]).toEqual(['b'])
+  })
+
+  it("keep a dead node's players and share them with new nodes", async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    b.link.isCut = true
+    await play(DEAD_MS)
+    expect(a.node.stats().members.dead).toBe(1)
+    const c = await add('c')
+    await play(SETTLE_MS)
+    expect(c.board.state('x')?.score).toBe(1n)
+  })
+
+  it('accept writes again from a node that was falsely declared dead', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    b.link.isCut = true
+    await play(DEAD_MS)
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')?.score).toBe(1n)
+    b.link.isCut = false
+    await play(DEAD_MS)
+    expect(a.board.state('x')?.score).toBe(2n)
+  })
+
+  it('defer writes with future timestamps until the local clock catches up', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b', TOO_FAR_MS)]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')).toBeUndefined()
+    expect(a.node.stats().early).toBe(1)
+    a.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')?.score).toBe(2n)
+    expect(b.board.state('x')?.score).toBe(1n)
+    await play(TOO_FAR_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(a.board.state('x')?.score).toBe(1n)
+  })
+
+  it('timestamp a write after all earlier writes, even if the local clock is behind', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b', 30_000)]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    a.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(2n)
+    expect(a.board.text()).toBe(b.board.text())
+  })
+
+  it('[PLY-7] keep concurrent writes as siblings until a later write replaces both', async () => {
+    const { add, play } = createMesh(siblingsForm)
+    const [a, b] = [await add('a'), await add('b')]
+    await play(SETTLE_MS)
+    a.update('x', 1n)
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(JSON.parse(a.board.text()).x.siblings).toHaveLength(1)
+    a.update('x', 3n)
+    await play(SETTLE_MS)
+    expect(JSON.parse(b.board.text()).x).toMatchObject({ score: 3 })
+    expect(JSON.parse(b.board.text()).x).not.toHaveProperty('siblings')
+  })
+})

@@ -1,0 +1,80 @@
+import { describe, expect, it } from '@jest/globals'
+import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
+import { DeadlineHeap } from '../../../../src/mesh/membership/deadline-heap.ts'
+import { suspicionMs, Suspicions } from '../../../../src/mesh/membership/suspicion.ts'
+
+const TIMEOUTS = { minMs: 1_000, maxMs: 5_000, confirmations: 3 }
+const pingTimeoutMs = () => 100
+
+function started(local = true): Suspicions {
+  const suspicions = new Suspicions()
+  suspicions.start('a', TIMEOUTS, local, 0)
+  suspicions.recordPing('a', 0)
+  return suspicions
+}
+
+describe('a suspicion', () => {
+  it('shortens its timeout logarithmically from the maximum to the minimum as confirmations arrive', () => {
+    expect([0, 1, 2, 3, 9].map((confirmed) => Math.round(suspicionMs(TIMEOUTS, confirmed)))).toEqual([
+      5_000, 3_000, 1_830, 1_000, 1_000,
+    ])
+    expect(suspicionMs({ minMs: 1_000, maxMs: 5_000, confirmations: 0 }, 0)).toBe(1_000)
+  })
+
+  it('counts each confirming member once', () => {
+    const suspicions = started()
+    expect(suspicions.confirm('a', 'b')).toBe(true)
+    expect(suspicions.confirm('a', 'b')).toBe(false)
+    expect(suspicions.deadlineMs('a')).toBe(3_000)
+    expect(suspicions.confirm('stranger', 'b')).toBe(false)
+  })
+
+  it("[MESH-14] marks the suspect dead only if it has also missed this node's pings", () => {
+    const suspicions = new Suspicions()
+    suspicions.start('a', TIMEOUTS, false, 0)
+    expect(suspicions.takeExpired(5_000, pingTimeoutMs)).toBeUndefined()
+    suspicions.recordPing('a', 5_050)
+    expect(suspicions.takeExpired(5_100, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_149, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_150, pingTimeoutMs)).toEqual({ name: 'a', local: false })
+    expect(suspicions.takeExpired(9_999, pingTimeoutMs)).toBeUndefined()
+  })
+
+  it('is extended by the length of a process pause', () => {
+    const suspicions = started()
+    suspicions.shift(8_000)
+    expect(suspicions.takeExpired(12_999, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(13_000, pingTimeoutMs)).toEqual({ name: 'a', local: true })
+  })
+
+  it('has no deadline after it ends', () => {
+    const suspicions = started()
+    suspicions.end('a')
+    expect(suspicions.nextMs).toBe(Infinity)
+    expect(suspicions.takeExpired(99_999, pingTimeoutMs)).toBeUndefined()
+  })
+})
+
+describe('deadlines', () => {
+  it('are returned in order after any sequence of changes', () => {
+    const random = seededStream(1, 'deadlines')
+    const heap = new DeadlineHeap()
+    const plain = new Map<string, number>()
+    for (let step = 0; step < 5_000; step++) {
+      const key = `key-${integerBelow(random, 60)}`
+      if (random.next() < 0.3) {
+        heap.delete(key)
+        plain.delete(key)
+      } else {
+        const atMs = integerBelow(random, 1_000)
+        heap.set(key, atMs)
+        plain.set(key, atMs)
+      }
+      expect(heap.size).toBe(plain.size)
+      expect(heap.nextMs).toBe(Math.min(Infinity, ...plain.values()))
+    }
+    const taken: number[] = []
+    for (let atMs = heap.nextMs; heap.takeDue(1_000) !== undefined; atMs = heap.nextMs) taken.push(atMs)
+    expect(taken).toEqual([...plain.values()].sort((a, b) => a - b))
+  })
+})

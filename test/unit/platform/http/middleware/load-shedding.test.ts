@@ -1,0 +1,150 @@
+import { describe, expect, it } from '@jest/globals'
+import { serveInMemory, type SimRequest } from '../../../../simulation/world/sim-http.ts'
+import { LoadShedder, MAX_QUEUE_LENGTH } from '../../../../../src/platform/http/middleware/load-shedding.ts'
+import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
+
+const OVERLOADED = {
+  status: 503,
+  headers: { 'retry-after': '1' },
+  body: expect.stringContaining('"code":"overloaded"'),
+}
+
+/** A server on which each turn of the event loop takes `turnMs`. Its routes never respond. */
+function createServer(turnMs = 1) {
+  const deps = testDeps()
+  const runtime = { ...deps.runtime, sleep: () => deps.runtime.sleep(turnMs) }
+  const shedder = new LoadShedder({ ...deps, runtime })
+  const started: { id: unknown; remainingMs: number }[] = []
+  const { app } = testApp((routes) => {
+    routes.get('/health', (_req, res) => void res.json({}))
+    routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
+    routes.get('/high', (req, res) => shedder.admit(req, res, true).then(() => res.json(started.length)))
+    routes.use((req, res, next) => {
+      res.locals.isForwarded = req.path === '/forwarded'
+      next()
+    })
+    routes.get('/:id', shedder.middleware, (req, res) => {
+      started.push({ id: req.params['id'], remainingMs: res.locals.context.deadline.remainingMs() })
+    })
+  }, deps)
+  const server = serveInMemory(app)
+  const get = (target: string, extra?: Partial<SimRequest>) =>
+    server.handle({ method: 'GET', target, headers: {}, ...extra })
+  let sent = 0
+  const send = (count: number) => Array.from({ length: count }, () => get(`/${sent++}`))
+  return { ...deps, shedder, get, send, started }
+}
+
+describe('the queue', () => {
+  it('[MATCH-247] starts a high-priority request ahead of a backlog, and keeps working on the backlog', async () => {
+    const { advance, get, send, started } = createServer()
+    void send(100)
+    const [first] = Array.from({ length: 100 }, () => get('/high'))
+    await advance(1)
+    expect([(await first)?.status, started.length]).toEqual([200, 16])
+  })
+
+  it('[HTTP-44] starts 16 requests per event loop turn, in arrival order', async () => {
+    const { advance, send, started } = createServer()
+    void send(40)
+    await advance(1)
+    expect(started).toHaveLength(16)
+    await advance(1)
+    void send(1)
+    await advance(0)
+    expect(started).toHaveLength(32)
+    await advance(1)
+    expect(started.map(({ id }) => id)).toEqual([...Array(41).keys()].map(String))
+  })
+
+  it('[HTTP-44] does not delay later requests once it is empty', async () => {
+    const { advance, send, started } = createServer()
+    void send(32)
+    await advance(2)
+    void send(16)
+    await advance(1)
+    expect(started).toHaveLength(48)
+  })
+
+  it('[HTTP-44] starts 1% of a long queue per turn, but skips a turn that accepted a connection', async () => {
+    const { shedder, advance, send, started } = createServer()
+    void send(3_000)
+    shedder.connectionAccepted()
+    await advance(1)
+    expect(started).toHaveLength(0)
+    await advance(1)
+    expect(started).toHaveLength(30)
+  })
+
+  it('[HTTP-44] shrinks even if every turn accepts a connection', async () => {
+    const { shedder, advance, send, started } = createServer()
+    void send(2_000)
+    const counts = []
+    for (let turn = 0; turn < 30; turn++) {
+      shedder.connectionAccepted()
+      await advance(1)
+      counts.push(started.length)
+    }
+    expect(counts).toEqual([...Array(14).fill(0), ...Array(15).fill(16), 32])
+  })
+
+  it('[HTTP-44] does not delay a health probe or a forwarded request', async () => {
+    const { advance, get, send, started } = createServer()
+    void send(100)
+    expect(await get('/health')).toMatchObject({ status: 200 })
+    void get('/forwarded')
+    await advance(2)
+    expect(started.map(({ id }) => id)).toContain('forwarded')
+  })
+
+  it('[HTTP-44] counts queue time toward the deadline, and rejects a request after half of the deadline', async () => {
+    const { advance, send, started } = createServer(2_000)
+    const responses = send(17)
+    await advance(4_000)
+    expect(started).toHaveLength(16)
+    expect(started.at(-1)?.remainingMs).toBe(TIMEOUT_MS - 2_000)
+    expect(await responses.at(-1)).toMatchObject(OVERLOADED)
+  })
+
+  it.each(['/1', '/forwarded'])(
+    '[HTTP-44] does not start %s if its client has disconnected',
+    async (path) => {
+      const { advance, get, started, logLines } = createServer(100)
+      let disconnect: (() => void) | undefined
+      void get(path, { onDisconnect: (callback) => (disconnect = callback) })
+      await advance(50)
+      disconnect?.()
+      await advance(500)
+      expect(started).toEqual([])
+      expect(logLines()).toMatchObject([{ status: 499, ms: 50 }])
+    },
+  )
+
+  it('[HTTP-44] rejects a request immediately when the queue is full, and logs one warning', async () => {
+    const { send, logLines } = createServer()
+    expect(await Promise.all(send(MAX_QUEUE_LENGTH + 2).slice(-2))).toMatchObject([OVERLOADED, OVERLOADED])
+    expect(logLines().filter(({ level }) => level !== 'debug')).toMatchObject([{ level: 'warn' }])
+  })
+})
+
+describe('a low-priority request', () => {
+  it('[MATCH-783] waits for the turn that empties the queue, even if it arrived first', async () => {
+    const { advance, get, send, started } = createServer()
+    const response = get('/low')
+    void send(40)
+    await advance(3)
+
+    expect(await response).toMatchObject({ status: 200, body: '32' })
+    expect(started).toHaveLength(40)
+  })
+
+  it('[MATCH-783] is shed under a load at which the other requests still start', async () => {
+    const { advance, get, send, started } = createServer(500)
+    const response = get('/low')
+    void send(64)
+    await advance(2_000)
+
+    expect(await response).toMatchObject(OVERLOADED)
+    expect(started).toHaveLength(64)
+  })
+})
