@@ -25,6 +25,8 @@ const LAST_MOMENT_MS = 600
 const MAX_GAMES = 3 * MOVES
 const TURN_TIMEOUT_MS = 30_000
 
+/** Plays the attacker's turn. */
+type Attack = (move: () => Promise<unknown>, moveIllegally: () => Promise<unknown>) => Promise<unknown>
 type GuestFlood = Awaited<ReturnType<typeof startGuestFlood>>
 
 export async function* measureClock(): AsyncGenerator<Row> {
@@ -37,9 +39,11 @@ export async function* measureClock(): AsyncGenerator<Row> {
   await flood.settle()
 
   const quietMs = await measureSpentTime(url, (move) => move())
-  const attacks = {
-    'after their move': (move: () => Promise<unknown>) => move().then(flood.send),
-    'just before their move': (move: () => Promise<unknown>) => flood.send().then(move),
+  const attacks: Record<string, Attack> = {
+    'after their move': (move) => move().then(flood.send),
+    'just before their move': (move) => flood.send().then(move),
+    'just before their move, which follows an illegal one': (move, moveIllegally) =>
+      flood.send().then(() => Promise.all([moveIllegally(), move()])),
   }
   for (const [name, attack] of Object.entries(attacks)) {
     const spentMs = await measureSpentTime(url, attack, flood)
@@ -69,12 +73,8 @@ export async function* measureClock(): AsyncGenerator<Row> {
   }
 }
 
-/** Returns the time that the victim's clock loses in a game. `attack` plays the attacker's turn. */
-async function measureSpentTime(
-  url: string,
-  attack: (move: () => Promise<unknown>) => Promise<unknown>,
-  flood?: GuestFlood,
-): Promise<number> {
+/** Returns the time that the victim's clock loses in a game. */
+async function measureSpentTime(url: string, attack: Attack, flood?: GuestFlood): Promise<number> {
   using game = await startClockGame(url, createAccount, LONG_CLOCK_MS)
   const { host: attacker, guest: victim } = game
 
@@ -84,8 +84,10 @@ async function measureSpentTime(
     await victim.match.move('pass')
   }
 
+  const moveIllegally = () =>
+    post(`${url}/game/matches/${attacker.match.id}/moves`, attacker.token, 'illegal')
   for (let move = 0; move < MOVES; move++) {
-    await Promise.all([attack(() => attacker.match.move('pass')), respond()])
+    await Promise.all([attack(() => attacker.match.move('pass'), moveIllegally), respond()])
     await flood?.settle()
   }
   const { players } = await waitForTurn(attacker)

@@ -8,12 +8,10 @@ import { authorize } from '../../platform/http/middleware/auth.ts'
 import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { TokenBuckets } from '../auth/token-buckets.ts'
 import { type Actor, isRevoked, isSuperseded } from '../matches/match-access.ts'
 import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
-import { MOVES_PER_SECOND } from '../matches/rules/moves.ts'
 import type { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MAX_HISTORY_LENGTH, type TicketService } from '../matchmaking/ticket-service.ts'
 import {
@@ -40,10 +38,9 @@ import {
 } from '../schemas/match-views.ts'
 import { playerParams } from '../schemas/player.ts'
 import type { Middleware } from './middleware.ts'
+import { MoveGate } from './move-gate.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { invalidField, noQuery, validate } from './validate.ts'
-
-const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
@@ -67,10 +64,7 @@ export function matchesRouter(
   const allowServer = withServerToken(allowStrictly())
   const allowMember = allowStrictly('player', 'operator')
   const matchView = (match: Match, actor: Actor) => toView(match, actor, viewer)
-  const moveAttempts = new TokenBuckets(runtime, {
-    burstUnits: MOVES_PER_SECOND,
-    msPerUnit: 1_000 / MOVES_PER_SECOND,
-  })
+  const moveGate = new MoveGate(runtime)
   const router = createRouter()
 
   router
@@ -132,21 +126,23 @@ export function matchesRouter(
 
   router
     .route('/game/matches/:match_id/moves')
-    .post(logQuietly, allowMember, noQuery, middleware.moveBytes, highPriority, async (req, res) => {
+    .post(logQuietly, allowMember, noQuery, middleware.moveBytes, async (req, res) => {
       const { caller, context } = res.locals
-      if (caller.kind === 'player' && !moveAttempts.tryCharge(caller.userId, 1)) {
-        // Even rejecting a flood takes time, during which the server would read no other player's move.
-        await middleware.admit(req, res)
-        throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
-      }
+      const waitForShedder = (skipsBacklog: boolean) => middleware.admit(req, res, skipsBacklog)
 
-      const body = parseBody(moveRequest, req.body)
-      const userId = (res.locals.userId = memberId(caller, body.user_id))
-      const move = { userId, moveJson: body.move, stateVersion: body.state_version, updateId: body.update_id }
-      // The move takes its place in the match's queue now, so that waiting for the load shedder costs the player no time.
-      const admit = (isHighPriority: boolean) => middleware.admit(req, res, isHighPriority)
-      const match = await matches.move(matchId(req, res), move, context, admit)
-      sendJson(res, memberMatchView(match, userId, viewer))
+      await moveGate.run(caller, waitForShedder, async (admit) => {
+        const body = parseBody(moveRequest, req.body)
+        const userId = (res.locals.userId = memberId(caller, body.user_id))
+        const move = {
+          userId,
+          moveJson: body.move,
+          stateVersion: body.state_version,
+          updateId: body.update_id,
+        }
+        context.deadline.priority = 'high'
+        const match = await matches.move(matchId(req, res), move, context, admit)
+        sendJson(res, memberMatchView(match, userId, viewer))
+      })
     })
     .all(methodNotAllowed)
 

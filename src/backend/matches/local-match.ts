@@ -33,7 +33,7 @@ export type LocalMatchDeps = ScheduleDeps &
     readonly store: MatchStore
     readonly listener: MatchListener
     readonly players: Pick<Players, 'offerSeats'>
-    readonly router: Pick<MatchRouter, 'publish' | 'requestRead'>
+    readonly router: Pick<MatchRouter, 'publish' | 'publishVersion'>
     readonly peers: Pick<PeerMonitor, 'check' | 'failures' | 'surges'>
     readonly outageMonitor: Pick<OutageMonitor, 'canUseStore' | 'isInOutage' | 'isCutOff' | 'phase'>
     /** Stores a reminder for the match's timer, if it needs one. */
@@ -74,7 +74,7 @@ export class LocalMatch implements QueuedMatch {
   #owesReminder = false
   /** The last row that this server sent to the store without learning the outcome. */
   #unconfirmedRow: Match | undefined
-  #lastReadRequest = { key: '', atMs: -Infinity }
+  #lastAnnouncement = { key: '', atMs: -Infinity }
   #pauseKey: string | undefined
 
   constructor(deps: LocalMatchDeps, matchId: string, onClose: () => void) {
@@ -208,7 +208,7 @@ export class LocalMatch implements QueuedMatch {
       if (error instanceof OutcomeUnknownError && previous) {
         this.#unconfirmedRow = { ...next, version }
         this.hint(version)
-        this.requestRead(this.#unconfirmedRow, previous)
+        this.announceVersion(this.#unconfirmedRow, previous)
       }
       throw error
     }
@@ -227,15 +227,15 @@ export class LocalMatch implements QueuedMatch {
   }
 
   /** Makes the members' servers read a version that nobody may have announced. Retries do not repeat the message. */
-  requestRead(row: Match, previous: Match): void {
+  announceVersion(row: Match, previous: Match): void {
     const { router, runtime } = this.#deps
-    const request = { key: `${previous.version} ${row.version}`, atMs: runtime.monotonicNowMs() }
-    if (request.key === this.#lastReadRequest.key && request.atMs < this.#lastReadRequest.atMs + LINGER_MS)
+    const notice = { key: `${previous.version} ${row.version}`, atMs: runtime.monotonicNowMs() }
+    if (notice.key === this.#lastAnnouncement.key && notice.atMs < this.#lastAnnouncement.atMs + LINGER_MS)
       return
 
-    this.#lastReadRequest = request
+    this.#lastAnnouncement = notice
     this.#owesReminder = true
-    if (!isGameServerSave(row, previous)) router.requestRead(row, previous)
+    if (!isGameServerSave(row, previous)) router.publishVersion(row, previous)
   }
 
   get #isStale(): boolean {

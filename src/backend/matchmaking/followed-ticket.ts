@@ -130,7 +130,7 @@ export class FollowedTicket {
     this.#alarm.cancel()
   }
 
-  /** A poll that is in flight serves as well. It handles a later hint when it finishes. */
+  /** Does nothing during a poll, which checks for a later hint when it finishes. */
   #pollNow(): void {
     if (this.#activity === 'idle') this.#nextPollAtMs = 0
   }

@@ -21,7 +21,7 @@ import type {
   Players,
   WebhookClient,
 } from '../matches/ports.ts'
-import { MAX_WRITES_IN_FLIGHT } from '../matches/presence/local-presence.ts'
+import { MAX_PRESENCE_WRITES } from '../matches/presence/local-presence.ts'
 import { ReminderSweep } from '../matches/reminders/reminder-sweep.ts'
 import { ReminderWriter } from '../matches/reminders/reminder-writer.ts'
 import { TimerReminders } from '../matches/reminders/timer-reminders.ts'
@@ -107,7 +107,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     router,
     writeArbiter,
     players: matchmaking,
-    presenceSlots: new Semaphore(MAX_WRITES_IN_FLIGHT),
+    presenceSlots: new Semaphore(MAX_PRESENCE_WRITES),
     remind: (match) => timerReminders.add(match),
     listener: {
       matchChanged(match, previous) {

@@ -50,7 +50,7 @@ const BUGS: readonly PlantedBug[] = [
         ...deps,
         matches: withMethods(deps.matches, {
           async move(matchId, move, context, admit) {
-            await admit?.(false)
+            await admit?.()
             return deps.matches.move(matchId, move, context)
           },
         }),

@@ -19,7 +19,7 @@ import {
 } from './presence.ts'
 
 /** After a failover, thousands of writes are due at once. They wait for a slot, so that they do not crowd out moves. */
-export const MAX_WRITES_IN_FLIGHT = 32
+export const MAX_PRESENCE_WRITES = 32
 /** One check adds at most this much to an absence, so that neither a freeze nor a clock jump makes anyone away. */
 const CHECK_INTERVAL_MS = 500
 /** A reload takes less time, and therefore causes no write. */
@@ -99,7 +99,7 @@ export class LocalPresence {
     return Boolean(await presenceSlots.run(write, { isUrgent }))
   }
 
-  /** A failed write is always repeated, because the row may contain it. */
+  /** Returns true if the row and the sockets differ, or if a write has failed, because the row may contain that write. */
   #needsCheck(row: Match, failures: number): boolean {
     const { runId } = this.#deps
     if (!hasPresence(row)) return false

@@ -44,7 +44,7 @@ export class MatchRouter {
   }
 
   /** Makes the members' servers read the row, unless they have its version. */
-  requestRead(match: Match, previous: Match): void {
+  publishVersion(match: Match, previous: Match): void {
     this.#send(match, previous, 'versions')
   }
 

@@ -26,7 +26,7 @@ export interface QueuedMatch {
   load(level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined>
   write(previous: Match, next: Match, deadline: Deadline): Promise<Match | undefined>
   announce(row: Match, previous: Match | undefined): void
-  requestRead(row: Match, previous: Match): void
+  announceVersion(row: Match, previous: Match): void
   update(): void
 }
 
@@ -44,7 +44,7 @@ interface Round {
  * This server's pending changes and serial reads of one match. All that are waiting share one read and one write.
  *
  * A move takes its place here as soon as it arrives, before the load shedder has admitted it. It starts no round until
- * then, but it joins the round of any later request. No later request can therefore fire the timer ahead of it.
+ * then, but it joins any round that starts. No later request can therefore fire the timer ahead of it.
  */
 export class MatchQueue {
   readonly #deps: MatchQueueDeps
@@ -78,16 +78,13 @@ export class MatchQueue {
   ): Promise<Match | undefined> {
     const request = new QueuedRequest(change, userId, deadline, this.#deps.runtime)
     // Reads and changes have separate limits.
-    const others = this.#requests.filter((other) => other.isPending && !other.change === !change)
+    const others = this.#requests.filter((other) => other.isPending && other.isRead === request.isRead)
     checkQueueLimit(others, request)
 
     const result = request.wait()
     const index = this.#requests.findLastIndex(({ arrivedAtMs }) => arrivedAtMs <= request.arrivedAtMs)
     this.#requests.splice(index + 1, 0, request)
-
-    // The opponent's clock runs while a move waits, so a flood must not delay it. The clients send one move at a time.
-    const isHighPriority = this.#match.row !== undefined && others.every((other) => other.userId !== userId)
-    if (!request.isAdmitted) void request.waitForAdmission(isHighPriority).then(() => this.#schedule())
+    if (!request.isAdmitted) void request.waitForAdmission().then(() => this.#schedule())
     this.#schedule()
     return result
   }
@@ -98,9 +95,8 @@ export class MatchQueue {
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
 
     const inFlight = new Set([...this.#rounds].flatMap(({ requests }) => requests))
-    const queued = this.#requests.filter((request) => !inFlight.has(request))
-    const waiting = queued.slice(0, queued.findLastIndex(({ isAdmitted }) => isAdmitted) + 1)
-    if (waiting.length === 0) return this.#alarm.cancel()
+    const waiting = this.#requests.filter((request) => !inFlight.has(request))
+    if (!waiting.some(({ isAdmitted }) => isAdmitted)) return this.#alarm.cancel()
 
     const atMs = this.#nextRoundAtMs(waiting)
     if (atMs > runtime.monotonicNowMs()) this.#alarm.wakeBy(atMs)
@@ -165,13 +161,15 @@ export class MatchQueue {
     const probable = hasChange(requests) ? await this.#match.probableRow(deadline) : undefined
     const draft = probable && (await this.#reduce(round, probable))
     if (draft === 'deferred') return
-    if (draft && draft.match !== probable) return this.#write(round, draft)
+    if (draft && draft.match !== probable) return this.#writeBatch(round, draft)
 
     if (await this.#yieldToPeers(requests)) return
     const row = await this.#match.load('serial', deadline)
     const batch = draft && probable?.version === row?.version ? draft : await this.#reduce(round, row)
     if (batch === 'deferred') return
-    return batch.match === batch.previous ? this.#finishWithoutWrite(round, batch) : this.#write(round, batch)
+    return batch.match === batch.previous
+      ? this.#finishWithoutWrite(round, batch)
+      : this.#writeBatch(round, batch)
   }
 
   /** While an earlier move may still land, leaves out the requests that would fire the timer. Waits if none remains. */
@@ -187,7 +185,7 @@ export class MatchQueue {
     return 'deferred'
   }
 
-  async #write({ requests, deadline }: Round, batch: Batch): Promise<void> {
+  async #writeBatch({ requests, deadline }: Round, batch: Batch): Promise<void> {
     const { previous, match: next } = batch
     if (!previous || !next) return
     this.#requestPrecedence(requests)
@@ -231,7 +229,7 @@ export class MatchQueue {
     // The server that applied a retried move may have crashed before it announced the row.
     const hasRetry = accepted.some(({ change, userId }) => change?.isIdempotent && userId !== undefined)
     if (match && confirmsEarlierWrite) this.#match.announce(match, this.#beforeUnknownWrite)
-    else if (match && isRunningWithRules(match) && hasRetry) this.#match.requestRead(match, match)
+    else if (match && isRunningWithRules(match) && hasRetry) this.#match.announceVersion(match, match)
 
     if (!slowRound || rejected.size === 0) return respond(batch)
     // The slow round may still apply an earlier copy of a rejected move.

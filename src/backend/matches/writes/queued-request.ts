@@ -13,7 +13,7 @@ export interface MatchChange extends Queued {
   /** In wall time. The default is the time at which the change enters the queue. */
   readonly arrivedAtMs?: number
   /** Waits for the load shedder, if the request has not passed it yet. Rejects if the request is shed. */
-  readonly admit?: ((isHighPriority: boolean) => Promise<void>) | undefined
+  readonly admit?: (() => Promise<void>) | undefined
   /** Leaves a due timer pending. The match does not expire either, because the timer may still decide it. */
   readonly skipsTimer?: boolean
 }
@@ -56,6 +56,10 @@ export class QueuedRequest {
     this.deadline = deadline
   }
 
+  get isRead(): boolean {
+    return this.change === undefined
+  }
+
   get isPending(): boolean {
     return this.#isPending
   }
@@ -68,9 +72,9 @@ export class QueuedRequest {
     return this.#result.promise.finally(stopListening)
   }
 
-  async waitForAdmission(isHighPriority: boolean): Promise<void> {
+  async waitForAdmission(): Promise<void> {
     try {
-      await this.change?.admit?.(isHighPriority)
+      await this.change?.admit?.()
       this.isAdmitted = true
     } catch (error) {
       if (!this.isAdmitted) this.reject(error)

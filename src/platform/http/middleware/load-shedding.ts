@@ -63,9 +63,9 @@ export class LoadShedder {
     next()
   }
 
-  /** Resolves when the request may run, and rejects if it is shed. High priority has its own queue, which starves no other. */
-  async admit(req: Request, res: Response, isHighPriority = false): Promise<void> {
-    const queue = isHighPriority ? this.#highPriorityQueue : this.#queue
+  /** Resolves when the request may run, and rejects if it is shed. `skipsBacklog` selects a second queue, which gets an equal share. */
+  async admit(req: Request, res: Response, skipsBacklog = false): Promise<void> {
+    const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, res.locals))
     if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)

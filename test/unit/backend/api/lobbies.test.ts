@@ -141,6 +141,7 @@ describe('a match with rules', () => {
       await move({ move: 'throw' }).expect(500),
     ]
     for (let count = 0; count < 10; count++) await move({ update_id: `id-${count}` }).then(() => advance(200))
+    await advance(1_000)
     responses.push(
       await move({ update_id: 'old' }).expect(409),
       await move({ user_id: 'bob' }).expect(403),

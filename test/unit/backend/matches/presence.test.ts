@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { MAX_WRITES_IN_FLIGHT } from '../../../../src/backend/matches/presence/local-presence.ts'
+import { MAX_PRESENCE_WRITES } from '../../../../src/backend/matches/presence/local-presence.ts'
 import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
@@ -208,7 +208,7 @@ describe('reconnects and tabs', () => {
 
     for (const userId of userIds) connect(userId)
     await advance(900)
-    expect(write).toHaveBeenCalledTimes(MAX_WRITES_IN_FLIGHT)
+    expect(write).toHaveBeenCalledTimes(MAX_PRESENCE_WRITES)
     await advance(3_000)
     expect(write).toHaveBeenCalledTimes(50)
   })

@@ -9,7 +9,7 @@ async function beforeDeadline(remainingMs: number) {
   const { main, regional, match, bob, context, runtime } = cluster
   await cluster.advance(TURN_MS - remainingMs)
 
-  function move(userId: string, admit?: (isHighPriority: boolean) => Promise<void>) {
+  function move(userId: string, admit?: () => Promise<void>) {
     const { matches } = (userId === 'ann' ? main : regional).appDeps
     return matches.move(match.matchId, { userId, moveJson: '1', stateVersion: 0 }, context(), admit)
   }
@@ -100,13 +100,6 @@ describe('a move that waits for the load shedder', () => {
     void move(userId, after(4_000))
     await advance(4_000)
     expect(seen()).toEqual([`move ${userId}`])
-  })
-
-  it('[MATCH-247] has high priority only if it is the one pending move of a current member', async () => {
-    const { move, after } = await beforeDeadline(10_000)
-    const admit = jest.fn<(isHighPriority: boolean) => Promise<void>>(after(1_000))
-    for (const userId of ['bob', 'bob', 'stranger']) void move(userId, admit)
-    expect(admit.mock.calls).toEqual([[true], [false], [false]])
   })
 
   it('[MATCH-242] changes nothing if it is shed', async () => {

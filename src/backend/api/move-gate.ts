@@ -1,0 +1,43 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { Caller } from '../../platform/http/callers.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { TokenBuckets } from '../auth/token-buckets.ts'
+import { MOVES_PER_SECOND } from '../matches/rules/moves.ts'
+
+const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
+const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
+
+/**
+ * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips the
+ * load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog first,
+ * on its sender's clock. A flood therefore gets only one move per account ahead of the others.
+ */
+export class MoveGate {
+  readonly #attempts: TokenBuckets
+  readonly #movingUserIds = new Set<string>()
+
+  constructor(runtime: Runtime) {
+    this.#attempts = new TokenBuckets(runtime, LIMITS)
+  }
+
+  /** `admit` waits for the load shedder. `apply` gets that wait if it has not happened yet. */
+  async run<T>(
+    caller: Caller,
+    admit: (skipsBacklog: boolean) => Promise<void>,
+    apply: (admit?: () => Promise<void>) => Promise<T>,
+  ): Promise<T> {
+    if (caller.kind !== 'player') return apply(() => admit(true))
+
+    const { userId } = caller
+    const isAllowed = this.#attempts.tryCharge(userId, 1)
+    if (isAllowed && !this.#movingUserIds.has(userId)) {
+      this.#movingUserIds.add(userId)
+      return apply(() => admit(true)).finally(() => this.#movingUserIds.delete(userId))
+    }
+
+    // A rejection waits too, because sending thousands of them would delay reading the other players' moves.
+    await admit(false)
+    if (!isAllowed) throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
+    return apply()
+  }
+}

@@ -1,0 +1,56 @@
+import { expect, it } from '@jest/globals'
+import { MoveGate } from '../../../../src/backend/api/move-gate.ts'
+import type { Caller } from '../../../../src/platform/http/callers.ts'
+import { manualRuntime } from '../../../support/manual-runtime.ts'
+
+const BACKLOG_MS = 2_000
+
+/** Each move records when it entered its match's queue, and when it finished or was rejected. */
+function gateWithBacklog() {
+  const { runtime, advance } = manualRuntime()
+  const gate = new MoveGate(runtime)
+  const startMs = runtime.monotonicNowMs()
+  const elapsedMs = () => runtime.monotonicNowMs() - startMs
+  const admit = (skipsBacklog: boolean) => runtime.sleep(skipsBacklog ? 10 : BACKLOG_MS)
+
+  function move(userId: string) {
+    const caller = { kind: 'player', userId } as Caller
+    return gate
+      .run(caller, admit, async (wait) => {
+        const queuedAtMs = elapsedMs()
+        await wait?.()
+        return { queuedAtMs, doneAtMs: elapsedMs() }
+      })
+      .catch((error: unknown) => ({ code: Object(error).code, doneAtMs: elapsedMs() }))
+  }
+  return { move, advance }
+}
+
+it("[MATCH-247] a player's only move enters the queue at once and skips the backlog, even during another's flood", async () => {
+  const { move, advance } = gateWithBacklog()
+  for (let count = 0; count < 12; count++) void move('mallory')
+  const first = move('ann')
+  await advance(10)
+  const second = move('ann')
+  await advance(10)
+
+  expect([await first, await second]).toEqual([
+    { queuedAtMs: 0, doneAtMs: 10 },
+    { queuedAtMs: 10, doneAtMs: 20 },
+  ])
+})
+
+it("[MATCH-247] a player's further moves and rejections wait in the backlog before their time starts", async () => {
+  const { move, advance } = gateWithBacklog()
+  const moves = Promise.all(Array.from({ length: 6 }, () => move('mallory')))
+  await advance(BACKLOG_MS)
+
+  const late = { queuedAtMs: BACKLOG_MS, doneAtMs: BACKLOG_MS }
+  expect((await moves).slice(1)).toEqual([
+    late,
+    late,
+    late,
+    late,
+    { code: 'rate_limited', doneAtMs: BACKLOG_MS },
+  ])
+})
