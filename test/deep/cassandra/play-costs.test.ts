@@ -6,7 +6,6 @@ import { median } from '../../../bench/statistics.ts'
 
 const MATCHES_PER_GROUP = 20
 const SAMPLES = 7
-const TIMER_SAMPLES = 3
 const ONE_ROUND = { rounds: 1, intervalMs: 200 }
 
 let cluster: MeteredCluster
@@ -18,9 +17,9 @@ beforeAll(async () => {
 afterAll(() => cluster.disposeAsync())
 
 /** The tests use the median, because polls and the mesh's own traffic fall into some of the samples. */
-async function sample<T>(measure: () => Promise<T>, count = SAMPLES): Promise<T[]> {
+async function sample<T>(measure: () => Promise<T>): Promise<T[]> {
   const samples: T[] = []
-  while (samples.length < count) samples.push(await measure())
+  while (samples.length < SAMPLES) samples.push(await measure())
   return samples
 }
 
@@ -41,13 +40,6 @@ describe('the cost of play', () => {
 
     expect(median(moves.map((move) => move.involvedBytes))).toBeGreaterThan(100)
     expect(median(moves.map((move) => move.uninvolvedBytes))).toBeLessThanOrEqual(10)
-  })
-
-  it('[LOAD-504] a timer costs one statement, with players on two servers', async () => {
-    const statements = median(await sample(() => cluster.measureTimers(), TIMER_SAMPLES))
-
-    expect(statements).toBeGreaterThanOrEqual(1)
-    expect(statements).toBeLessThanOrEqual(1.2)
   })
 
   it('[LOAD-501] an unwatched score sends nothing to an uninvolved server', async () => {

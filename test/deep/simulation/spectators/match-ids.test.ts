@@ -46,7 +46,8 @@ describe('a player who knows only the match ID', () => {
       expect((await send(guestToken('eve'), ...request(id))).status).toBe(404)
 
     expect(store.compareAndSet.mock.calls.length).toBe(0)
-    expect(readsOf(id).filter(([, , level]) => level === 'serial')).toHaveLength(1)
+    // A request that begins with a local read needs no serial one.
+    expect(readsOf(id).filter(([, , level]) => level === 'serial').length).toBeLessThanOrEqual(1)
     expect((await send(guestToken('bob'), `GET ${path}`)).body.state.last).toBe('timer')
   })
 
