@@ -11,7 +11,7 @@ export function formatPlacement(days: readonly PolicyDay[], seed: number): strin
       'overflow',
       'fullest region',
       'worst outage',
-      'players moved',
+      'players relocated',
       'added latency',
       'outage overflow',
     ],
