@@ -105,14 +105,13 @@ export class LocalMatch implements QueuedMatch {
   }
 
   /** Takes a committed row from a write, a message or a read. The higher version wins. */
-  accept(row: Match): void {
+  accept(committed: Match): void {
     const previous = this.#row
-    if (previous && row.version < previous.version) return
-
+    const row = previous && previous.version >= committed.version ? previous : committed
     const nowMs = this.#deps.runtime.monotonicNowMs()
     this.#row = row
     this.#usedAtMs = nowMs
-    if (row.version !== previous?.version) this.#changedAtMs = nowMs
+    if (row !== previous) this.#changedAtMs = nowMs
 
     if (this.#followers.size > 0) this.#vacancy.update(row, nowMs)
     if (!isGameServerSave(row, previous)) for (const follower of this.#followers) this.#send(follower, row)
