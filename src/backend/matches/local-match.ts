@@ -165,10 +165,10 @@ export class LocalMatch implements QueuedMatch {
 
   // The store, as the queue uses it.
 
-  /** Returns the row that a write should start from, or undefined if only a serial read can find it. */
+  /** Returns the row that a write should start from. It can be stale. */
   async probableRow(deadline: Deadline): Promise<Match | undefined> {
     if (!this.#canSkipRead()) await this.load('local', deadline)
-    return this.#isStale ? undefined : this.#row
+    return this.#row
   }
 
   /** Reads the store at once, without waiting in the queue. */

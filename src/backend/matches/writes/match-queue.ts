@@ -55,6 +55,8 @@ export class MatchQueue {
   readonly #rounds = new Set<Round>()
   /** When a full burst of writes is allowed again. */
   #refilledAtMs = -Infinity
+  /** The version that the last failed write expected. Only a serial read can confirm that version again. */
+  #staleVersion = -1
   /** The row before the last write whose outcome was unknown. */
   #beforeUnknownWrite: Match | undefined
   /** The request for which this server notifies the others if its write is delayed. */
@@ -159,7 +161,8 @@ export class MatchQueue {
   async #commit(round: Round): Promise<void> {
     const { requests, deadline } = round
     const probable = hasChange(requests) ? await this.#match.probableRow(deadline) : undefined
-    const draft = probable && (await this.#reduce(round, probable))
+    const draft =
+      probable && probable.version > this.#staleVersion ? await this.#reduce(round, probable) : undefined
     if (draft === 'deferred') return
     if (draft && draft.match !== probable) return this.#writeBatch(round, draft)
 
@@ -212,6 +215,7 @@ export class MatchQueue {
       if (!isUnknown) for (const request of changes) request.unconfirmedWrites -= 1
     }
 
+    this.#staleVersion = previous.version
     await this.#prepareRetry([...batch.accepted, ...batch.rejected.keys()])
   }
 
