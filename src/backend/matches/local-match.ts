@@ -225,7 +225,7 @@ export class LocalMatch implements QueuedMatch {
     if (!isGameServerSave(row, previous)) router.publish(row, previous)
   }
 
-  /** Makes the members' servers read a version that nobody may have announced. Retries do not repeat the message. */
+  /** Makes the members' servers read a version whose row may not have been sent. Retries do not repeat the message. */
   announceVersion(row: Match, previous: Match): void {
     const { router, runtime } = this.#deps
     const notice = { key: `${previous.version} ${row.version}`, atMs: runtime.monotonicNowMs() }

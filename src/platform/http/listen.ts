@@ -184,7 +184,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
 export const MAX_STARTS_PER_TURN = 128
 
 /**
- * Starts requests in order, and only so many per event loop turn. A store call takes several turns, so it would
+ * Starts requests in order, and a limited number per event loop turn. A store call takes several turns, so it would
  * otherwise wait several times for every connection of a flood. The queue has one request per connection.
  */
 function createRequestPacer(): (start: () => void) => void {
