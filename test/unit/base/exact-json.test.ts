@@ -1,9 +1,8 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { parseBigIntJson, parseJson } from '../../../src/base/exact-json.ts'
 import { jsonCodec } from '../../../src/mesh/crdt/codecs.ts'
+import { collectGarbage } from '../../support/collect-garbage.ts'
 
 const parsers: [string, (text: string) => unknown][] = [
   ['player metadata', parseBigIntJson],
@@ -40,11 +39,6 @@ describe.each([
   ['parseJson', parseJson],
   ['parseBigIntJson', parseBigIntJson],
 ])('the memory that %s uses', (_name, read) => {
-  setFlagsFromString('--expose-gc')
-  const collectGarbage: () => void = runInNewContext('gc')
-  // A changed flag would invalidate the compile cache for the worker's remaining files.
-  setFlagsFromString('--no-expose-gc')
-
   function heapBytes(): number {
     collectGarbage()
     return process.memoryUsage().heapUsed

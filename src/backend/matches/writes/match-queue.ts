@@ -94,7 +94,9 @@ export class MatchQueue {
   /** Starts a round if one may start now, and otherwise sets the alarm. */
   #schedule(): void {
     const { runtime } = this.#deps
+    // A settled request would keep its caller's HTTP request and connection in memory.
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
+    if (!this.#oldestRequest?.isPending) this.#oldestRequest = undefined
 
     const inFlight = new Set([...this.#rounds].flatMap(({ requests }) => requests))
     const waiting = this.#requests.filter((request) => !inFlight.has(request))

@@ -1,7 +1,9 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../../src/backend/index.ts'
 import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
+import { collectGarbage } from '../../../../support/collect-garbage.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
 import * as secretRules from '../../../../support/secret-rules.ts'
 import { ALLOCATOR, createCluster, host, player } from '../cluster.ts'
@@ -52,6 +54,23 @@ describe('a batch', () => {
     expect(await codes).toEqual(userIds.map((userId) => (userId === 'bob' ? 'illegal_move' : 'ok')))
     expect(await events()).toEqual(userIds.filter((id) => id !== 'bob').map((id) => `move ${id}`))
     expect(store.writes).toBe(2)
+  })
+
+  it('releases a request after its response, although the match stays open', async () => {
+    const { match, regional, connect, context, advance } = await startMatch()
+    connect('ann')
+    await advance(2_000)
+    const send = () => {
+      const move = { userId: 'ann', moveJson: '1', stateVersion: 0 }
+      void regional.appDeps.matches.move(match.matchId, move, context())
+      return new WeakRef(move)
+    }
+    const request = send()
+    await advance(1_000)
+    await nextTurn()
+
+    collectGarbage()
+    expect(request.deref()).toBeUndefined()
   })
 
   it('[MATCH-240] withholds a rejection that depends on a move whose write fails', async () => {
