@@ -63,7 +63,7 @@ export class LoadShedder {
     next()
   }
 
-  /** Resolves when the request may run, and rejects if it is shed. `skipsBacklog` selects a second queue, which gets an equal share. */
+  /** Resolves when the request may run, and rejects if it is shed. `skipsBacklog` selects a second queue, which advances in every turn. */
   async admit(req: Request, res: Response, skipsBacklog = false): Promise<void> {
     const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
@@ -119,20 +119,24 @@ export class LoadShedder {
     this.#isDraining = true
     while (this.#waitingCount + this.#lowPriorityQueue.length > 0) {
       await this.#nextTurn()
-      // Accept new connections before starting queued requests. No deadline applies to a connection while it waits in
-      // the kernel's backlog.
+      // Accept new connections before starting the backlog. No deadline applies to a connection while it waits in the
+      // kernel's queue.
       for (let turn = 1; this.#hasNewConnection && turn < MAX_ACCEPT_TURNS; turn++) {
+        this.#startBatch(this.#highPriorityQueue)
         this.#hasNewConnection = false
         await this.#nextTurn()
       }
-      for (const queue of [this.#highPriorityQueue, this.#queue]) {
-        const batch = this.#hasNewConnection ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
-        for (const start of queue.splice(0, Math.max(REQUESTS_PER_TURN, batch))) start()
-      }
+      this.#startBatch(this.#highPriorityQueue)
+      this.#startBatch(this.#queue)
       this.#hasNewConnection = false
       this.#resumeLowPriority()
     }
     this.#isDraining = false
+  }
+
+  #startBatch(queue: (() => void)[]): void {
+    const size = this.#hasNewConnection ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
+    for (const start of queue.splice(0, Math.max(REQUESTS_PER_TURN, size))) start()
   }
 
   get #waitingCount(): number {

@@ -44,6 +44,17 @@ describe('the queue', () => {
     expect([(await first)?.status, started.length]).toEqual([200, 16])
   })
 
+  it('[MATCH-247] starts high-priority requests while every turn accepts a connection', async () => {
+    const { shedder, advance, get } = createServer()
+    let responses = 0
+    for (let count = 0; count < 100; count++) void get('/high').then(() => (responses += 1))
+    for (let turn = 0; turn < 8; turn++) {
+      shedder.connectionAccepted()
+      await advance(1)
+    }
+    expect(responses).toBe(100)
+  })
+
   it('[HTTP-44] starts 16 requests per event loop turn, in arrival order', async () => {
     const { advance, send, started } = createServer()
     void send(40)
