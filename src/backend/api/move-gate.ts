@@ -10,7 +10,7 @@ const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per 
 /**
  * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips the
  * load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog first,
- * on its sender's clock. A flood therefore gets only one move per account ahead of the others.
+ * on its sender's clock. A flood therefore gets at most five moves per account and second ahead of the others.
  */
 export class MoveGate {
   readonly #attempts: TokenBuckets
@@ -20,23 +20,24 @@ export class MoveGate {
     this.#attempts = new TokenBuckets(runtime, LIMITS)
   }
 
-  /** `admit` waits for the load shedder. `apply` gets that wait if it has not happened yet. */
+  /** If the move has not waited for the load shedder yet, `apply` receives a function that does. */
   async run<T>(
     caller: Caller,
-    admit: (skipsBacklog: boolean) => Promise<void>,
+    waitForShedder: (skipsBacklog: boolean) => Promise<void>,
     apply: (admit?: () => Promise<void>) => Promise<T>,
   ): Promise<T> {
-    if (caller.kind !== 'player') return apply(() => admit(true))
+    // The studio's backend moves for many players, so it has no limit.
+    if (caller.kind !== 'player') return apply(() => waitForShedder(true))
 
     const { userId } = caller
     const isAllowed = this.#attempts.tryCharge(userId, 1)
     if (isAllowed && !this.#movingUserIds.has(userId)) {
       this.#movingUserIds.add(userId)
-      return apply(() => admit(true)).finally(() => this.#movingUserIds.delete(userId))
+      return apply(() => waitForShedder(true)).finally(() => this.#movingUserIds.delete(userId))
     }
 
-    // A rejection waits too, because sending thousands of them would delay reading the other players' moves.
-    await admit(false)
+    // A rejection waits too, because thousands of immediate responses would delay reading the other players' moves.
+    await waitForShedder(false)
     if (!isAllowed) throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
     return apply()
   }

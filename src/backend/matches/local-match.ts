@@ -104,7 +104,7 @@ export class LocalMatch implements QueuedMatch {
     )
   }
 
-  /** Takes a committed row from a write, a message or a read. The higher version wins. */
+  /** Takes a committed row from a write, a message or a read. It replaces the row in memory only if its version is higher. */
   accept(committed: Match): void {
     const previous = this.#row
     const row = previous && previous.version >= committed.version ? previous : committed

@@ -83,7 +83,7 @@ export class LocalMatches {
   async change(matchId: string, change: MatchChange, deadline: Deadline): Promise<Match | undefined> {
     if (!this.#isOutsider(matchId, change.userId)) return this.open(matchId).change(change, deadline)
 
-    // The row does not list the player as a current member, so the change gets no place ahead of the load shedder.
+    // The row does not list the player as a current member, so the change enters the queue only after the load shedder.
     await change.admit?.()
     if (!(await this.#screen(matchId, change.userId, deadline))) return undefined
     return this.open(matchId).change({ ...change, admit: undefined }, deadline)

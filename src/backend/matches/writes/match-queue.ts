@@ -43,7 +43,7 @@ interface Round {
 /**
  * This server's pending changes and serial reads of one match. All that are waiting share one read and one write.
  *
- * A move takes its place here as soon as it arrives, before the load shedder has admitted it. It starts no round until
+ * A move can take its place here before the load shedder has admitted it (see `MoveGate`). It starts no round until
  * then, but it joins any round that starts. No later request can therefore fire the timer ahead of it.
  */
 export class MatchQueue {
@@ -55,12 +55,12 @@ export class MatchQueue {
   readonly #rounds = new Set<Round>()
   /** When a full burst of writes is allowed again. */
   #refilledAtMs = -Infinity
-  /** The version that the last failed write expected. Only a serial read can confirm that version again. */
+  /** The version that the last failed write expected. No write starts from it until the next serial read. */
   #staleVersion = -1
   /** The row before the last write whose outcome was unknown. */
   #beforeUnknownWrite: Match | undefined
   /** The request for which this server notifies the others if its write is delayed. */
-  #oldestRequest: QueuedRequest | undefined
+  #noticeRequest: QueuedRequest | undefined
 
   constructor(deps: MatchQueueDeps, match: QueuedMatch) {
     this.#deps = deps
@@ -94,9 +94,9 @@ export class MatchQueue {
   /** Starts a round if one may start now, and otherwise sets the alarm. */
   #schedule(): void {
     const { runtime } = this.#deps
-    // A settled request would keep its caller's HTTP request and connection in memory.
     this.#requests = this.#requests.filter(({ isPending }) => isPending)
-    if (!this.#oldestRequest?.isPending) this.#oldestRequest = undefined
+    // A settled request would keep its caller's HTTP request and connection in memory.
+    if (!this.#noticeRequest?.isPending) this.#noticeRequest = undefined
 
     const inFlight = new Set([...this.#rounds].flatMap(({ requests }) => requests))
     const waiting = this.#requests.filter((request) => !inFlight.has(request))
@@ -170,6 +170,7 @@ export class MatchQueue {
 
     if (await this.#yieldToPeers(requests)) return
     const row = await this.#match.load('serial', deadline)
+    this.#staleVersion = -1
     const batch = draft && probable?.version === row?.version ? draft : await this.#reduce(round, row)
     if (batch === 'deferred') return
     return batch.match === batch.previous
@@ -246,9 +247,9 @@ export class MatchQueue {
   /** Only a batch that writes gets precedence, so that reads and rejected moves cannot delay other servers. */
   #requestPrecedence(requests: readonly QueuedRequest[]): void {
     const first = requests.find(({ isPending }) => isPending)
-    if (!first || this.#oldestRequest?.isPending) return
+    if (!first || this.#noticeRequest?.isPending) return
 
-    this.#oldestRequest = first
+    this.#noticeRequest = first
     void this.#deps.writeArbiter.requestIfDelayed(this.#match.matchId, first, () => this.#isContended())
   }
 

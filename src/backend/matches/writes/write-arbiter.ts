@@ -37,7 +37,11 @@ export class WriteArbiter {
       if (isContended()) break
     }
 
-    if (!this.#tryCountSent()) return
+    // Other matches can use up the limit. A slow store alone is no reason to keep trying.
+    while (!this.#tryCountSent()) {
+      await this.#runtime.sleep(CHECK_INTERVAL_MS)
+      if (!request.isPending || !isContended()) return
+    }
     this.#broadcast([matchId, request.rank, true])
     request.onSettled(() => this.#broadcast([matchId, request.rank, false]))
   }

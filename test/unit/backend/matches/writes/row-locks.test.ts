@@ -69,6 +69,21 @@ it('[MATCH-246] a slow store causes at most 50 write notices per second', async 
   expect(receive).toHaveBeenCalledTimes(50)
 })
 
+it('[MATCH-246] a contended write sends its notice in the next second if other matches have used up the limit', async () => {
+  const cluster = createCluster()
+  const others = await Promise.all(times(50, (index) => cluster.lobby(`host-${index}`)))
+  const match = await cluster.lobby('ann', 'bob')
+  await cluster.advance(1_000 - (cluster.runtime.monotonicNowMs() % 1_000))
+  const receive = jest.spyOn(cluster.main.matches.writeArbiter, 'receive')
+  cluster.faults.store.compareAndSet = () => new Promise(() => {})
+
+  void codesOf(others.map((other, index) => other.leave(`host-${index}`)))
+  await cluster.advance(500)
+  void codesOf([match.leave('ann'), match.leave('bob')])
+  await cluster.advance(800)
+  expect(receive).toHaveBeenCalledWith([match.matchId, expect.any(Number), true])
+})
+
 it('[MATCH-244] a cancellation is announced if its player hangs up during the write', async () => {
   const cluster = createCluster()
   const feed = cluster.connectToMain('ann')
