@@ -1,3 +1,5 @@
+import { startCpuTimer } from './cpu-timer.ts'
+
 const SAMPLE_INTERVAL_MS = 250
 
 /**
@@ -7,10 +9,10 @@ const SAMPLE_INTERVAL_MS = 250
 export class BlockedTime {
   readonly #timer = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref()
   #sampledMs = 0
-  #sampledCpuMs = threadCpuMs()
+  #cpuMsSinceSample = startCpuTimer()
 
   get totalMs(): number {
-    return this.#sampledMs + Math.max(0, threadCpuMs() - this.#sampledCpuMs - SAMPLE_INTERVAL_MS)
+    return this.#sampledMs + Math.max(0, this.#cpuMsSinceSample() - SAMPLE_INTERVAL_MS)
   }
 
   stop(): void {
@@ -19,11 +21,6 @@ export class BlockedTime {
 
   #sample(): void {
     this.#sampledMs = this.totalMs
-    this.#sampledCpuMs = threadCpuMs()
+    this.#cpuMsSinceSample = startCpuTimer()
   }
-}
-
-export function threadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1_000
 }

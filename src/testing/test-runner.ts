@@ -1,4 +1,3 @@
-import { fixedRandom } from '../backend/matches/rules/calls.ts'
 import type {
   CallResult,
   RulesCall,
@@ -13,13 +12,9 @@ import { RulesBugError } from './rules-bug.ts'
 const FIRST_LIMIT_MS = 1.2 * TIMEOUT_MS
 const MAX_LIMIT_MS = 120_000
 const MAX_RECORDED_CALLS = 10_000
-const REPLAY_BATCH_SIZE = 100
-
-/** Returns the call with its random numbers rewound. */
-type RepeatableCall = () => RulesCall
 
 interface RecordedCall {
-  readonly call: RepeatableCall
+  readonly call: RulesCall
   readonly json: string
 }
 
@@ -35,16 +30,11 @@ export class TestRunner implements RulesRunner {
   }
 
   /** Reports no CPU time, so that the engine never throttles a call. */
-  run(_matchId: string, calls: readonly RulesCall[]): Run {
-    const repeatable = calls.map(makeRepeatable)
-    const results = runWithCpuLimit(this.#runner, repeatable)
-
-    for (const [index, result] of results.entries()) {
-      const call = repeatable[index]
-      if (call && 'json' in result && this.#recorded.length < MAX_RECORDED_CALLS)
-        this.#recorded.push({ call, json: result.json })
-    }
-    return { results, cpuMs: 0, reloadMs: 0 }
+  run(_matchId: string, call: RulesCall): Run {
+    const result = runWithCpuLimit(this.#runner, call)
+    if ('json' in result && this.#recorded.length < MAX_RECORDED_CALLS)
+      this.#recorded.push({ call, json: result.json })
+    return { result, cpuMs: 0, reloadMs: 0 }
   }
 
   assertNoModuleState(): void {
@@ -53,71 +43,41 @@ export class TestRunner implements RulesRunner {
 
     // A server runs all matches in one instance, so an earlier match must not affect this one.
     const shared = this.#module.createRunner(silentLogger)
-    replay(
-      shared,
-      this.#recorded.map(
-        ({ call }) =>
-          () =>
-            inAnotherMatch(call()),
-      ),
-    )
+    for (const { call } of this.#recorded) runWithCpuLimit(shared, inAnotherMatch(call))
     assertSameResults(shared, this.#recorded)
   }
 }
 
 function assertSameResults(runner: RulesRunner, recorded: readonly RecordedCall[]): void {
-  const calls = recorded.map(({ call }) => call)
-  replay(runner, calls, (result, index) => {
-    const original = recorded[index]
-    if (original && !('json' in result && result.json === original.json))
-      throw moduleStateBug(original.call(), result)
-  })
-}
-
-function replay(
-  runner: RulesRunner,
-  calls: readonly RepeatableCall[],
-  check = (_result: CallResult, _index: number) => {},
-): void {
-  for (let index = 0; index < calls.length;)
-    for (const result of runWithCpuLimit(runner, calls.slice(index, index + REPLAY_BATCH_SIZE)))
-      check(result, index++)
-}
-
-function inAnotherMatch(call: RulesCall): RulesCall {
-  if (!('random' in call)) return call
-
-  const playersJson = JSON.stringify(JSON.parse(call.playersJson).toReversed())
-  return { ...call, playersJson, nowMs: call.nowMs + 1, random: fixedRandom() }
-}
-
-function makeRepeatable(call: RulesCall): RepeatableCall {
-  if (!('random' in call)) return () => call
-
-  const draws: number[] = []
-  return () => {
-    let index = 0
-    return { ...call, random: () => (draws[index++] ??= call.random()) }
+  for (const { call, json } of recorded) {
+    const result = runWithCpuLimit(runner, call)
+    if (!('json' in result && result.json === json)) throw moduleStateBug(call, result)
   }
 }
 
+function inAnotherMatch(call: RulesCall): RulesCall {
+  if (!('seed' in call)) return call
+
+  const playersJson = JSON.stringify(JSON.parse(call.playersJson).toReversed())
+  return { ...call, playersJson, nowMs: call.nowMs + 1, seed: { ...call.seed, secret: 'another match' } }
+}
+
 /**
- * The sandbox limits elapsed time, so a call that was interrupted before it had used up its CPU time gets a longer limit.
+ * The runner limits elapsed time, so a call that was interrupted before it had used up its CPU time gets a longer limit.
  * A call must exceed its CPU time twice, because a garbage collection counts toward that time.
  */
-function runWithCpuLimit(runner: RulesRunner, calls: readonly RepeatableCall[]): readonly CallResult[] {
+function runWithCpuLimit(runner: RulesRunner, call: RulesCall): CallResult {
   let limitMs = FIRST_LIMIT_MS
   let overruns = 0
 
   while (limitMs <= MAX_LIMIT_MS) {
-    const attempt = calls.map((call) => call())
-    const { results, cpuMs } = runner.run('test', attempt, limitMs)
+    const { result, cpuMs } = runner.run('test', call, limitMs)
 
     if (cpuMs > TIMEOUT_MS) overruns++
-    else if (results.some((result) => 'isInterrupted' in result)) limitMs *= 2
-    else return results
+    else if ('isInterrupted' in result) limitMs *= 2
+    else return result
 
-    if (overruns === 2) return results.toSpliced(-1, 1, { failure: `it ran for more than ${TIMEOUT_MS} ms` })
+    if (overruns === 2) return { failure: `it ran for more than ${TIMEOUT_MS} ms` }
   }
   throw new Error('this machine is too busy to run the rules; try again later')
 }

@@ -1,5 +1,5 @@
 import { callRules, type Realm } from '../../src/backend/matches/rules/calls.ts'
-import type { CallResult, RulesModule } from '../../src/backend/matches/rules/rules-runner.ts'
+import type { RulesModule } from '../../src/backend/matches/rules/rules-runner.ts'
 import type { Rules } from '../../src/backend/matches/rules/rules.ts'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
 
@@ -11,7 +11,7 @@ export interface VirtualCpu {
   share: number
 }
 
-/** Runs rules without a `node:vm` context, so that they can be mocks and no result depends on real time. */
+/** Runs rules without a worker thread, so that they can be mocks and no result depends on real time. */
 export function directRules(rules: Rules, cpu: VirtualCpu = { neededMs: 0, share: 1 }): RulesModule {
   const realm: Realm = {
     rules,
@@ -23,16 +23,12 @@ export function directRules(rules: Rules, cpu: VirtualCpu = { neededMs: 0, share
     digest: 'direct',
     hasSpectate: rules.spectate !== undefined,
     createRunner: () => ({
-      run(_matchId, calls, timeoutMs) {
+      run(_matchId, call, timeoutMs) {
         const availableMs = timeoutMs * cpu.share
-        const results: CallResult[] = []
         cpu.neededMs = 0
-        for (const call of calls) {
-          const result = callRules(realm, call)
-          results.push(cpu.neededMs > availableMs ? { isInterrupted: true } : result)
-          if (cpu.neededMs > 0) break
-        }
-        return { results, cpuMs: Math.min(cpu.neededMs, availableMs), reloadMs: 0 }
+        const returned = callRules(realm, call)
+        const result = cpu.neededMs > availableMs ? ({ isInterrupted: true } as const) : returned
+        return { result, cpuMs: Math.min(cpu.neededMs, availableMs), reloadMs: 0 }
       },
     }),
   }

@@ -1,20 +1,33 @@
 /**
  * Makes a context's array methods reject huge arrays. V8 cannot interrupt these methods while they skip holes, so
- * `cells[move] = 1` followed by `cells.every(…)` could block the server for minutes.
+ * `cells[move] = 1` followed by `cells.every(…)` could keep a thread busy for minutes.
  *
  * The context evaluates the source of this function, so it must not refer to anything outside itself.
  */
 export function limitArrays(): void {
   const MAX_LENGTH = 250_000
-  const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'keys', 'values', 'entries']
+  const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'values']
+
+  function checkLength(length: number): void {
+    if (length > MAX_LENGTH)
+      throw new RangeError(`an array has ${length} elements, but the limit is ${MAX_LENGTH}`)
+  }
 
   function check<T>(value: T, depth = 0): T {
     if (!Array.isArray(value)) return value
-    if (value.length > MAX_LENGTH)
-      throw new RangeError(`an array has ${value.length} elements, but the limit is ${MAX_LENGTH}`)
+    checkLength(value.length)
 
     if (depth > 0) for (const item of value) check(item, depth - 1)
     return value
+  }
+
+  // `Array.from({ length: move })` could also exhaust the memory of the whole process.
+  for (const constructor of [Array, Object.getPrototypeOf(Uint8Array)]) {
+    const { from } = constructor
+    constructor.from = function (this: unknown, ...values: unknown[]) {
+      checkLength(Object(values[0]).length)
+      return from.apply(this, values)
+    }
   }
 
   for (const name of Object.getOwnPropertyNames(Array.prototype)) {

@@ -11,14 +11,22 @@ export function findBuiltIns(global: object): object[] {
   return [...found]
 }
 
+/** An object cannot override a frozen property that it inherits, as `this.name = …` does in a subclass of `Error`. */
+const OVERRIDDEN_PROTOTYPES = /^(Object|Function|Array|Map|Set|Date|\w*Error)$/
+
 /**
- * Prevents new properties, and returns a function that names a property that has been overwritten since. Freezing would
- * prevent that too, but it breaks ordinary code, such as `this.name = …` in a subclass of `Error`.
+ * Freezes the built-ins, and only seals the prototypes whose properties ordinary code overrides. Returns a function that
+ * names a property of those prototypes that has been overwritten since.
  */
-export function sealBuiltIns(builtIns: readonly object[]): () => string | undefined {
+export function lockBuiltIns(builtIns: readonly object[]): () => string | undefined {
   const properties: { object: Record<string, unknown>; key: string; value: unknown }[] = []
   for (const object of builtIns) {
-    Object.seal(object)
+    const owner = Reflect.getOwnPropertyDescriptor(object, 'constructor')?.value
+    // Some packages change `Error.stackTraceLimit` for a moment.
+    if (OVERRIDDEN_PROTOTYPES.test(owner?.name ?? '') || Object.hasOwn(object, 'stackTraceLimit'))
+      Object.seal(object)
+    else Object.freeze(object)
+
     for (const key of Object.getOwnPropertyNames(object)) {
       const { writable, value } = Reflect.getOwnPropertyDescriptor(object, key) ?? {}
       if (writable) properties.push({ object: Object(object), key, value })

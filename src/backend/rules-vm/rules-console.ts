@@ -1,14 +1,11 @@
-import { format } from 'node:util'
 import type { LogFields, Logger } from '../../base/logger-port.ts'
+import { MAX_OUTPUT_LINES, type Output } from './messages.ts'
 
 const WINDOW_MS = 10_000
-const LINES_PER_WINDOW = 100
-const MAX_LINE_LENGTH = 2_000
 
 /** Logs the output of one queue's rules, and drops what exceeds the rate limit. */
 export class RulesConsole {
   readonly #log: Logger
-  readonly #pending: string[] = []
   #windowEndsAtMs = 0
   #lineCount = 0
 
@@ -16,21 +13,16 @@ export class RulesConsole {
     this.#log = log
   }
 
-  /** Only collects the line, because a timeout could interrupt the logger in the middle of a write. */
-  print(values: unknown[]): void {
-    if (this.#takeLine()) this.#pending.push(format(...values).slice(0, MAX_LINE_LENGTH))
-  }
-
-  flush(fields: LogFields): void {
-    for (const output of this.#pending.splice(0)) this.#log.info('the rules printed', { ...fields, output })
-  }
-
-  reportRejection(message: string): void {
+  write({ type, text }: Output, fields: LogFields): void {
     if (!this.#takeLine()) return
-    this.#log.error('a promise in the rules was rejected', {
-      error: message.slice(0, MAX_LINE_LENGTH),
-      remedy: 'make the rules synchronous',
-    })
+
+    if (type === 'printed') this.#log.info('the rules printed', { ...fields, output: text })
+    else
+      this.#log.error('a promise in the rules was rejected', {
+        ...fields,
+        error: text,
+        remedy: 'make the rules synchronous',
+      })
   }
 
   #takeLine(): boolean {
@@ -39,6 +31,6 @@ export class RulesConsole {
       this.#windowEndsAtMs = nowMs + WINDOW_MS
       this.#lineCount = 0
     }
-    return this.#lineCount++ < LINES_PER_WINDOW
+    return this.#lineCount++ < MAX_OUTPUT_LINES
   }
 }

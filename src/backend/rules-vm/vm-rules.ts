@@ -1,101 +1,128 @@
 import { createHash } from 'node:crypto'
-import { Script } from 'node:vm'
-import { type Logger, silentLogger } from '../../base/logger-port.ts'
-import { threadCpuMs } from '../../platform/blocked-time.ts'
-import { callRules } from '../matches/rules/calls.ts'
+import type { LogFields, Logger } from '../../base/logger-port.ts'
+import { startCpuTimer } from '../../platform/cpu-timer.ts'
 import type {
   CallResult,
-  Failure,
+  Returned,
   RulesCall,
   RulesModule,
   RulesRunner,
   Run,
 } from '../matches/rules/rules-runner.ts'
-import { createStackMapper, type RulesBundle, SCRIPT_NAME } from './bundle.ts'
+import { createStackMapper, type RulesBundle } from './bundle.ts'
+import type { WorkerResponse } from './messages.ts'
 import { RulesConsole } from './rules-console.ts'
-import { VmContext } from './vm-context.ts'
+import { RulesWorker } from './rules-worker.ts'
 
-/** Each time limit starts a thread. Calls share a limit until they have taken long enough to make that cost negligible. */
-const BATCH_MS = 2
+/** Generous, so that a server also starts on a busy machine. */
+const LOAD_TIMEOUT_MS = 5_000
+const START_TIMEOUT_MS = 30_000
+/** The worker enforces the time limit, so it is this late only if it is starved, or in a built-in that V8 cannot interrupt. */
+const RESPONSE_GRACE_MS = 250
+const SHARED_INSTANCE = 0
+const INTERRUPTED = { isInterrupted: true } as const
 
-/** Compiles a bundle and loads it once. Throws if it is not a valid rules module. */
-export function compileRules(bundle: RulesBundle): RulesModule {
-  const script = new Script(bundle.code, { filename: SCRIPT_NAME })
-  const mapStack = createStackMapper(bundle)
+/** Queues with the same bundle share a worker, which needs about 10 MB. */
+const compiled = new WeakMap<RulesBundle, VmRules>()
 
-  const context = new VmContext(new RulesConsole(silentLogger))
-  const failed = context.load(script)
-  if (failed) {
-    const [frame] = mapStack(failed.stack ?? '').split('\n')
-    throw new Error(frame ? `${failed.failure}, ${frame}` : failed.failure)
-  }
-
-  return {
-    digest: createHash('sha256').update(bundle.code).digest('hex'),
-    hasSpectate: context.rules.spectate !== undefined,
-    createRunner: (log) => new VmRunner(script, mapStack, log),
-  }
+/** Loads a bundle in a worker thread. Throws if it is not a valid rules module. */
+export function compileRules(bundle: RulesBundle): VmRules {
+  const rules = compiled.get(bundle) ?? new VmRules(bundle)
+  compiled.set(bundle, rules)
+  return rules
 }
 
-/** Runs one queue's rules in a `node:vm` context, and replaces the context whenever a call may have damaged it. */
-class VmRunner implements RulesRunner {
-  readonly #script: Script
+/**
+ * Runs a rules module in a long-lived worker thread, and blocks until each call returns. A worker that is stuck is replaced
+ * only after it has ended, so threads cannot accumulate. The module's calls are throttled meanwhile.
+ */
+export class VmRules implements RulesModule {
+  readonly digest: string
+  readonly exportNames: readonly string[]
+  readonly #code: string
   readonly #mapStack: (stack: string) => string
-  readonly #console: RulesConsole
-  #context: VmContext | undefined
+  #worker: RulesWorker
+  #lastInstance = SHARED_INSTANCE
 
-  constructor(script: Script, mapStack: (stack: string) => string, log: Logger) {
-    this.#script = script
-    this.#mapStack = mapStack
-    this.#console = new RulesConsole(log)
-    this.#reload()
+  constructor(bundle: RulesBundle) {
+    this.digest = createHash('sha256').update(bundle.code).digest('hex')
+    this.#code = bundle.code
+    this.#mapStack = createStackMapper(bundle)
+    this.#worker = new RulesWorker(bundle.code)
+
+    const { result = INTERRUPTED } = this.#load(SHARED_INSTANCE)
+    if (!('json' in result)) {
+      this.#worker.stop()
+      throw this.#toLoadError(result)
+    }
+    this.exportNames = JSON.parse(result.json)
   }
 
-  run(matchId: string, calls: readonly RulesCall[], timeoutMs: number): Run {
-    const context = this.#context
-    if (!context) return { results: [{ isInterrupted: true }], cpuMs: 0, reloadMs: this.#reload() }
-
-    const startCpuMs = threadCpuMs()
-    const results: CallResult[] = []
-    const isInTime = context.run(timeoutMs, () => {
-      const startMs = performance.now()
-      for (const [index, call] of calls.entries()) {
-        if (index > 0 && (performance.now() - startMs > BATCH_MS || context.findChangedBuiltIn())) break
-        results[index] = { isInterrupted: true }
-        results[index] = callRules(context, call)
-      }
-    })
-    const cpuMs = threadCpuMs() - startCpuMs
-    this.#console.flush({ match_id: matchId })
-
-    const changedKey = context.findChangedBuiltIn()
-    const reloadMs = isInTime && changedKey === undefined ? 0 : this.#reload()
-
-    // The last call may have returned, and left a promise callback that timed out.
-    if (!isInTime) results.splice(-1, 1, { isInterrupted: true })
-    else if (changedKey !== undefined) results.splice(-1, 1, changedBuiltIn(changedKey))
-    return { results: results.map((result) => this.#withSourceLines(result)), cpuMs, reloadMs }
+  get hasSpectate(): boolean {
+    return this.exportNames.includes('spectate')
   }
 
-  /** Returns the CPU time used. The module has loaded before, so only a frozen process can make a reload fail. */
-  #reload(): number {
-    const startCpuMs = threadCpuMs()
-    const context = new VmContext(this.#console)
-    const failure = context.load(this.#script)
-    this.#context = failure ? undefined : context
-    this.#console.flush({})
-    return threadCpuMs() - startCpuMs
+  createRunner(log: Logger): RulesRunner {
+    return this.#createRunner(SHARED_INSTANCE, log)
+  }
+
+  /** The runner has its own instance of the module, so the module's variables cannot affect other runners. */
+  createIsolatedRunner(log: Logger): RulesRunner {
+    return this.#createRunner(++this.#lastInstance, log)
+  }
+
+  #createRunner(instance: number, log: Logger): RulesRunner {
+    const output = new RulesConsole(log)
+    const logOutput = (fields: LogFields) => {
+      for (const line of this.#worker.takeOutput()) output.write(line, fields)
+    }
+    // The top-level code may have printed.
+    logOutput({})
+
+    return {
+      run: (matchId, call, timeoutMs) => {
+        const run = this.#run(instance, call, timeoutMs)
+        logOutput({ match_id: matchId })
+        return run
+      },
+    }
+  }
+
+  #run(instance: number, call: RulesCall, timeoutMs: number): Run {
+    if (this.#worker.hasEnded) this.#worker = new RulesWorker(this.#code)
+    // A test can wait for the worker, but a server must not.
+    if (!this.#worker.waitUntilIdle(instance === SHARED_INSTANCE ? 0 : timeoutMs))
+      return { result: INTERRUPTED, cpuMs: 0, reloadMs: 0, isBusy: true }
+
+    const readCpuMs = startCpuTimer()
+    const response = this.#worker.request({ instance, call, timeoutMs }, timeoutMs + RESPONSE_GRACE_MS)
+    if (!response) return { result: INTERRUPTED, cpuMs: readCpuMs(), reloadMs: 0 }
+
+    // The reload happens now, so that the caller who caused it pays for it.
+    const reload = response.isLoaded ? undefined : this.#load(instance)
+    if (!response.result && reload?.isLoaded) return this.#run(instance, call, timeoutMs)
+
+    const result = this.#withSourceLines(response.result ?? INTERRUPTED)
+    return { result, cpuMs: response.cpuMs, reloadMs: reload?.cpuMs ?? 0 }
+  }
+
+  /** Runs the module's top-level code. The wait also covers the start of a new worker. */
+  #load(instance: number): WorkerResponse {
+    const response = this.#worker.request({ instance, timeoutMs: LOAD_TIMEOUT_MS }, START_TIMEOUT_MS)
+    return response ?? { cpuMs: 0, isLoaded: false }
+  }
+
+  #toLoadError(result: Exclude<CallResult, Returned>): Error {
+    if ('isInterrupted' in result)
+      return new Error(`its top-level code ran for more than ${LOAD_TIMEOUT_MS} ms`)
+
+    const [frame] = this.#mapStack(result.stack ?? '').split('\n')
+    return new Error(frame ? `${result.failure}, ${frame}` : result.failure)
   }
 
   #withSourceLines(result: CallResult): CallResult {
     return 'failure' in result
       ? { ...result, stack: this.#mapStack(result.stack ?? '') || undefined }
       : result
-  }
-}
-
-function changedBuiltIn(key: string): Failure {
-  return {
-    failure: `the rules overwrote the built-in "${key}"; validate a player's input before using it as a key`,
   }
 }

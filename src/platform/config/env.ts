@@ -31,6 +31,11 @@ export function readEnvironment(
   return { environment: { ...parseEnv(content), ...variables }, invalidLines: findInvalidLines(content) }
 }
 
+/** Returns the environment for a worker thread of Gamemesh, into which `NODE_OPTIONS` must not load a monitoring agent. */
+export function workerEnvironment(): Environment {
+  return { ...process.env, NODE_OPTIONS: '' }
+}
+
 /** Returns the `OTEL_` variables, or undefined if no trace endpoint is configured. */
 export function tracingVariables(environment: Environment): Environment | undefined {
   const endpoints = ['OTEL_EXPORTER_OTLP_ENDPOINT', 'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT']

@@ -2,7 +2,6 @@ import { RulesRejectedError } from '../../backend/matches/errors.ts'
 import { integerBelow, type RandomStream, seededStream } from '../../base/rng.ts'
 import type { TestRules } from '../load-rules.ts'
 import type { MatchOptions } from '../test-match.ts'
-import { GameWatchdog } from './game-watchdog.ts'
 import { type PlayedGame, playerName, type PlaytestQueue, RandomGame } from './random-game.ts'
 import { bugKey, type Finding, record } from './recording.ts'
 import { shrink } from './shrink.ts'
@@ -32,7 +31,6 @@ export interface PlaytestReport {
 }
 
 export function runPlaytest(rules: TestRules, options: PlaytestOptions): PlaytestReport {
-  const watchdog = new GameWatchdog(rules)
   const games: PlayedGame[] = []
   const failures: Finding[] = []
   const rejectedStarts: string[] = []
@@ -41,7 +39,7 @@ export function runPlaytest(rules: TestRules, options: PlaytestOptions): Playtes
   for (; index < options.games && failures.length < MAX_FAILED_GAMES; index++) {
     options.onProgress(index / options.games)
     try {
-      const { failure, game } = watchdog.run((watched) => playGame(watched, options, index))
+      const { failure, game } = playGame(rules, options, index)
       if (failure) failures.push(failure)
       else if (game) games.push(game)
     } catch (error) {
@@ -50,7 +48,7 @@ export function runPlaytest(rules: TestRules, options: PlaytestOptions): Playtes
     }
   }
 
-  const findings = shortestPerBug(failures).map((failure) => shrink(watchdog, failure))
+  const findings = shortestPerBug(failures).map((failure) => shrink(rules, failure))
   return { gameCount: index - rejectedStarts.length, rejectedStarts, games, findings }
 }
 

@@ -1,4 +1,4 @@
-import type { GameWatchdog } from './game-watchdog.ts'
+import type { TestRules } from '../load-rules.ts'
 import { bugKey, type Finding, record, type Step } from './recording.ts'
 
 /** The work is limited in steps instead of time, so that a seed always gives the same report. */
@@ -7,17 +7,15 @@ const MAX_REPLAYED_STEPS = 30_000
 const MAX_ROUND_LENGTH = 8
 
 /** Removes steps for as long as the same bug occurs. */
-export function shrink(watchdog: GameWatchdog, original: Finding): Finding {
+export function shrink(rules: TestRules, original: Finding): Finding {
   let best = original
   let budget = MAX_REPLAYED_STEPS
 
   function tryOnly(steps: readonly Step[]): boolean {
     budget -= steps.length
-    const found = watchdog.run((rules) =>
-      record(rules, original.options, (act) => {
-        for (const { action } of steps) act(...action)
-      }),
-    )
+    const found = record(rules, original.options, (act) => {
+      for (const { action } of steps) act(...action)
+    })
     if (!found || bugKey(found) !== bugKey(original)) return false
 
     best = found

@@ -13,6 +13,8 @@ const ENTRIES: readonly RegExp[] = [
   /^src\/client\/index\.ts$/,
   // Runs as a child process.
   /^src\/backend\/rules-vm\/bundler-process\.ts$/,
+  // Runs as a worker thread.
+  /^src\/backend\/rules-vm\/worker-thread\.ts$/,
   // The Vite plugin, and the file that it loads into the server's process.
   /^src\/vite\/(index|preload)\.ts$/,
   // For the pages in `web`.

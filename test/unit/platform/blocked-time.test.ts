@@ -1,14 +1,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { BlockedTime, threadCpuMs } from '../../../src/platform/blocked-time.ts'
+import { BlockedTime } from '../../../src/platform/blocked-time.ts'
+import { startCpuTimer } from '../../../src/platform/cpu-timer.ts'
 
 let blockedTime: BlockedTime
 beforeEach(() => void (blockedTime = new BlockedTime()))
 afterEach(() => blockedTime.stop())
 
 function work(cpuMs: number): void {
-  const untilMs = threadCpuMs() + cpuMs
-  while (threadCpuMs() < untilMs);
+  const readCpuMs = startCpuTimer()
+  while (readCpuMs() < cpuMs);
 }
 
 it('[MATCH-207] counts a long turn of the event loop, even before that turn has ended', () => {

@@ -1,6 +1,15 @@
+import { createHmac } from 'node:crypto'
 import { errorMessage } from '../../../base/errors.ts'
 import { type RandomStream, seededStream } from '../../../base/rng.ts'
-import type { Failure, ReduceCall, Returned, RulesCall, ViewCall } from './rules-runner.ts'
+import type {
+  Failure,
+  MovesCall,
+  RandomSeed,
+  ReduceCall,
+  Returned,
+  RulesCall,
+  ViewCall,
+} from './rules-runner.ts'
 import type { Rules, RulesContext, RulesEvent } from './rules.ts'
 import { toJson } from './to-json.ts'
 
@@ -8,6 +17,8 @@ import { toJson } from './to-json.ts'
 
 const MAX_MESSAGE_LENGTH = 1_000
 const MAX_STACK_LENGTH = 4_000
+const MAX_MOVES_LENGTH = 500_000
+const RANDOM_BYTES = 6
 
 /** The JavaScript environment in which a rules module was loaded. */
 export interface Realm {
@@ -20,7 +31,8 @@ export interface Realm {
 
 export function callRules(realm: Realm, call: RulesCall): Returned | Failure {
   try {
-    return { json: 'eventJson' in call ? callReduce(realm, call) : callView(realm, call) }
+    if ('eventJson' in call) return { json: callReduce(realm, call) }
+    return { json: 'viewJson' in call ? callMoves(realm, call) : callView(realm, call) }
   } catch (error) {
     return describeThrown(error)
   }
@@ -41,19 +53,25 @@ export function fixedRandom(): () => number {
   return () => (stream ??= seededStream(0, 'rules')).next()
 }
 
+export function drawRandom({ secret, eventNumber, stream }: RandomSeed, index: number): number {
+  const hash = createHmac('sha256', secret).update(`${eventNumber} ${index}${stream}`).digest()
+  return hash.readUIntBE(0, RANDOM_BYTES) / 256 ** RANDOM_BYTES
+}
+
 function callReduce(realm: Realm, call: ReduceCall): string {
-  const { stateJson, eventJson, playersJson, settingsJson, nowMs, random } = call
+  const { stateJson, eventJson, playersJson, settingsJson, nowMs, seed } = call
+  let drawCount = 0
   const context: RulesContext = Object.assign(Object(realm.parse(`{"players":${playersJson}}`)), {
     settings: realm.parse(settingsJson),
     nowMs,
-    random: realm.enter(nowMs, random),
+    random: realm.enter(nowMs, () => drawRandom(seed, drawCount++)),
   })
   const returned = realm.rules.reduce(realm.parse(stateJson), realm.parse(eventJson) as RulesEvent, context)
   checkSynchronous(returned)
 
   const { state, result = null, ...others } = Object(returned)
   if (typeof others.error === 'string')
-    return toJson('error', { ...others, error: others.error.slice(0, MAX_MESSAGE_LENGTH) })
+    return toJson('error', { ...others, error: others.error.slice(0, MAX_MESSAGE_LENGTH), drawCount })
   // JSON would turn NaN into null, which cancels the timer.
   if (!Number.isFinite(others.timerAtMs ?? 0)) throw new Error('timerAtMs must be a finite number or null')
 
@@ -70,6 +88,17 @@ function callView(realm: Realm, { stateJson, userId, nowMs }: ViewCall): string 
   const view = userId === undefined ? realm.rules.spectate?.(state) : realm.rules.view(state, userId)
   checkSynchronous(view)
   return toJson('view', view ?? null)
+}
+
+function callMoves(realm: Realm, { viewJson, userId, nowMs }: MovesCall): string {
+  realm.enter(nowMs, fixedRandom())
+  const moves = realm.rules.moves?.(realm.parse(viewJson), userId)
+  if (!Array.isArray(moves)) throw new Error('it must return an array')
+
+  const json = JSON.stringify(moves)
+  if (json.length > MAX_MOVES_LENGTH)
+    throw new Error(`it returned more than ${MAX_MOVES_LENGTH} characters of JSON`)
+  return json
 }
 
 function checkSynchronous(value: unknown): void {

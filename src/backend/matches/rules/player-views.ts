@@ -2,7 +2,7 @@ import { RulesThrottledError } from '../errors.ts'
 import type { Match } from '../match.ts'
 import { currentMembers } from '../roster.ts'
 import type { FailureLog } from './failure-log.ts'
-import type { QueueRules } from './queue-rules.ts'
+import { type QueueRules, RulesFailedError } from './queue-rules.ts'
 import { ViewCache } from './view-cache.ts'
 
 /** If this many views of a match have timed out, the others probably would too, and a match can have 100. */
@@ -22,33 +22,28 @@ export class PlayerViews {
     const cached = this.#cache.get(match)
     if (cached.has(userId)) return cached.get(userId)
 
-    const { matchId, stateJson } = match
-    const { budget } = rules
-    const toCall = (id: string) => ({ caller: `view ${matchId} ${id}`, stateJson, userId: id, nowMs })
-    const own = toCall(userId)
-    const others = currentMembers(match)
-      .filter((member) => member.userId !== userId)
-      .map((member) => toCall(member.userId))
-
-    const overrun = others.filter(({ caller }) => budget.hasOverrun(caller))
-    const mustWait = overrun.length >= MAX_OVERRUN_VIEWS && !budget.canAffordTimeout
-    if (mustWait || !budget.admit(own.caller)) {
-      this.#failures.record(match, 'view', new RulesThrottledError(), userId)
+    try {
+      const view = computeView(rules, match, userId, nowMs)
+      this.#cache.set(match, new Map(cached).set(userId, view))
+      return view
+    } catch (error) {
+      this.#failures.record(match, 'view', error, userId)
+      if (error instanceof RulesFailedError) this.#cache.set(match, new Map(cached).set(userId, undefined))
       return undefined
     }
-
-    // The other members' views are usually needed next, and cost less in the same run.
-    const calls = [own, ...others.filter((call) => !cached.has(call.userId) && budget.admit(call.caller))]
-    const results = rules.run(matchId, calls)
-
-    const views = new Map(cached)
-    for (const [index, result] of results.entries()) {
-      const viewer = calls[index]?.userId ?? ''
-      if (result instanceof Error) this.#failures.record(match, 'view', result, viewer)
-      if (!(result instanceof RulesThrottledError))
-        views.set(viewer, 'json' in result ? result.json : undefined)
-    }
-    this.#cache.set(match, views)
-    return views.get(userId)
   }
+}
+
+function computeView(rules: QueueRules, match: Match, userId: string, nowMs: number): string {
+  const { matchId, stateJson } = match
+  const { budget } = rules
+  const callerOf = (id: string) => `view ${matchId} ${id}`
+  const countOverruns = () =>
+    currentMembers(match).filter(
+      (member) => member.userId !== userId && budget.hasOverrun(callerOf(member.userId)),
+    ).length
+
+  const mustWait = !budget.canAffordTimeout && countOverruns() >= MAX_OVERRUN_VIEWS
+  if (mustWait || budget.isSuspended(callerOf(userId))) throw new RulesThrottledError()
+  return rules.call(matchId, callerOf(userId), { stateJson, userId, nowMs })
 }

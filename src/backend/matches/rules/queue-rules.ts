@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
-import type { Failure, Returned, RulesCall, RulesRunner } from './rules-runner.ts'
+import type { Failure, RulesCall, RulesRunner } from './rules-runner.ts'
 import { SUSPENSION_MS, TimeBudget, TIMEOUT_MS } from './time-budget.ts'
 
 /** The rules threw an error, returned an invalid value, or timed out. */
@@ -15,8 +15,6 @@ export class RulesFailedError extends Error {
   }
 }
 
-export type AttributedCall = RulesCall & { readonly caller: string }
-
 /** Runs one queue's rules within the queue's time budget. */
 export class QueueRules {
   readonly budget: TimeBudget
@@ -27,36 +25,24 @@ export class QueueRules {
     this.budget = new TimeBudget(clock, timeShare)
   }
 
-  /** Returns the JSON that the rules returned. */
-  call(matchId: string, call: AttributedCall): string {
-    if (this.budget.isSuspended(call.caller))
+  /** Returns the JSON that the rules returned. The call's time counts against the `caller`. */
+  call(matchId: string, caller: string, call: RulesCall): string {
+    if (this.budget.isSuspended(caller))
       throw new MatchRejectedError(
         'rules_failed',
         `The rules of this game timed out, and nothing was changed. Wait ${SUSPENSION_MS / 1_000} seconds.`,
       )
 
-    const [result = new RulesThrottledError()] = this.budget.admit(call.caller)
-      ? this.run(matchId, [call])
-      : []
-    if (result instanceof Error) throw result
-    return result.json
-  }
+    if (!this.budget.admit(caller)) throw new RulesThrottledError()
 
-  /** Makes at least the first of the calls, all of which the budget must have admitted. */
-  run(
-    matchId: string,
-    calls: readonly AttributedCall[],
-  ): (Returned | RulesFailedError | RulesThrottledError)[] {
     const { limitMs } = this.budget
-    const run = this.#runner.run(matchId, calls, limitMs)
-    const lastCaller = calls[run.results.length - 1]?.caller ?? ''
-    this.budget.charge(lastCaller, run, limitMs)
+    const run = this.#runner.run(matchId, call, limitMs)
+    this.budget.charge(caller, run, limitMs)
 
-    return run.results.map((result) => {
-      if ('json' in result) return result
-      if ('failure' in result) return new RulesFailedError('error', result)
-      if (!this.budget.isSuspended(lastCaller)) return new RulesThrottledError()
-      return new RulesFailedError('timeout', { failure: `the rules ran for more than ${TIMEOUT_MS} ms` })
-    })
+    const { result } = run
+    if ('json' in result) return result.json
+    if ('failure' in result) throw new RulesFailedError('error', result)
+    if (!this.budget.isSuspended(caller)) throw new RulesThrottledError()
+    throw new RulesFailedError('timeout', { failure: `the rules ran for more than ${TIMEOUT_MS} ms` })
   }
 }

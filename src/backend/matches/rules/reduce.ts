@@ -1,4 +1,3 @@
-import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import { RulesRejectedError } from '../errors.ts'
@@ -7,14 +6,18 @@ import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, leaveMatch } from '../roster.ts'
 import { matchTimeMs } from './match-clock.ts'
 import type { QueueRules } from './queue-rules.ts'
+import type { RandomSeed } from './rules-runner.ts'
 import type { RulesEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
 const MIN_TIMER_DELAY_MS = 200
-const RANDOM_BYTES = 6
 const HIDDEN_ERROR = 'The rules do not allow this.'
 
-const rejection = z.object({ error: z.string(), reject: z.array(z.string()).optional() })
+const rejection = z.object({
+  error: z.string(),
+  reject: z.array(z.string()).optional(),
+  drawCount: z.number(),
+})
 const outcome = z.strictObject({
   state: z.string('is required'),
   timerAtMs: z.number().nullish(),
@@ -29,19 +32,17 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
   // With the numbers of the next move, a player could preview that move's draw by reconnecting.
   const presenceStream =
     event.type === 'away' || event.type === 'back' ? ` ${event.type} ${event.userId}` : ''
-  let drawCount = 0
-  const json = rules.call(match.matchId, {
-    caller: callerOf(match, event),
+  const json = rules.call(match.matchId, callerOf(match, event), {
     stateJson: match.stateJson,
     eventJson: JSON.stringify(event),
     playersJson: playersJson(match),
     settingsJson: match.settingsJson ?? 'null',
     nowMs: matchTimeMs(match),
-    random: () => drawRandom(match, drawCount++, presenceStream),
+    seed: randomSeed(match, presenceStream),
   })
   const returned: unknown = JSON.parse(json)
 
-  const { error, reject } = rejection.safeParse(returned).data ?? {}
+  const { error, reject, drawCount = 0 } = rejection.safeParse(returned).data ?? {}
   // The next event draws the same numbers, so a message that depends on them would reveal the future.
   const isHidden = (event.type === 'move' || event.type === 'join') && drawCount > 0
   if (error !== undefined) throw new RulesRejectedError(isHidden ? HIDDEN_ERROR : error, reject)
@@ -102,10 +103,7 @@ function scheduleTimer(requestedAtMs: number | null, event: RulesEvent, nowMs: n
  * The numbers depend only on the match's secret and its number of events, so every attempt at an event draws the same ones.
  * `away` and `back` do not count, or a reconnect would reroll a draw.
  */
-export function drawRandom(match: RulesMatch, index: number, stream = ''): number {
+export function randomSeed(match: RulesMatch, stream = ''): RandomSeed {
   const { rulesSecret, stateVersion, presenceEventCount = 0 } = match
-  const hash = createHmac('sha256', rulesSecret)
-    .update(`${stateVersion - presenceEventCount} ${index}${stream}`)
-    .digest()
-  return hash.readUIntBE(0, RANDOM_BYTES) / 256 ** RANDOM_BYTES
+  return { secret: rulesSecret, eventNumber: stateVersion - presenceEventCount, stream }
 }

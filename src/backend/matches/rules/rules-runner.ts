@@ -12,11 +12,10 @@ export interface RulesModule {
 
 /** Runs the studio's code. Data goes in and out as JSON, so the rules and the server never share an object. */
 export interface RulesRunner {
-  /** Makes the first call, and as many of the following calls as it can make quickly. */
-  run(matchId: string, calls: readonly RulesCall[], timeoutMs: number): Run
+  run(matchId: string, call: RulesCall, timeoutMs: number): Run
 }
 
-export type RulesCall = ReduceCall | ViewCall
+export type RulesCall = ReduceCall | ViewCall | MovesCall
 
 export interface ReduceCall {
   readonly stateJson: string
@@ -24,7 +23,15 @@ export interface ReduceCall {
   readonly playersJson: string
   readonly settingsJson: string
   readonly nowMs: number
-  readonly random: () => number
+  readonly seed: RandomSeed
+}
+
+/** Determines the random numbers of one event. */
+export interface RandomSeed {
+  readonly secret: string
+  readonly eventNumber: number
+  /** Gives the event other numbers than a move would get. */
+  readonly stream: string
 }
 
 export interface ViewCall {
@@ -34,18 +41,26 @@ export interface ViewCall {
   readonly nowMs: number
 }
 
+/** Only `gamemesh/testing` lists a player's moves. */
+export interface MovesCall {
+  readonly viewJson: string
+  readonly userId: string
+  readonly nowMs: number
+}
+
 export interface Run {
-  /** One result for each call that was made. Only the last call can be slow or interrupted. */
-  readonly results: readonly CallResult[]
+  readonly result: CallResult
   readonly cpuMs: number
   /** The CPU time that it took to replace a damaged instance of the module. */
   readonly reloadMs: number
+  /** True if the call was not made, because the runner is still busy with an earlier one. */
+  readonly isBusy?: boolean
 }
 
 export type CallResult = Returned | Failure | { readonly isInterrupted: true }
 
 export interface Returned {
-  /** A view, or the outcome of `reduce`. The `state` and `result` of an outcome are strings of JSON. */
+  /** A view, a list of moves, or the outcome of `reduce`. The `state` and `result` of an outcome are strings of JSON. */
   readonly json: string
 }
 

@@ -116,8 +116,13 @@ export class TimeBudget {
   }
 
   /** Suspends the caller if the run timed out, unless the cause may be a shortened limit or a busy machine. */
-  charge(caller: string, { results, cpuMs, reloadMs }: Run, limitMs: number): void {
-    const isInterrupted = results.some((result) => 'isInterrupted' in result)
+  charge(caller: string, { result, cpuMs, reloadMs, isBusy }: Run, limitMs: number): void {
+    if (isBusy) {
+      this.#overloadedAtMs = this.#clock.monotonicNowMs()
+      return
+    }
+
+    const isInterrupted = 'isInterrupted' in result
     const spentMs = (isInterrupted ? Math.max(cpuMs, limitMs) : cpuMs) + reloadMs
     if (spentMs < NEGLIGIBLE_MS && !this.#callers.has(caller)) return
 

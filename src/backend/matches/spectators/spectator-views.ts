@@ -18,7 +18,7 @@ export interface SpectatorViewsDeps {
   readonly log: Logger
 }
 
-/** Calls `spectate` in its own instance of the module and with its own time budget, so that its bugs cannot throttle players. */
+/** Calls `spectate` with its own time budget, so that its bugs cannot throttle players. */
 export class SpectatorViews {
   readonly #deps: SpectatorViewsDeps
   readonly #rulesByQueue = new Map<string, QueueRules>()
@@ -50,7 +50,7 @@ export class SpectatorViews {
     if (rules.budget.isSuspended(matchId)) throw spectateFailed()
 
     try {
-      return rules.call(matchId, { caller: matchId, stateJson, userId: undefined, nowMs: viewTimeMs(match) })
+      return rules.call(matchId, matchId, { stateJson, userId: undefined, nowMs: viewTimeMs(match) })
     } catch (error) {
       this.#failures.record(match, 'spectate', error)
       if (error instanceof RulesFailedError) return undefined

@@ -101,9 +101,9 @@ it('[MATCH-220] rules can use TypeScript and packages, and the digest covers the
   expect(load('some where/else', 6).digest).toBe(rules.digest)
 
   const runner = rules.createRunner(silentLogger)
-  const view = (stateJson: string) => runner.run('', [{ stateJson, userId: '', nowMs: 0 }], 60_000).results
-  expect(view('{"count":2}')).toEqual([{ json: '["red",12]' }])
-  expect(view('null')).toMatchObject([{ stack: expect.stringContaining('(game/view.ts:4)') }])
+  const view = (stateJson: string) => runner.run('', { stateJson, userId: '', nowMs: 0 }, 60_000).result
+  expect(view('{"count":2}')).toEqual({ json: '["red",12]' })
+  expect(view('null')).toMatchObject({ stack: expect.stringContaining('(game/view.ts:4)') })
 })
 
 it.each([
@@ -124,8 +124,8 @@ it.each([
     import { compileRules } from '${import.meta.resolve('../../../../src/backend/rules-vm/vm-rules.ts')}'
     ${setUp}
     const runner = compileRules(${JSON.stringify({ code })}).createRunner(console)
-    setTimeout(() => runner.run('', [{ stateJson: 'false', userId: 'alice' }], 60_000))
-    setTimeout(() => runner.run('', [{ stateJson: 'true', userId: 'alice' }], 100))
+    setTimeout(() => runner.run('', { stateJson: 'false', userId: 'alice' }, 60_000))
+    setTimeout(() => runner.run('', { stateJson: 'true', userId: 'alice' }, 1_000))
     setTimeout(() => Promise.reject(new Error('from the server')))`
 
     const { status, stderr } = spawnSync(process.execPath, ['--input-type=module'], {

@@ -95,20 +95,14 @@ describe('gamemesh/testing', () => {
 
   it('[RULES-683] repeats a call that got no CPU time, with the same random numbers', async () => {
     const rules = loadTestRules(path)
-    const stall = (value: number) => {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)
-      return value
-    }
     const stalling: TestRules = {
       ...rules,
       createRunner(log) {
         const runner = rules.createRunner(log)
         return {
-          run(matchId, calls, limitMs) {
-            const stalled = calls.map((call) =>
-              'random' in call ? { ...call, random: () => stall(call.random()) } : call,
-            )
-            return runner.run(matchId, stalled, limitMs)
+          run(matchId, call, limitMs) {
+            const run = runner.run(matchId, call, limitMs)
+            return limitMs < 400 ? { ...run, result: { isInterrupted: true }, cpuMs: 0 } : run
           },
         }
       },

@@ -1,5 +1,6 @@
 import { isRunningWithRules, type Match, type RulesMatch } from '../../../../src/backend/matches/match.ts'
-import { drawRandom } from '../../../../src/backend/matches/rules/reduce.ts'
+import { drawRandom } from '../../../../src/backend/matches/rules/calls.ts'
+import { randomSeed } from '../../../../src/backend/matches/rules/reduce.ts'
 import type { MatchHistory } from './match-history.ts'
 import { type GameState, SIM_RULES } from './sim-rules.ts'
 
@@ -31,7 +32,8 @@ function replay(previous: RulesMatch, events: GameState['events']) {
     if (hasEnded || skipsTimer) return undefined
 
     let draws = 0
-    const random = () => drawRandom({ ...previous, stateVersion: previous.stateVersion + index }, draws++)
+    const seed = randomSeed({ ...previous, stateVersion: previous.stateVersion + index })
+    const random = () => drawRandom(seed, draws++)
     const outcome = SIM_RULES.reduce(JSON.parse(stateJson), event, {
       players: [],
       settings: null,

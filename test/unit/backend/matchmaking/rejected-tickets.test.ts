@@ -130,8 +130,8 @@ describe('a start', () => {
 
   it('[MATCH-263] that the time budget interrupts also backs off', async () => {
     // An interrupted call that got little CPU time counts as busy, not as failed.
-    const results = [{ isInterrupted: true } as const]
-    const run = jest.fn(() => ({ results, cpuMs: 1, reloadMs: 0 }))
+    const result = { isInterrupted: true } as const
+    const run = jest.fn(() => ({ result, cpuMs: 1, reloadMs: 0 }))
     const { connect, play, advance, statuses } = withRules({
       rules: { digest: '', createRunner: () => ({ run }) },
     })

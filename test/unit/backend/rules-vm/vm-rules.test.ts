@@ -1,10 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
+import { drawRandom } from '../../../../src/backend/matches/rules/calls.ts'
 import { EXPORTS_NAME } from '../../../../src/backend/rules-vm/bundle.ts'
 import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 
 const NO_LIMIT_MS = 60_000
 const NOW_MS = 1_700_000_000_000
+const SEED = { secret: 'secret', eventNumber: 0, stream: '' }
 
 /** `body` is the body of a function that returns the new state or a view. For a view, `input` is the user ID. */
 function load(body: string, topLevel = '') {
@@ -12,7 +14,7 @@ function load(body: string, topLevel = '') {
     const run = (state, input, context) => { ${body} }
     var ${EXPORTS_NAME} = { reduce: (state, event, context) => ({ state: run(state, event, context) }), view: run }`
   const lines: unknown[] = []
-  const runner = compileRules({ code }).createRunner({
+  const runner = compileRules({ code }).createIsolatedRunner({
     ...silentLogger,
     info: (_message, fields) => lines.push(fields),
   })
@@ -27,24 +29,25 @@ function load(body: string, topLevel = '') {
         eventJson: JSON.stringify(input),
         playersJson: '[{}]',
         settingsJson: 'null',
-        random: () => 0.25,
+        seed: SEED,
       }
-      const [result] = runner.run('match', [call], timeoutMs).results
-      return result && 'json' in result ? JSON.parse(JSON.parse(result.json).state) : result
+      const { result } = runner.run('match', call, timeoutMs)
+      return 'json' in result ? JSON.parse(JSON.parse(result.json).state) : result
     },
-    view: () => runner.run('match', [{ ...common, userId: 'ann' }], NO_LIMIT_MS).results,
+    view: () => runner.run('match', { ...common, userId: 'ann' }, NO_LIMIT_MS).result,
   }
 }
 
 const failure = (message: string) => ({ failure: expect.stringContaining(message) })
 
-describe('rules in a context', () => {
+describe('rules in a worker', () => {
   it.each([
     ['a loop', 'for (;;);'],
     ['a loop that catches errors', 'for (;;) try { for (;;); } catch {}'],
     ['a loop that draws numbers and prints', 'for (;;) console.log(Math.random())'],
     ['a regular expression', `/(a+)+$/.test('a'.repeat(99) + '!')`],
     ['a getter in the state', 'return { get cell() { for (;;); } }'],
+    ['a promise callback', 'Promise.resolve().then(() => { for (;;); })'],
     ['the toString of a thrown value', 'throw { toString() { for (;;); } }'],
   ])('[MATCH-221] are interrupted in %s, and then start afresh', (_what, hang) => {
     const { reduce } = load(`calls++; if (input) { ${hang} } return calls`, 'let calls = 0')
@@ -53,11 +56,29 @@ describe('rules in a context', () => {
     expect(reduce()).toBe(1)
   })
 
+  it('[MATCH-221] each get the whole time limit, although many calls share a timer', () => {
+    const { reduce } = load(`for (let step = 0; step < 1e6; step++); return 'ok'`)
+    for (const untilMs = performance.now() + 300; performance.now() < untilMs;) {
+      const startMs = performance.now()
+      // A busy machine can interrupt a call, but not early.
+      expect(reduce(null, 50) === 'ok' || performance.now() - startMs >= 48).toBe(true)
+    }
+  })
+
+  it('[MATCH-221] keep what they have printed before an interruption', () => {
+    const { reduce, lines } = load(
+      `calls++; if (input) { console.log('looping'); for (;;); } return calls`,
+      'let calls = 0',
+    )
+    expect([reduce(), reduce(true, 200), reduce()]).toEqual([1, { isInterrupted: true }, 1])
+    expect(lines).toEqual([{ match_id: 'match', output: 'looping' }])
+  })
+
   it.each([
     ['__proto__', 'departure', 'not extensible'],
     ['map', 'call', 'not extensible'],
     ['__proto__', 'map', 'overwrote the built-in "map"'],
-    ['constructor', 'from', 'overwrote the built-in "from"'],
+    ['constructor', 'from', "read only property 'from'"],
   ])('[MATCH-222] cannot damage the next call by writing to grid.%s.%s', (row, column, message) => {
     const { reduce } = load(
       `if (input) state[input.row][input.column] = 'ann'; else return Array.from(state).map(String); return 0`,
@@ -92,7 +113,7 @@ describe('rules in a context', () => {
     ['return run()', 'call stack'],
   ])('[MATCH-223] fail with a reason for: %s', (body, message) => {
     const { reduce, view } = load(body)
-    expect([reduce(), ...view()]).toMatchObject([failure(message), failure(message)])
+    expect([reduce(), view()]).toMatchObject([failure(message), failure(message)])
   })
 
   it.each([
@@ -107,12 +128,21 @@ describe('rules in a context', () => {
     expect([reduce(8), reduce(3_000_000)]).toMatchObject(['ok', failure('an array has 3000001 elements')])
   })
 
+  it.each([
+    'Array.from({ length: input })',
+    'Array.from(Array(input).keys())',
+    'Uint8Array.from({ length: input })',
+  ])('[MATCH-223] cannot fill the memory with %s', (call) => {
+    const { reduce } = load(`return ${call}.length`)
+    expect([reduce(8), reduce(300_000_000)]).toMatchObject([8, failure('an array has 300000000 elements')])
+  })
+
   it('[MATCH-224] get the match’s time and random numbers from Date and Math, but a view gets no secret numbers', () => {
     const { reduce, view } = load('return [Math.random(), Date.now(), +new Date(), +new Date(5)]')
     const before = view()
-    expect(reduce()).toEqual([0.25, NOW_MS, NOW_MS, 5])
+    expect(reduce()).toEqual([drawRandom(SEED, 0), NOW_MS, NOW_MS, 5])
     expect(view()).toEqual(before)
-    expect(JSON.stringify(before)).not.toContain('0.25,')
+    expect(JSON.stringify(before)).not.toContain(String(drawRandom(SEED, 0)))
   })
 
   it('[MATCH-224] can copy values with structuredClone', () => {

@@ -1,0 +1,79 @@
+import { extname, join } from 'node:path'
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
+import { workerEnvironment } from '../../platform/config/env.ts'
+import { Channel } from './channel.ts'
+import type { Output, WorkerData, WorkerRequest, WorkerResponse } from './messages.ts'
+
+const THREAD_FILE = join(import.meta.dirname, `worker-thread${extname(import.meta.filename)}`)
+
+/** A loop that rejects promises can swallow its timeout, so a worker that is this late is stopped. */
+const STOP_AFTER_MS = 2_000
+const STOP_RETRY_MS = 200
+
+/** A development server drops a module after each save. */
+const unusedThreads = new FinalizationRegistry((thread: Worker) => void thread.terminate())
+
+/** The server's end of one thread that runs a rules module. Every request blocks until it has a response. */
+export class RulesWorker {
+  readonly #thread: Worker
+  readonly #channel = new Channel<WorkerRequest, WorkerResponse>('server')
+  readonly #outputPort: MessagePort
+  /** Set while a request is late. */
+  #stopTimer: NodeJS.Timeout | undefined
+  #isStopped = false
+
+  constructor(code: string) {
+    const { port1, port2: outputPort } = new MessageChannel()
+    this.#outputPort = port1
+    this.#thread = new Worker(THREAD_FILE, {
+      workerData: { code, buffer: this.#channel.buffer, outputPort } satisfies WorkerData,
+      transferList: [outputPort],
+      execArgv: [],
+      env: workerEnvironment(),
+    })
+    this.#thread.unref()
+    this.#thread.on('error', ignoreCrash)
+    unusedThreads.register(this, this.#thread)
+  }
+
+  /** True if the thread has been stopped and is gone, or has crashed, for example because it ran out of memory. */
+  get hasEnded(): boolean {
+    return this.#thread.threadId === -1
+  }
+
+  /** Returns false if the thread is still working on a request that has timed out. */
+  waitUntilIdle(timeoutMs: number): boolean {
+    if (this.#isStopped || (this.#stopTimer && !this.#channel.receive(timeoutMs))) return false
+
+    clearTimeout(this.#stopTimer)
+    this.#stopTimer = undefined
+    return true
+  }
+
+  /** The worker must be idle. Returns undefined if it has not responded within `waitMs`. */
+  request(request: WorkerRequest, waitMs: number): WorkerResponse | undefined {
+    this.#channel.send(request)
+    const response = this.#channel.receive(waitMs)
+    if (!response)
+      this.#stopTimer = setTimeout(() => this.waitUntilIdle(0) || this.stop(), STOP_AFTER_MS).unref()
+    return response
+  }
+
+  takeOutput(): Output[] {
+    const lines: Output[] = []
+    for (let next; (next = receiveMessageOnPort(this.#outputPort));) lines.push(next.message)
+    return lines
+  }
+
+  stop(retryMs = STOP_RETRY_MS): void {
+    this.#isStopped = true
+    if (this.hasEnded) return
+
+    void this.#thread.terminate()
+    // A loop that has swallowed its timeout can swallow the first termination too.
+    setTimeout(() => this.stop(2 * retryMs), retryMs).unref()
+  }
+}
+
+/** The request in flight times out, and the next one starts a new worker. */
+function ignoreCrash(): void {}

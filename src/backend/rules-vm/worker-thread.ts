@@ -1,0 +1,128 @@
+// Runs one rules module for `VmRules`, and enforces the time limit of each request.
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { format, types } from 'node:util'
+import { createContext, Script } from 'node:vm'
+import { workerData } from 'node:worker_threads'
+import { BoundedMap } from '../../base/bounded-map.ts'
+import { callRules, describeThrown } from '../matches/rules/calls.ts'
+import type { CallResult, RulesCall } from '../matches/rules/rules-runner.ts'
+import { SCRIPT_NAME } from './bundle.ts'
+import { Channel } from './channel.ts'
+import {
+  MAX_OUTPUT_LINES,
+  type Output,
+  type WorkerData,
+  type WorkerRequest,
+  type WorkerResponse,
+} from './messages.ts'
+import { VmContext } from './vm-context.ts'
+
+/** The `timeout` of `node:vm` starts a thread, so the requests that arrive within this share of their limit use the same one. */
+const WINDOW_SHARE = 0.1
+const MAX_WINDOW_MS = 10
+/** A server needs one instance. Each test match has its own, which is loaded again if it was evicted. */
+const MAX_INSTANCES = 16
+const MAX_LINE_LENGTH = 2_000
+const SERVE = new Script('serve()')
+
+const { code, buffer, outputPort }: WorkerData = workerData
+const channel = new Channel<WorkerResponse, WorkerRequest>('worker', buffer)
+const instances = new BoundedMap<number, VmContext>(MAX_INSTANCES)
+const serveContext = createContext()
+let script: Script | undefined
+let running: { readonly instance: number; readonly startCpuMs: number } | undefined
+let lineCount = 0
+
+process.on('unhandledRejection', (reason) => output('rejected', () => describeRejection(reason)))
+
+for (let request; (request = channel.receive(Infinity));) {
+  serveWindow(request)
+  // Node reports the rules' rejected promises now.
+  await nextTurn()
+}
+
+/** Each request gets at least its own time limit, and at most the length of the window more. */
+function serveWindow(first: WorkerRequest): void {
+  const windowMs = Math.min(first.timeoutMs * WINDOW_SHARE, MAX_WINDOW_MS)
+  const closesAtMs = performance.now() + windowMs
+
+  serveContext['serve'] = () => {
+    let request: WorkerRequest | undefined = first
+    while (request?.timeoutMs === first.timeoutMs) {
+      handle(request)
+      const remainingMs = closesAtMs - performance.now()
+      request = remainingMs > 0 ? channel.receive(remainingMs) : undefined
+    }
+  }
+
+  try {
+    SERVE.runInContext(serveContext, { timeout: Math.ceil(first.timeoutMs + windowMs) })
+  } catch (error) {
+    if (Object(error).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+    // A frozen process can also time out between requests. A request that has no response yet is then handled again.
+    if (running) instances.delete(running.instance)
+    respond({ isInterrupted: true })
+  }
+}
+
+function handle({ instance, call }: WorkerRequest): void {
+  running = { instance, startCpuMs: threadCpuMs() }
+  lineCount = 0
+  respond(call ? callInstance(instance, call) : loadInstance(instance))
+}
+
+function respond(result: CallResult | undefined): void {
+  if (!running) return
+
+  const { instance, startCpuMs } = running
+  running = undefined
+  channel.send({ result, cpuMs: threadCpuMs() - startCpuMs, isLoaded: instances.has(instance) })
+}
+
+function loadInstance(instance: number): CallResult {
+  const context = new VmContext((values) => output('printed', () => format(...values)))
+  try {
+    context.load((script ??= new Script(code, { filename: SCRIPT_NAME })))
+  } catch (error) {
+    return describeThrown(error)
+  }
+
+  instances.setAsNewest(instance, context)
+  const exported = Object.entries(context.rules).filter(([, value]) => value !== undefined)
+  return { json: JSON.stringify(exported.map(([name]) => name)) }
+}
+
+function callInstance(instance: number, call: RulesCall): CallResult | undefined {
+  const context = instances.get(instance)
+  if (!context) return undefined
+
+  instances.setAsNewest(instance, context)
+  const result = callRules(context, call)
+  context.runPromiseCallbacks()
+
+  const key = context.findChangedBuiltIn()
+  if (key === undefined) return result
+
+  instances.delete(instance)
+  return {
+    failure: `the rules overwrote the built-in "${key}"; validate a player's input before using it as a key`,
+  }
+}
+
+function output(type: Output['type'], describe: () => string): void {
+  if (++lineCount > MAX_OUTPUT_LINES) return
+  outputPort.postMessage({ type, text: describe().slice(0, MAX_LINE_LENGTH) } satisfies Output, [])
+}
+
+/** No time limit applies here, so this must not call a getter or `toString` of the rules. */
+function describeRejection(reason: unknown): string {
+  const message = types.isNativeError(reason)
+    ? Object.getOwnPropertyDescriptor(reason, 'message')?.value
+    : reason
+  return typeof message === 'string' ? message : 'no message'
+}
+
+function threadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1_000
+}
