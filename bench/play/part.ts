@@ -2,22 +2,18 @@ import { POLL_CYCLE_SECONDS } from '../load/deployment.ts'
 import { atMost, type Check, formatChecks, meetsTargets, report } from '../load/scenario.ts'
 import type { Part } from '../part.ts'
 import { percentile } from '../statistics.ts'
-import { compareSystems, formatComparison } from './comparison.ts'
 import { startMeteredCluster } from './metered-cluster.ts'
 
 const MATCHES_PER_GROUP = 50
 
-/** Measures what the players of rules matches cost, and compares that with simpler servers. */
+/** Measures what the players of rules matches cost. */
 export const play: Part = async ({ directory }) => {
   console.error('\nCounting statements, bytes and messages')
   const checks = await checkTraffic(directory)
 
-  console.error('Comparing Gamemesh with ws and Colyseus')
-  const systems = await compareSystems(directory)
-
   return {
-    markdown: `${formatChecks(checks)}\n\n${formatComparison(systems)}`,
-    json: { checks, systems },
+    markdown: formatChecks(checks),
+    json: { checks },
     meetsTargets: meetsTargets(checks),
   }
 }
