@@ -43,6 +43,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['cluster', './cluster.ts'],
   ['cluster-size', './cluster-size/main.ts'],
   ['contention', './contention/main.ts'],
+  ['saturation', './saturation/main.ts'],
   ['soak', './soak/main.ts'],
   ['active-list', './active-list.ts'],
   ['ranking', './ranking/main.ts'],
@@ -97,7 +98,7 @@ export function parseOptions(args: readonly string[]): BenchOptions | 'help' {
 }
 
 /** Returns all names if the flag is absent. */
-function parseNames<Name extends string>(
+export function parseNames<Name extends string>(
   flag: string,
   list: string | undefined,
   names: readonly Name[],

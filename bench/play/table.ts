@@ -6,7 +6,7 @@ const MOVE_TIMEOUT_MS = 60_000
 /** One player's connection to a match. */
 export interface Seat {
   readonly send: (move: Move) => unknown
-  readonly onView: (listener: (view: View) => void) => void
+  readonly onView: (listener: (view: Pick<View, 'turn'>) => void) => void
 }
 
 /** The time from sending a move until each player sees it. */

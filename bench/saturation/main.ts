@@ -1,0 +1,86 @@
+// `npm run bench -- saturation` measures how many moves and players one core handles. See docs/performance.md.
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpus, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { errorMessage } from '../../src/base/errors.ts'
+import { type Capacity, findCapacity } from './capacity.ts'
+import { chooseCores, isInMemory, pin } from './linux.ts'
+import { HELP, parseOptions, type SaturationOptions, type SystemName } from './options.ts'
+import { formatCapacity, formatThroughput } from './report.ts'
+import { limit, workerd } from './systems/bare-socket.ts'
+import { boardgame } from './systems/boardgame.ts'
+import { gamemesh } from './systems/gamemesh.ts'
+import type { System } from './systems/system.ts'
+import { measureThroughput } from './throughput.ts'
+
+const INSTALL_TIMEOUT_MS = 300_000
+
+const SYSTEMS: Readonly<Record<SystemName, System>> = {
+  gamemesh: gamemesh('Gamemesh', join(import.meta.dirname, '../..')),
+  limit,
+  'boardgame.io': boardgame,
+  workerd,
+}
+
+async function run(options: SaturationOptions): Promise<void> {
+  const machine = { cores: chooseCores(), directory: createDirectory() }
+  const systems = options.systems.map((name) => SYSTEMS[name])
+  if (options.baseline !== undefined) systems.unshift(gamemesh('Baseline', options.baseline))
+
+  installPeers(systems, machine.directory)
+  pin(process.pid, machine.cores.generator)
+  console.log(`${cpus()[0]?.model.trim()}, Node ${process.versions.node}`)
+
+  if (options.parts.includes('throughput'))
+    console.log(`\n${formatThroughput(await measureThroughput(systems, machine, options))}\n`)
+
+  if (options.parts.includes('capacity')) {
+    const results: Capacity[] = []
+    for (const system of systems) results.push(await findCapacity(system, machine, options))
+    console.log(`\n${formatCapacity(results)}`)
+  }
+}
+
+function createDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'gamemesh-saturation-'))
+  // After a signal, the servers are still writing to the directory.
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
+  // By default, these signals would skip the `exit` handler.
+  process.once('SIGINT', () => process.exit(130))
+  process.once('SIGTERM', () => process.exit(143))
+
+  if (isInMemory(directory))
+    console.error(
+      `Warning: ${tmpdir()} is in memory, so syncing costs nothing; set TMPDIR to a folder on disk`,
+    )
+  return directory
+}
+
+/** The peers are not dependencies of this project. */
+function installPeers(systems: readonly System[], directory: string): void {
+  const peers = systems.flatMap(({ peer }) => peer ?? [])
+  if (peers.length === 0) return
+
+  console.error(`Installing ${peers.join(' and ')}`)
+  writeFileSync(join(directory, 'package.json'), '{}')
+  execFileSync(
+    'npm',
+    ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline', ...peers],
+    {
+      cwd: directory,
+      stdio: 'pipe',
+      timeout: INSTALL_TIMEOUT_MS,
+    },
+  )
+}
+
+try {
+  const options = parseOptions(process.argv.slice(2))
+  if (options === 'help') process.stdout.write(HELP)
+  else await run(options)
+} catch (error) {
+  console.error(errorMessage(error))
+  // Players who are still joining would keep the process alive until they time out.
+  process.exit(2)
+}

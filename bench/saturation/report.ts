@@ -1,0 +1,99 @@
+import { formatValue } from '../load/scenario.ts'
+import { median } from '../statistics.ts'
+import { type Capacity, MAX_P99_MS } from './capacity.ts'
+import type { CoreShares } from './running-system.ts'
+import type { Round, Throughput } from './throughput.ts'
+
+/** Above this share of its core, the load generator may be slower than the server. */
+const MAX_GENERATOR_SHARE = 0.85
+const MAX_OTHERS_SHARE = 0.15
+
+/** Ratios compare CPU time per move with that of the first system in the same round. */
+export function formatThroughput(results: readonly Throughput[]): string {
+  const reference = results[0]?.rounds ?? []
+  const ratio = (round: Round, index: number) =>
+    round.cpuMicrosPerMove / Number(reference[index]?.cpuMicrosPerMove)
+
+  const header = [
+    'System',
+    'Moves per second',
+    'CPU per move',
+    'Ratio',
+    'Bytes sent per move',
+    'Heap per player',
+    'Server CPU',
+    'Generator CPU',
+  ]
+  const rows = results.map(({ name, rounds, heapBytesPerPlayer }) => [
+    name,
+    formatRange(rounds.map((round) => round.movesPerSecond)),
+    formatRange(
+      rounds.map((round) => round.cpuMicrosPerMove),
+      ' µs',
+    ),
+    formatRange(rounds.map(ratio)),
+    formatRange(rounds.map((round) => round.bytesPerMove)),
+    heapBytesPerPlayer === undefined ? '' : formatValue(heapBytesPerPlayer / 1_024, ' KiB'),
+    formatShare(median(rounds.map((round) => round.shares.server))),
+    formatShare(median(rounds.map((round) => round.shares.generator))),
+  ])
+  const warnings = results.flatMap(({ name, rounds }) => findWarnings(name, rounds))
+  return [formatTable(header, rows), ...warnings].join('\n\n')
+}
+
+export function formatCapacity(results: readonly Capacity[]): string {
+  const header = [
+    'System',
+    `Playing players with a p99 under ${MAX_P99_MS} ms`,
+    'p99',
+    'Server CPU',
+    'Generator CPU',
+    'Too slow at',
+  ]
+  const rows = results.map(({ name, passed, failed }) => [
+    name,
+    ...(passed
+      ? [
+          (failed ? '' : 'At least ') + formatValue(passed.players, ''),
+          formatValue(passed.p99Ms, ' ms'),
+          formatShare(passed.shares.server),
+          formatShare(passed.shares.generator),
+        ]
+      : ['Not found; lower `--players`', '', '', '']),
+    failed ? formatValue(failed.players, '') : '',
+  ])
+  const warnings = results.flatMap(({ name, failed }) => findWarnings(name, failed ? [failed] : []))
+  return [formatTable(header, rows), ...warnings].join('\n\n')
+}
+
+/** Explains why a system's measurements may understate what it can do. */
+function findWarnings(name: string, measurements: readonly { readonly shares: CoreShares }[]): string[] {
+  const generator = Math.max(...measurements.map(({ shares }) => shares.generator))
+  const others = Math.max(...measurements.map(({ shares }) => shares.others))
+
+  const warnings: string[] = []
+  if (generator > MAX_GENERATOR_SHARE)
+    warnings.push(
+      `the load generator used up to ${formatShare(generator)} of its core, and may be the bottleneck`,
+    )
+  if (others > MAX_OTHERS_SHARE)
+    warnings.push(`other programs used up to ${formatShare(others)} of the server's core`)
+  return warnings.map((warning) => `Warning: ${name}: ${warning}.`)
+}
+
+/** Formats the median, followed by the range unless all values look the same. */
+function formatRange(values: readonly number[], unit = ''): string {
+  const middle = formatValue(median(values), unit)
+  const lowest = formatValue(Math.min(...values), '')
+  const highest = formatValue(Math.max(...values), '')
+  return lowest === highest ? middle : `${middle} (${lowest} to ${highest})`
+}
+
+function formatShare(share: number): string {
+  return `${Math.round(share * 100)}%`
+}
+
+function formatTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const formatRow = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
+  return [formatRow(header), `|${'---|'.repeat(header.length)}`, ...rows.map(formatRow)].join('\n')
+}

@@ -1,0 +1,117 @@
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { writeQueueFile } from '../../../test/support/queues.ts'
+import type { Move } from '../../play/rules.ts'
+import type { Seat } from '../../play/table.ts'
+import { CLI_ENTRY } from '../options.ts'
+import { isSuccess, numberAfter, RawHttpClient, RawWebSocket, type Wire } from '../wire.ts'
+import { playerToken, readTurn, type System } from './system.ts'
+
+const QUEUES = {
+  cards: {
+    teams: 2,
+    team_size: 1,
+    latency_ms: [10_000, 10_000],
+    rules: join(import.meta.dirname, '../rules.ts'),
+  },
+}
+const MOVE_ATTEMPTS = 20
+const RETRY_MS = 500
+
+/** Uses the embedded store, so that the process's CPU time includes saving each move. */
+export function gamemesh(name: string, checkout: string): System {
+  return {
+    name,
+    args: [join(checkout, CLI_ENTRY), 'serve'],
+    env: (folder) => ({
+      STORAGE: 'embedded',
+      DATA_DIR: join(folder, 'data'),
+      MATCH_QUEUES: writeQueueFile(folder, QUEUES),
+      SESSION_TTL_SECONDS: '300',
+      MAX_WEBSOCKETS: '1000000',
+    }),
+    runtime: 'node',
+    // A WebSocket and an HTTP connection.
+    filesPerPlayer: 2,
+    clientsPing: true,
+    seatPlayers(wire, userIds) {
+      const pool = randomUUID().slice(0, 13)
+      return Promise.all(userIds.map((userId) => new Player(wire, userId).join(pool)))
+    },
+  }
+}
+
+class Player implements Seat {
+  readonly #wire: Wire
+  readonly #userId: string
+  readonly #token: string
+  readonly #http: RawHttpClient
+  #matchId = ''
+  #stateVersion = 0
+  #onView: Parameters<Seat['onView']>[0] | undefined
+
+  constructor(wire: Wire, userId: string) {
+    this.#wire = wire
+    this.#userId = userId
+    this.#token = playerToken(userId)
+    this.#http = new RawHttpClient(wire, this.#token)
+  }
+
+  /** Resolves when the player has the first view of the match. */
+  async join(pool: string): Promise<this> {
+    const session = await this.#http.call<{ session_id: string }>('POST', '/game/start', {
+      user_id: this.#userId,
+    })
+    const socket = new RawWebSocket(this.#wire, `/game/sessions/${session.session_id}/live`)
+    await socket.opened
+
+    const authenticated = nextMessage(socket, (message) => message.startsWith('{"type":"session"'))
+    socket.send(JSON.stringify({ type: 'token', token: this.#token }))
+    await authenticated
+
+    const [firstView] = await Promise.all([
+      nextMessage(socket, (message) => readTurn(message) !== undefined),
+      this.#http.call('PUT', `/game/players/${this.#userId}/ticket`, { queue: 'cards', pool }),
+    ])
+    this.#matchId = JSON.parse(firstView).match.match_id
+    this.#readView(firstView)
+    socket.onMessage = (message) => this.#readView(message)
+    return this
+  }
+
+  onView(listener: Parameters<Seat['onView']>[0]): void {
+    this.#onView = listener
+  }
+
+  async send(move: Move): Promise<void> {
+    const body = { user_id: this.#userId, update_id: randomUUID(), state_version: this.#stateVersion, move }
+
+    for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt++) {
+      const response = await this.#http.request('POST', `/game/matches/${this.#matchId}/moves`, body)
+      if (isSuccess(response)) return this.#readView(response.body)
+
+      this.#wire.countError(`a move was retried after status ${response.status}`)
+      await sleep(RETRY_MS)
+    }
+    throw new Error(`a move failed ${MOVE_ATTEMPTS} times`)
+  }
+
+  /** Ignores the message's type, which differs between the checkouts that the benchmark compares. */
+  #readView(message: string): void {
+    const turn = readTurn(message)
+    if (turn === undefined) return
+
+    // A response and a socket message can arrive in either order.
+    this.#stateVersion = Math.max(this.#stateVersion, numberAfter(message, '"state_version":') ?? 0)
+    this.#onView?.({ turn })
+  }
+}
+
+function nextMessage(socket: RawWebSocket, isWanted: (message: string) => boolean): Promise<string> {
+  return new Promise((resolve) => {
+    socket.onMessage = (message) => {
+      if (isWanted(message)) resolve(message)
+    }
+  })
+}
