@@ -32,7 +32,8 @@ export class RulesWorker {
       env: workerEnvironment(),
     })
     this.#thread.unref()
-    this.#thread.on('error', ignoreCrash)
+    // After a crash, the request in flight times out, and `hasEnded` makes the next one start a new worker.
+    this.#thread.on('error', () => {})
     unusedThreads.register(this, this.#thread)
   }
 
@@ -74,6 +75,3 @@ export class RulesWorker {
     setTimeout(() => this.stop(2 * retryMs), retryMs).unref()
   }
 }
-
-/** The request in flight times out, and the next one starts a new worker. */
-function ignoreCrash(): void {}

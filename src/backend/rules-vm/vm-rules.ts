@@ -22,7 +22,7 @@ const RESPONSE_GRACE_MS = 250
 const SHARED_INSTANCE = 0
 const INTERRUPTED = { isInterrupted: true } as const
 
-/** Queues with the same bundle share a worker, which needs about 10 MB. */
+/** Queues with the same bundle share a worker, because each one needs its own heap. */
 const compiled = new WeakMap<RulesBundle, VmRules>()
 
 /** Loads a bundle in a worker thread. Throws if it is not a valid rules module. */
