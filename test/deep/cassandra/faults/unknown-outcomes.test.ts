@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
+import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
 import {
   type Session,
   SESSION_POLICIES,
@@ -90,20 +91,42 @@ async function playAndVerify(policy: SessionPolicy) {
     await Promise.all(stores.map((store) => store.close()))
   }
 
-  const after = await openStore(policy, new StatementFaults(seededStream(3, 'none'), 0))
-  try {
-    for (const [userId, history] of histories) {
-      const sessions = await expectConsistentHistory(after, userId, history, policy !== 'allow')
-      await expectDerivedRows(after, userId, sessions)
-    }
-  } finally {
-    await after.close()
-  }
+  const sessionsByUser = new Map<string, ReadonlyMap<string, Session>>()
+  await withHealthyStore(policy, async (store) => {
+    for (const [userId, history] of histories)
+      sessionsByUser.set(userId, await expectConsistentHistory(store, userId, history, policy !== 'allow'))
+    for (const region of REGIONS) await readActiveList(store, region)
+  })
+  await withHealthyStore(policy, async (store) => {
+    for (const [userId, sessions] of sessionsByUser) await expectDerivedRows(store, userId, sessions)
+  })
 
   return {
     faultNames: faults.flatMap(({ counts }) => [...counts.keys()]),
     entries: [...histories.values()].flat(),
   }
+}
+
+/** Closing the store waits for the repairs that its reads have started. */
+async function withHealthyStore(policy: SessionPolicy, use: (store: SessionRepository) => Promise<void>) {
+  const store = await openStore(policy, new StatementFaults(seededStream(3, 'none'), 0))
+  try {
+    await use(store)
+  } finally {
+    await store.close()
+  }
+}
+
+/**
+ * Reads the whole list, as a server's expiry sweep does. A start that races its own retry leaves rows in the region that
+ * lost, and this read removes them.
+ */
+async function readActiveList(store: SessionRepository, region: string): Promise<void> {
+  let after: ListPosition | undefined
+  do {
+    const query = { region, nowMs: 0, limit: 100, ...(after && { after }) }
+    after = (await inTime(DEADLINE_MS, (deadline) => store.listActive(query, deadline))).next
+  } while (after)
 }
 
 async function expectDerivedRows(
