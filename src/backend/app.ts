@@ -61,7 +61,7 @@ export function createApp(deps: AppDeps): Express {
   const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
   const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewer, feeds } = deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo, gameDir } = deps
-  const { guestTokens, guestLimiter } = deps
+  const { guestTokens, guestLimiter, moves, tokenKey } = deps
   const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS).set('trust proxy', deps.trustedProxies)
@@ -75,7 +75,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
   app.use(ticketsRouter({ queues, tickets, lobbies, viewer, guestLimiter }, middleware))
-  app.use(matchesRouter({ matches, tickets, lobbies, viewer, tokenKey: deps.tokenKey, runtime }, middleware))
+  app.use(matchesRouter({ matches, moves, tickets, lobbies, viewer, tokenKey, runtime }, middleware))
   app.use(spectatorsRouter({ spectators: deps.spectators, access, loadShedder, runtime, log }))
   app.use(guestsRouter({ guestTokens, access, guestLimiter }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
@@ -83,7 +83,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
   app.use(serversRouter(servers, middleware))
   app.use(queuesRouter(deps.queueOverview, middleware))
-  app.use(lobbyCodesRouter(deps.tokenKey, middleware))
+  app.use(lobbyCodesRouter(tokenKey, middleware))
   if (deps.placement) app.use(placementRouter(deps.placement, runtime, middleware))
   app.use(metricsRouter(deps.metrics))
   // Sending a large file takes many event loop turns, so a flood of downloads would slow down every other request.

@@ -4,6 +4,7 @@ import { ABNORMAL, Link, type LinkListener, TIMED_OUT, UNAUTHORIZED } from './li
 import type { RetryBudget } from './retry-budget.ts'
 import type { Scores } from './scores.ts'
 import { hasFailedRecently, markFailed, type Server, type Servers } from './servers.ts'
+import type { MoveMessage, MoveResponse } from './socket-moves.ts'
 import type { Tickets } from './tickets.ts'
 
 const TICK_MS = 500
@@ -88,6 +89,16 @@ export class Connection {
   send(message: object): boolean {
     this.#state.link?.send(message)
     return this.#state.link !== undefined
+  }
+
+  /** Returns undefined without sending unless a healthy socket leads to that server. */
+  sendMove(server: Server, move: MoveMessage): Promise<unknown> | undefined {
+    const { name, link } = this.#state
+    return name === 'live' && link.server === server ? link.moves.send(move) : undefined
+  }
+
+  receiveMoveResponse(response: MoveResponse): void {
+    this.#state.link?.moves.receive(response)
   }
 
   /** Restarts the wait for the score, after a response to it or a `busy` message. */

@@ -1,5 +1,6 @@
 import { ATTEMPT_TIMEOUT_MS } from './http.ts'
 import { CHECK_AFTER_MS, respondsToPing, type Server, type Servers, silenceMs } from './servers.ts'
+import { SocketMoves } from './socket-moves.ts'
 
 /**
  * The client pings the server after this many ticks without a message. The client counts ticks instead of elapsed time,
@@ -47,6 +48,7 @@ export class Link {
   readonly server: Server
   /** The messages that the game has not received yet. They wait here until this link becomes the current socket. */
   readonly inbox: string[] = []
+  readonly moves = new SocketMoves((message) => this.send(message))
   /** True once the link has been the current socket during a tick. If it drops sooner, the client backs off. */
   isStable = false
   readonly #servers: Servers
@@ -151,6 +153,7 @@ export class Link {
   close(): void {
     this.#listener = undefined
     clearTimeout(this.#timer)
+    this.moves.close()
     this.#socket?.close()
   }
 

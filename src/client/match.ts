@@ -11,6 +11,7 @@ import {
 } from './lobby.ts'
 import type { ClockReading, MatchClock } from './match-clock.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
+import type { Connection } from './connection.ts'
 import type { RequestOptions, Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
@@ -98,6 +99,7 @@ export interface MatchDeps {
   readonly userId: string
   readonly ticketVersion: number
   readonly request: Servers['request']
+  readonly sendMove: Connection['sendMove']
   readonly onRecovery: OnRecovery
   readonly clock: MatchClock
   /** Aborts when the session's client stops. */
@@ -277,7 +279,7 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
         const next = updater(structuredClone(this.state))
         if (next === undefined) return
         const state = checkJson(next, 'state', MAX_STATE_LENGTH, MAX_STATE_DEPTH)
-        const conflict = await this.#writeOnce('PUT', 'state', { state_version, state })
+        const conflict = await this.#sendUpdate({ state_version, state, update_id: newIdempotencyKey() })
         if (!conflict) return
         if (Date.now() > deadlineMs) throw conflict
       }
@@ -292,17 +294,11 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
    * code `outcome_unknown`.
    */
   async move(move: Move): Promise<void> {
-    const body = {
-      move: checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH),
-      user_id: this.#deps.userId,
-    }
-    const timeoutMs = () => (this.#deps.stopped.aborted ? RETRY_TIMEOUT_MS : MOVE_TIMEOUT_MS)
-    const send = () =>
-      this.#writeOnce('POST', 'moves', { ...body, state_version: this.#state.state_version ?? 0 }, timeoutMs)
+    const checked = checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH)
     await this.#enqueue(async () => {
       // A conflict means only that this client's state was very old. The response has updated it.
-      if (!(await send())) return
-      const conflict = await send()
+      if (!(await this.#sendMove(checked))) return
+      const conflict = await this.#sendMove(checked)
       if (conflict) throw conflict
     })
   }
@@ -439,15 +435,23 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     return result
   }
 
-  /** Retries the request until its outcome is known. Returns the conflict error if another update was applied first. */
-  async #writeOnce(
-    method: string,
-    action: string,
-    fields: object,
-    timeoutMs = () => RETRY_TIMEOUT_MS,
-  ): Promise<GamemeshError | undefined> {
-    const body = { ...fields, update_id: newIdempotencyKey() }
-    const write = new PendingWrite((options) => this.#send(method, action, { ...options, body }))
+  #sendUpdate(body: object): Promise<GamemeshError | undefined> {
+    const write = new PendingWrite((options) => this.#send('PUT', 'state', { ...options, body }))
+    return this.#writeOnce(write, () => RETRY_TIMEOUT_MS)
+  }
+
+  #sendMove(move: unknown): Promise<GamemeshError | undefined> {
+    const { userId, sendMove, stopped } = this.#deps
+    const fields = { move, state_version: this.#state.state_version ?? 0, update_id: newIdempotencyKey() }
+    const write = new PendingWrite(
+      (options) => this.#send('POST', 'moves', { ...options, body: { ...fields, user_id: userId } }),
+      (server) => sendMove(server, { ...fields, match_id: this.id }),
+    )
+    return this.#writeOnce(write, () => (stopped.aborted ? RETRY_TIMEOUT_MS : MOVE_TIMEOUT_MS))
+  }
+
+  /** Retries the write until its outcome is known. Returns the conflict error if another update was applied first. */
+  async #writeOnce(write: PendingWrite, timeoutMs: () => number): Promise<GamemeshError | undefined> {
     try {
       await write.run(this.#deps.onRecovery, timeoutMs)
       return undefined
@@ -465,7 +469,11 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   async #send(method: string, action: string, options: RequestOptions): Promise<void> {
     const { request, clock } = this.#deps
     const requestedAtMs = performance.now()
-    const snapshot = await request<MatchSnapshot>(method, `/game/matches/${this.id}/${action}`, options)
+    const path = `/game/matches/${this.id}/${action}`
+    const snapshot = await request<MatchSnapshot | undefined>(method, path, options)
+    // The response to a move on the socket omits a match that the socket has already delivered.
+    if (!snapshot) return
+
     clock.apply(snapshot, requestedAtMs)
     this.#apply(snapshot)
   }

@@ -20,14 +20,20 @@ export type OnRecovery = (listener: (recovery: Recovery) => void) => () => void
  */
 export class PendingWrite {
   readonly #send: (options: RequestOptions) => Promise<void>
+  /** Only the first copy may use the socket, so that a retry never depends on the path that has just failed. */
+  #sendOnSocket: RequestOptions['sendOnSocket']
   readonly #done = new AbortController()
   /** The number of copies that were sent and that no server has rejected. */
   #openCopies = 0
   /** When the last `Retry-After` ends. */
   #notBeforeMs = 0
 
-  constructor(send: (options: RequestOptions) => Promise<void>) {
+  constructor(
+    send: (options: RequestOptions) => Promise<void>,
+    sendOnSocket?: RequestOptions['sendOnSocket'],
+  ) {
     this.#send = send
+    this.#sendOnSocket = sendOnSocket
   }
 
   run(onRecovery: OnRecovery, timeoutMs: () => number): Promise<void> {
@@ -56,9 +62,16 @@ export class PendingWrite {
       ...options,
       signal: this.#done.signal,
       beforeRound: () => this.#waitForRetryAfter(),
+      sendOnSocket: (server) => this.#sendFirstCopy(server),
       onSend: () => (this.#openCopies += 1),
       onFailure: (error) => this.#recordFailure(error),
     })
+  }
+
+  #sendFirstCopy(server: Server): Promise<unknown> | undefined {
+    const response = this.#sendOnSocket?.(server)
+    this.#sendOnSocket = undefined
+    return response
   }
 
   /** Makes the retries and the resends honor each other's `Retry-After`. */

@@ -52,6 +52,8 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined
   /** Returns the servers in order of preference. This function is called before each attempt. */
   readonly order?: () => readonly Server[]
+  /** Replaces the HTTP request to that server, unless it returns undefined. */
+  readonly sendOnSocket?: (server: Server) => Promise<unknown> | undefined
   /** Called each time the request is sent to a server. */
   readonly onSend?: () => void
   /** Called each time one of those copies fails. */
@@ -68,6 +70,7 @@ interface Route {
   readonly order: () => readonly Server[]
   readonly onSend: (server: Server) => void
   readonly onFailure: RequestOptions['onFailure']
+  readonly sendOnSocket: RequestOptions['sendOnSocket']
   readonly budget: RetryBudget
 }
 
@@ -229,6 +232,7 @@ export class Servers {
         onSend?.()
       },
       onFailure: options.onFailure,
+      sendOnSocket: options.sendOnSocket,
       budget,
     }
     const sendRound = async () => {
@@ -350,7 +354,7 @@ function errorToReport(previous: GamemeshError | undefined, error: GamemeshError
  * response.
  */
 function sendToFirstResponder<T>(
-  { order, onSend, onFailure, budget }: Route,
+  { order, onSend, onFailure, sendOnSocket, budget }: Route,
   path: string,
   init: RequestInit,
   callerSignal: AbortSignal | undefined,
@@ -375,7 +379,8 @@ function sendToFirstResponder<T>(
         void tryNext(() => budget.trySpendOnOptional())
       })
       try {
-        resolve(await fetchJson<T>(server.url + path, { ...init, signal }))
+        const response = sendOnSocket?.(server) ?? fetchJson(server.url + path, { ...init, signal })
+        resolve((await response) as T)
         server.failedAtMs = undefined
         budget.add(TOKENS_PER_SUCCESS)
       } catch (thrown) {

@@ -10,6 +10,7 @@ import type { Recovery } from './pending-write.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
+import type { MoveResponse } from './socket-moves.ts'
 import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
@@ -165,6 +166,7 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
           ...options,
         })
       },
+      sendMove: (server, move) => this.#connection.sendMove(server, move),
       onRecovery: (listener) => this.#recoveries.on('recovered', listener),
       servers,
       matched: (match) => this.#events.emit('match', match),
@@ -358,22 +360,41 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
   }
 
   #handleMessage(message: Message): void {
-    if (message.type === 'session') this.#applyState(message as Message & SessionState)
-    else if (message.type === 'ticket') this.#tickets.applyTicketMessage(message as Message & Ticket)
-    else if (message.type === 'match') this.#tickets.applyMatchMessage(message.match)
-    else if (message.type === 'clock') this.#handleClock(message as Message & ClockMessage)
-    else if (message.type === 'busy') {
-      this.#budget.markBusy()
-      this.#connection.scoreHandled()
-    } else if (message.type === 'players') this.#applyPlayers(message.players ?? [], message.removed ?? [])
-    else if (message.type === 'top') this.#applyTop(message.ids ?? [])
-    else if (message.type === 'saved' || message.type === 'error') {
-      this.#connection.scoreHandled()
-      const error = message.type === 'error' ? new GamemeshError(message.code, message.detail) : undefined
-      if (this.#scores.settle(message, error)) this.#sendScore()
-      if (error) this.#events.emit('error', error)
-      this.#wakeSaveWaiters()
+    switch (message.type) {
+      case 'session':
+        return this.#applyState(message as Message & SessionState)
+      case 'ticket':
+        return this.#tickets.applyTicketMessage(message as Message & Ticket)
+      case 'match':
+        return this.#tickets.applyMatchMessage(message.match)
+      case 'state':
+        return this.#tickets.applyStateMessage(message as Message & Partial<MatchSnapshot>)
+      case 'move_applied':
+      case 'move_failed':
+        return this.#connection.receiveMoveResponse(message as Message & MoveResponse)
+      case 'clock':
+        return this.#handleClock(message as Message & ClockMessage)
+      case 'busy':
+        this.#budget.markBusy()
+        return this.#connection.scoreHandled()
+      case 'players':
+        return this.#applyPlayers(message.players ?? [], message.removed ?? [])
+      case 'top':
+        return this.#applyTop(message.ids ?? [])
+      case 'saved':
+        return this.#settleScore(message)
+      case 'error':
+        return this.#settleScore(message, new GamemeshError(message.code, message.detail))
+      default:
+      // A newer server can send other types.
     }
+  }
+
+  #settleScore(response: ScoreResponse, error?: GamemeshError): void {
+    this.#connection.scoreHandled()
+    if (this.#scores.settle(response, error)) this.#sendScore()
+    if (error) this.#events.emit('error', error)
+    this.#wakeSaveWaiters()
   }
 
   /** Removes the players who left the top while this client was not watching it, for example during a reconnect. */

@@ -118,6 +118,8 @@ export class Tickets {
   #wake: (() => void) | undefined
   #pollTimer: ReturnType<typeof setTimeout> | undefined
   #isFeedTrusted = false
+  /** What a `state` message builds on. A response can have other fields, from a version that the socket skipped. */
+  #feedMatch: MatchSnapshot | undefined
 
   constructor(deps: TicketsDeps) {
     this.#deps = deps
@@ -193,12 +195,18 @@ export class Tickets {
 
   applyTicketMessage(ticket: Ticket): void {
     this.#isFeedTrusted = true
+    this.#feedMatch = ticket.match
     this.apply(ticket)
   }
 
   applyMatchMessage(match: MatchSnapshot): void {
     this.#isFeedTrusted = true
+    this.#feedMatch = match
     if (this.#ticket?.match?.match_id === match.match_id) this.apply({ ...this.#ticket, match })
+  }
+
+  applyStateMessage(changes: Partial<MatchSnapshot>): void {
+    if (this.#feedMatch) this.applyMatchMessage({ ...this.#feedMatch, ...changes })
   }
 
   /** Polls at the shorter interval until the feed delivers a ticket or a match again. */

@@ -1,11 +1,9 @@
 import type { Request, RequestHandler, Response, Router } from 'express'
 import type { z } from 'zod'
-import { parseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
 import { authorize } from '../../platform/http/middleware/auth.ts'
-import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isRevoked, isSuperseded } from '../matches/match-access.ts'
@@ -21,7 +19,6 @@ import {
   lobbyRequest,
   matchParams,
   matchQuery,
-  moveRequest,
   readyRequest,
   startMatchRequest,
   stateRequest,
@@ -37,13 +34,15 @@ import {
   serverMatchView,
 } from '../schemas/match-views.ts'
 import { playerParams } from '../schemas/player.ts'
+import { memberId, parseBody } from './match-request.ts'
 import type { Middleware } from './middleware.ts'
-import { MoveGate } from './move-gate.ts'
+import { MOVE_ROLES, type Moves } from './moves.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
-import { invalidField, noQuery, validate } from './validate.ts'
+import { noQuery, validate } from './validate.ts'
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
+  readonly moves: Moves
   readonly tickets: Pick<TicketService, 'listMatches'>
   readonly lobbies: Pick<LobbyService, 'start'>
   readonly viewer: MatchViewer
@@ -53,7 +52,7 @@ export interface MatchesRouterDeps {
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter(
-  { matches, tickets, lobbies, viewer, tokenKey, runtime }: MatchesRouterDeps,
+  { matches, moves, tickets, lobbies, viewer, tokenKey, runtime }: MatchesRouterDeps,
   middleware: Middleware,
 ): Router {
   const { allowStrictly, matchBytes } = middleware
@@ -64,7 +63,6 @@ export function matchesRouter(
   const allowServer = withServerToken(allowStrictly())
   const allowMember = allowStrictly('player', 'operator')
   const matchView = (match: Match, actor: Actor) => toView(match, actor, viewer)
-  const moveGate = new MoveGate(runtime)
   const router = createRouter()
 
   router
@@ -126,24 +124,7 @@ export function matchesRouter(
 
   router
     .route('/game/matches/:match_id/moves')
-    .post(logQuietly, allowMember, noQuery, middleware.moveBytes, async (req, res) => {
-      const { caller, context } = res.locals
-      const waitForShedder = (skipsBacklog: boolean) => middleware.admit(req, res, skipsBacklog)
-
-      await moveGate.run(caller, waitForShedder, async (admit) => {
-        const body = parseBody(moveRequest, req.body)
-        const userId = (res.locals.userId = memberId(caller, body.user_id))
-        const move = {
-          userId,
-          moveJson: body.move,
-          stateVersion: body.state_version,
-          updateId: body.update_id,
-        }
-        context.deadline.priority = 'high'
-        const match = await matches.move(matchId(req, res), move, context, admit)
-        sendJson(res, memberMatchView(match, userId, viewer))
-      })
-    })
+    .post(logQuietly, allowStrictly(...MOVE_ROLES), noQuery, middleware.moveBytes, moves.handleRequest)
     .all(methodNotAllowed)
 
   router
@@ -270,11 +251,6 @@ function toAllocatedServer(req: Request) {
   return { kind: 'allocated-server', token: getServerToken(req) ?? '' } as const
 }
 
-/** Rejects JSON numbers that would lose precision. */
-function parseBody<Schema extends z.ZodType>(schema: Schema, bytes: Uint8Array): z.output<Schema> {
-  return validate(schema, parseJsonObject(bytes, parseJson))
-}
-
 function checkSize(field: string, json: string): void {
   const bytes = Buffer.byteLength(json)
   if (bytes > MAX_STATE_BYTES)
@@ -289,14 +265,6 @@ function toActor(req: Request, caller: Caller): Actor {
   if (token !== undefined) return { kind: 'allocated-server', token }
   if (caller.kind === 'player') return { kind: 'player', userId: caller.userId }
   return { kind: caller.kind === 'operator' || caller.kind === 'game-server' ? caller.kind : 'anonymous' }
-}
-
-/** Returns the user ID of the match member on whose behalf the request is made. Only a player can omit `user_id`. */
-function memberId(caller: Caller, requested: string | undefined): string {
-  const userId = requested ?? (caller.kind === 'player' ? caller.userId : undefined)
-  if (userId === undefined) throw invalidField('user_id', 'is required without a player token')
-  checkUser(caller, userId)
-  return userId
 }
 
 /** Returns the member who leaves, and who requests it: that member, the lobby's host, the game server or a backend. */

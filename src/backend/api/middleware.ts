@@ -22,7 +22,7 @@ import { ActiveSessionExistsError } from '../sessions/errors.ts'
 export const MAX_BODY_BYTES = 16 * 1024
 /** Large enough for the largest match state, plus the other fields and whitespace. */
 const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
-const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
+export const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
  */
@@ -42,8 +42,6 @@ export interface Middleware extends Auth {
   readonly moveBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
-  /** Like `shedLoad`, for a handler that has to act before the wait. */
-  readonly admit: LoadShedder['admit']
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
 }
@@ -96,7 +94,6 @@ export function createMiddleware({
     }),
     moveBytes: jsonBytes({ ...bodyOptions, maxBytes: MAX_MOVE_BODY_BYTES }),
     shedLoad: loadShedder.middleware,
-    admit: (...args) => loadShedder.admit(...args),
     charge,
   }
 }

@@ -33,11 +33,12 @@ const PONG_TIMEOUT_MS = 10_000
 /** A connection that was used this recently counts as alive without a ping. */
 const RECENT_MS = 2_000
 
-/** In the backlog, a message replaces the previous message of its kind. A match's kind includes its ID. */
+/** In the backlog, a message replaces the previous message of its kind. The kind of a match or a move includes its ID. */
 type MessageKind =
   | 'session'
   | 'ticket'
   | `match ${string}`
+  | `move ${string}`
   | 'clock'
   | 'top'
   | 'saved'
@@ -72,6 +73,8 @@ export class Feed {
   /** True if the client reported a running match when it connected. It affects only the priority of the player's store calls. */
   readonly resumesMatch: boolean
   unfollowTicket: (() => void) | undefined
+  /** Set once the feed follows its session. */
+  player: { move(updateId: string, text: string): Promise<void> } | undefined
   isOpen = true
   lastReceivedAtMs: number
   /**

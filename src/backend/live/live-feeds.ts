@@ -18,8 +18,7 @@ import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
 import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
-import type { MatchViewer } from '../schemas/match-views.ts'
-import { PlayerFeed } from './player-feed.ts'
+import { PlayerFeed, type PlayerFeedDeps } from './player-feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import { PlayerSubscriptions, type PlayerSubscriptionsDeps } from './player-subscriptions.ts'
@@ -31,11 +30,16 @@ const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
 
 export interface LiveFeedsDeps
-  extends FailbackDeps, FeedAccessDeps, FollowedSessionsDeps, PlayerSubscriptionsDeps, ScoreSaverDeps {
+  extends
+    FailbackDeps,
+    FeedAccessDeps,
+    FollowedSessionsDeps,
+    PlayerFeedDeps,
+    PlayerSubscriptionsDeps,
+    ScoreSaverDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'relocate'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly tickets?: Pick<FollowedTickets, 'addFeed' | 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
-  readonly viewer: MatchViewer
   readonly maxFeeds: number
   readonly allowsGuests: boolean
 }
@@ -177,10 +181,11 @@ export class LiveFeeds {
   }
 
   #followTicket(feed: Feed, userId: string): void {
-    const { tickets, viewer, runtime } = this.#deps
+    const player = new PlayerFeed(feed, userId, this.#deps)
+    feed.player = player
     // A read-only operator's feed must not receive join tokens or keep the ticket alive.
     if (!feed.isOpen || isReadOnly(feed.caller)) return
-    feed.unfollowTicket = tickets?.addFeed(userId, new PlayerFeed(feed, userId, viewer, runtime))
+    feed.unfollowTicket = this.#deps.tickets?.addFeed(userId, player)
   }
 
   /** A cluster without guests need not set `TRUST_PROXY`, so all of its players may appear to have one address. */
@@ -252,6 +257,8 @@ export class LiveFeeds {
         return this.#access.authenticate(feed, message.token)
       case 'ping':
         return feed.handlePing(message.nearest)
+      case 'move':
+        return feed.player?.move(message.update_id, text)
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:

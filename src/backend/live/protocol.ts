@@ -1,16 +1,17 @@
 import { z } from 'zod'
-import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
+import { isObject, parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
 import { msToNanos, nanosToMs } from '../../mesh/crdt/hlc.ts'
 import { holdsScore, needsNewStamp, type PlayerRow, type PlayerWrite } from '../players/player-row.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
+import { requiredUpdateId } from '../schemas/match-requests.ts'
 import { scoreUpdate } from '../schemas/player.ts'
 import { fieldErrors } from '../schemas/problem.ts'
 import { type liveQuery, nearestRegions, sessionView, userId } from '../schemas/session.ts'
 
 /**
- * The live feed protocol, which is documented in docs/protocol.md. The server always sends complete state
- * instead of deltas, so a client that reconnects does not need the messages it missed.
+ * The live feed protocol, which is documented in docs/protocol.md. Every socket starts with the complete
+ * state, so a client that reconnects does not need the messages it missed.
  */
 
 /** WebSocket close codes. Application codes are 4000 plus the matching HTTP status. */
@@ -78,11 +79,14 @@ const clientMessage = z.discriminatedUnion(
     /** Checks that the connection still works, and optionally updates the player's nearest regions. */
     z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
   ],
-  'must be a JSON object whose type is token, score, watch or ping',
+  'must be a JSON object whose type is token, move, score, watch or ping',
 )
 
+/** The response needs the `update_id`. `Moves` checks the other fields, and reports errors without closing the socket. */
+const moveEnvelope = z.object({ type: z.literal('move'), update_id: requiredUpdateId })
+
 export type FeedQuery = z.infer<typeof liveQuery>
-export type ClientMessage = z.infer<typeof clientMessage>
+export type ClientMessage = z.infer<typeof clientMessage | typeof moveEnvelope>
 export type Watch = 'top' | 'all' | readonly string[]
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
@@ -94,7 +98,12 @@ const NOT_ASCII = /[^ -~]/g
 export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
   // Most messages are plain pings, and parsing them would take a sixth of a full server's CPU time.
   if (text === '{"type":"ping"}') return { type: 'ping' }
-  const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
+
+  const json = tryParseJson(text)
+  const isMove = isObject(json) && json['type'] === 'move'
+  const { data, error } = isMove
+    ? moveEnvelope.safeParse(json)
+    : clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
   const [issue] = fieldErrors(error)
   const reason = `${issue?.path && issue.path !== 'type' ? issue.path : 'the message'} ${issue?.message}`

@@ -137,13 +137,12 @@ export const cancelQuery = z.strictObject({
 
 export const matchParams = z.object({ match_id: sessionIdInput })
 
-const updateId = name
-  .refine((value) => value !== '', 'must not be empty')
-  .optional()
-  .meta({
-    minLength: 1,
-    description: 'A random ID that makes the request safe to retry. Use a new ID for each change.',
-  })
+export const requiredUpdateId = name.refine((value) => value !== '', 'must not be empty')
+
+const updateId = requiredUpdateId.optional().meta({
+  minLength: 1,
+  description: 'A random ID that makes the request safe to retry. Use a new ID for each change.',
+})
 
 export const stateRequest = z
   .strictObject({
@@ -216,6 +215,11 @@ export const moveRequest = z
     user_id: memberId,
   })
   .meta({ id: 'MatchMoveRequest' })
+
+/** A move on the WebSocket, which is always made by the session's player. */
+export const moveMessage = moveRequest
+  .omit({ user_id: true })
+  .extend({ type: z.literal('move'), ...matchParams.shape })
 
 export const backfillRequest = z
   .strictObject({

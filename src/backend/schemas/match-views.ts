@@ -63,13 +63,29 @@ export function memberMatchView(
   viewer: MatchViewer,
   isRepeat = false,
 ) {
+  return { ...matchDetailsView(match, userId, viewer, isRepeat), ...playView(match, userId, viewer) }
+}
+
+/** Returns the part of a player's view that every move changes. */
+export function playView(match: Match, userId: string | undefined, viewer: MatchViewer) {
+  return {
+    ...stateView(match, viewer.state(match, userId)),
+    ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
+  }
+}
+
+/** Returns the rest of a player's view. */
+export function matchDetailsView(
+  match: Match,
+  userId: string | undefined,
+  viewer: MatchViewer,
+  isRepeat: boolean,
+) {
   const canJoin = isRunningOnGameServer(match) && userId !== undefined && isCurrentMember(match, userId)
   return {
     ...matchSummary(match),
     ...lobbyView(match, isRepeat),
     ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
-    ...stateView(match, viewer.state(match, userId)),
-    ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
     ...(canJoin && { join_token: joinToken(match.hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
     rematch_accepted: acceptedUserIds(match, userId, viewer.runtime.wallNowMs()),

@@ -1,4 +1,3 @@
-import { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import type { AppDeps } from '../app.ts'
 import type { ComposeDeps } from './deps.ts'
 import type { Features } from './features.ts'
@@ -8,7 +7,7 @@ import { readiness } from './readiness.ts'
 export function composeApi(deps: ComposeDeps, features: Features): AppDeps {
   const { config, version, acceptWebSocket, metrics, tracer, demo, runtime, log } = deps
   const { requestTimeoutMs, allowedHosts, scoreWriters } = config
-  const { auth, cluster, sessions, role, players, matchmaking, feeds, webConsole } = features
+  const { auth, cluster, sessions, role, players, matchmaking, requests, feeds, webConsole } = features
   return {
     runtime,
     log,
@@ -22,13 +21,7 @@ export function composeApi(deps: ComposeDeps, features: Features): AppDeps {
     guestTokens: deps.guestTokens,
     rateLimiter: auth.rateLimiter,
     guestLimiter: auth.guestLimiter,
-    loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs }),
-    events: {
-      requestFinished(route, method, status, seconds) {
-        metrics.requestFinished(route, method, status, seconds)
-        webConsole.traffic.requestFinished(route, status, seconds)
-      },
-    },
+    ...requests,
     metrics: () => metrics.text(),
     readiness: readiness(deps, () => config.role === 'main' && cluster.discovery.isDiscovering),
 

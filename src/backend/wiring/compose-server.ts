@@ -10,6 +10,7 @@ import { limitStores } from './limited-stores.ts'
 import { composeLiveFeeds } from './live.ts'
 import { composeMatchmaking } from './matchmaking.ts'
 import { meshParticipant } from './mesh.ts'
+import { composeRequests } from './requests.ts'
 import { composeRole } from './roles.ts'
 import { composeSessions } from './sessions.ts'
 
@@ -38,9 +39,11 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     { ...deps.matchmaking, region: config.region, storeLimit, findRegion, runtime, log },
     cluster,
   )
-  const feeds = composeLiveFeeds(deps, events, { auth, cluster, sessions, role, players, matchmaking })
+  const requests = composeRequests(deps, events, matchmaking)
+  const core = { auth, cluster, sessions, role, players, matchmaking, requests }
+  const feeds = composeLiveFeeds(deps, events, core)
   const webConsole = composeConsole(deps, events, auth, cluster, sessions, feeds)
-  const features = { auth, cluster, sessions, role, players, matchmaking, feeds, webConsole }
+  const features = { ...core, feeds, webConsole }
 
   deps.metrics.observe({
     activeSessions: () => sessions.activeCount.current.activeSessions,

@@ -67,6 +67,7 @@ export function composeConsole(
     sample.record(session)
     if (type === 'started') traffic.sessionCreated()
   })
+  events.on('requestFinished', (route, status, seconds) => traffic.requestFinished(route, status, seconds))
   events.on('sessionsRelocated', (from, to, count) => {
     feeds.log.relocated(from, to, count)
     observer.sessionsRelocated()
@@ -74,7 +75,6 @@ export function composeConsole(
   return {
     feeds,
     stats,
-    traffic,
     start(): void {
       feeds.start()
       stats?.start(() => feeds.isWatched)

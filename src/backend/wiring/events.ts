@@ -8,6 +8,7 @@ type Listener = ChangeListener & PlayerListener
 type EventArguments = { [Name in keyof Listener]: Parameters<Listener[Name]> } & {
   /** This server has started, relocated or ended a session. */
   localSessionChange: Parameters<SessionListener>
+  requestFinished: [route: string, status: number, seconds: number]
 }
 
 /**

@@ -4,6 +4,7 @@ import type { AuthFeature } from './auth.ts'
 import type { ClusterFeature } from './cluster.ts'
 import type { ConsoleFeature } from './console.ts'
 import type { MatchmakingFeature } from './matchmaking.ts'
+import type { RequestsFeature } from './requests.ts'
 import type { RoleFeature } from './roles.ts'
 import type { SessionsFeature } from './sessions.ts'
 
@@ -15,6 +16,7 @@ export interface Features {
   readonly role: RoleFeature
   readonly players: PlayerService
   readonly matchmaking: MatchmakingFeature
+  readonly requests: RequestsFeature
   readonly feeds: LiveFeeds
   readonly webConsole: ConsoleFeature
 }

@@ -9,7 +9,7 @@ import type { Features } from './features.ts'
 export function composeLiveFeeds(
   { config, store, generation, guestTokens, runtime, log }: ComposeDeps,
   events: ServerEvents,
-  { auth, cluster, sessions, role, players, matchmaking }: Omit<Features, 'feeds' | 'webConsole'>,
+  { auth, cluster, sessions, role, players, matchmaking, requests }: Omit<Features, 'feeds' | 'webConsole'>,
 ): LiveFeeds {
   const probe = new RegionProbe({ mesh: cluster.discovery, runtime })
   const feeds = new LiveFeeds({
@@ -18,6 +18,7 @@ export function composeLiveFeeds(
     players,
     scoreRouter: cluster.scoreRouter,
     tickets: matchmaking.followedTickets,
+    moves: requests.moves,
     viewer: matchmaking.matches.viewer,
     scoreWriters: config.scoreWriters,
     leaseRenewedAtMs: () => cluster.discovery.leaseRenewedAtMs,

@@ -32,6 +32,10 @@ const OVERLOADED = new RequestRejectedError(
   'The server is overloaded. Nothing was changed; try again.',
 )
 
+export function hasDisconnected(req: Request, res: Response): boolean {
+  return res.closed || !req.socket.writable
+}
+
 export interface LoadShedderDeps {
   readonly runtime: Runtime
   readonly log: Logger
@@ -59,16 +63,16 @@ export class LoadShedder {
 
   /** Mount this after the body parser, so that requests enter the queue only when they are ready to run. */
   readonly middleware: RequestHandler = async (req, res, next) => {
-    await this.admit(req, res)
+    await this.admit(res.locals, () => hasDisconnected(req, res))
     next()
   }
 
   /** Resolves when the request may run, and rejects if it is shed. `skipsBacklog` selects a second queue, which advances in every turn. */
-  async admit(req: Request, res: Response, skipsBacklog = false): Promise<void> {
+  async admit(locals: RequestLocals, isDisconnected: () => boolean, skipsBacklog = false): Promise<void> {
     const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
-    await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, res.locals))
-    if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
+    await (locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, locals))
+    if (isDisconnected()) this.#rejectRequest(locals, false)
   }
 
   /** For reads that start only when no other request is waiting, and that are shed first. */

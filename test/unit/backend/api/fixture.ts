@@ -4,6 +4,7 @@ import { type LogFields, type Logger, silentLogger } from '../../../../src/base/
 import type { RequestContext } from '../../../../src/base/request-context.ts'
 import type { Runtime } from '../../../../src/base/runtime-port.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../../src/backend/api/ports.ts'
+import { Moves } from '../../../../src/backend/api/moves.ts'
 import { type AppDeps, createApp } from '../../../../src/backend/app.ts'
 import { Access } from '../../../../src/backend/auth/access.ts'
 import { GuestRateLimiter } from '../../../../src/backend/auth/guest-rate-limiter.ts'
@@ -157,17 +158,18 @@ export class FakeDeps {
   /** The dependencies of an open server that listens on loopback. A regional server is in the region `eu`. */
   appDeps(runtime: Runtime, role: 'main' | 'regional' = 'main', log: Logger = silentLogger): AppDeps {
     const region = role === 'main' ? 'main' : 'eu'
+    const requestDeps = { runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }
+    const loadShedder = new LoadShedder(requestDeps)
+    const matchmaking = memoryMatchmaking(runtime).appDeps
     return {
-      runtime,
-      log,
+      ...requestDeps,
       version: '0.0.0',
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
       allowedHosts: [],
       trustedProxies: 0,
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
       rateLimiter: new PlayerRateLimiter(runtime),
       guestLimiter: new GuestRateLimiter(runtime, log),
-      loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }),
+      loadShedder,
       acceptWebSocket: acceptSimSocket,
       starts: {
         start: (request, forwarded, context) => {
@@ -188,7 +190,8 @@ export class FakeDeps {
       },
       players: new PlayerService(memoryPlayers(), runtime, []),
       scoreWriters: 'players',
-      ...memoryMatchmaking(runtime).appDeps,
+      ...matchmaking,
+      moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder }),
       feeds: {
         admit: async () => {
           throw new RequestRejectedError('overloaded', 'there are no feeds')

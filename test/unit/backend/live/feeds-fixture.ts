@@ -17,6 +17,8 @@ import { memorySessionStore } from '../../../support/memory-session-store.ts'
 export const USER = 'alice'
 export const OPERATOR = { kind: 'operator', name: 'ann', readOnly: true } as const
 
+export const NO_MOVES = { handleMessage: () => Promise.reject(new Error('this feed accepts no moves')) }
+
 /** The client's end of a feed. */
 export class Client implements ClientSocket {
   /** The server's end, once it has accepted the client. */
@@ -79,6 +81,7 @@ export async function createFeeds(
   const listeners: PlayerListener[] = []
   const players = new PlayerService(memoryPlayers(), runtime, listeners)
   const feeds = new LiveFeeds({
+    moves: NO_MOVES,
     viewer: memoryMatchmaking(runtime).matches.viewer,
     store,
     generation: 0,

@@ -21,7 +21,7 @@ import type { Deadline } from '../../../../src/base/runtime-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { Client } from '../live/feeds-fixture.ts'
+import { Client, NO_MOVES } from '../live/feeds-fixture.ts'
 
 export const ALLOCATOR = 'http://allocator/{region}'
 export const READY: Allocation = { kind: 'ready', server: {} }
@@ -218,7 +218,10 @@ export function createCluster(
     client.ping = () => {
       if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
     }
-    let unfollow = followedTickets?.addFeed(userId, new PlayerFeed(feed, userId, viewer, runtime))
+    let unfollow = followedTickets?.addFeed(
+      userId,
+      new PlayerFeed(feed, userId, { moves: NO_MOVES, viewer, runtime }),
+    )
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,

@@ -9,7 +9,7 @@ import { manualRuntime } from '../../../../support/manual-runtime.ts'
 import { memoryMatchmaking, NO_PEERS, testQueues } from '../../../../support/memory-matches.ts'
 import { type Site, SITES } from '../../../../support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS } from '../../../../support/sites/network.ts'
-import { Client } from '../../live/feeds-fixture.ts'
+import { Client, NO_MOVES } from '../../live/feeds-fixture.ts'
 import { player } from '../cluster.ts'
 import { PaxosSites } from './paxos-sites.ts'
 
@@ -71,7 +71,8 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
     const client = new Client()
     const { followedTickets, matches } = servers[site]
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
-    followedTickets?.addFeed(String(index), new PlayerFeed(feed, String(index), matches.viewer, runtime))
+    const deps = { moves: NO_MOVES, viewer: matches.viewer, runtime }
+    followedTickets?.addFeed(String(index), new PlayerFeed(feed, String(index), deps))
     return client
   })
   await advance(1_000)

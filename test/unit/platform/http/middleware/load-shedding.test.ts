@@ -18,7 +18,9 @@ function createServer(turnMs = 1) {
   const { app } = testApp((routes) => {
     routes.get('/health', (_req, res) => void res.json({}))
     routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
-    routes.get('/high', (req, res) => shedder.admit(req, res, true).then(() => res.json(started.length)))
+    routes.get('/high', (_req, res) =>
+      shedder.admit(res.locals, () => false, true).then(() => res.json(started.length)),
+    )
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
       next()
