@@ -43,7 +43,7 @@ export class SocketMoves {
   }
 
   close(): void {
-    for (const { reject } of this.#pending.values())
-      reject(new GamemeshError('unreachable', 'The socket closed before the server responded.'))
+    for (const pending of this.#pending.values())
+      pending.reject(new GamemeshError('unreachable', 'The socket closed before the server responded.'))
   }
 }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { writeQueueFile } from '../../../test/support/queues.ts'
@@ -21,6 +22,7 @@ const RETRY_MS = 500
 
 /** Uses the embedded store, so that the process's CPU time includes saving each move. */
 export function gamemesh(name: string, checkout: string): System {
+  const transport = acceptsSocketMoves(checkout) ? 'socket' : 'http'
   return {
     name,
     args: [join(checkout, CLI_ENTRY), 'serve'],
@@ -32,14 +34,18 @@ export function gamemesh(name: string, checkout: string): System {
       MAX_WEBSOCKETS: '1000000',
     }),
     runtime: 'node',
-    // A WebSocket and an HTTP connection.
-    filesPerPlayer: 2,
+    filesPerPlayer: transport === 'socket' ? 1 : 2,
     clientsPing: true,
     seatPlayers(wire, userIds) {
       const pool = randomUUID().slice(0, 13)
-      return Promise.all(userIds.map((userId) => new Player(wire, userId).join(pool)))
+      return Promise.all(userIds.map((userId) => new Player(wire, userId, transport).join(pool)))
     },
   }
+}
+
+/** An older checkout, which `--baseline` can name, accepts moves only over HTTP. */
+function acceptsSocketMoves(checkout: string): boolean {
+  return existsSync(join(checkout, 'src/client/socket-moves.ts'))
 }
 
 class Player implements Seat {
@@ -47,11 +53,16 @@ class Player implements Seat {
   readonly #userId: string
   readonly #token: string
   readonly #http: RawHttpClient
+  readonly #transport: 'socket' | 'http'
+  #socket: RawWebSocket | undefined
+  /** The last move on the socket. */
+  #moveMessage = ''
   #matchId = ''
   #stateVersion = 0
   #onView: Parameters<Seat['onView']>[0] | undefined
 
-  constructor(wire: Wire, userId: string) {
+  constructor(wire: Wire, userId: string, transport: 'socket' | 'http') {
+    this.#transport = transport
     this.#wire = wire
     this.#userId = userId
     this.#token = playerToken(userId)
@@ -76,7 +87,9 @@ class Player implements Seat {
     ])
     this.#matchId = JSON.parse(firstView).match.match_id
     this.#readView(firstView)
-    socket.onMessage = (message) => this.#readView(message)
+    socket.onMessage = (message) => this.#receive(message)
+    this.#socket = socket
+    if (this.#transport === 'socket') this.#http.close()
     return this
   }
 
@@ -84,9 +97,24 @@ class Player implements Seat {
     this.#onView = listener
   }
 
-  async send(move: Move): Promise<void> {
-    const body = { user_id: this.#userId, update_id: randomUUID(), state_version: this.#stateVersion, move }
+  send(move: Move): Promise<void> | void {
+    const fields = { update_id: randomUUID(), state_version: this.#stateVersion, move }
+    if (this.#transport === 'http') return this.#post({ ...fields, user_id: this.#userId })
 
+    this.#moveMessage = JSON.stringify({ type: 'move', match_id: this.#matchId, ...fields })
+    this.#socket?.send(this.#moveMessage)
+  }
+
+  /** A move that keeps failing ends the run when its `Table` times out. */
+  #receive(message: string): void {
+    if (!message.startsWith('{"type":"move_failed"')) return this.#readView(message)
+
+    this.#wire.countError(`a move was retried after status ${numberAfter(message, '"status":')}`)
+    const failed = this.#moveMessage
+    setTimeout(() => this.#socket?.send(failed), RETRY_MS)
+  }
+
+  async #post(body: object): Promise<void> {
     for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt++) {
       const response = await this.#http.request('POST', `/game/matches/${this.#matchId}/moves`, body)
       if (isSuccess(response)) return this.#readView(response.body)

@@ -8,6 +8,7 @@ export class FakeSocket extends EventTarget {
   static readonly all: FakeSocket[] = []
   readonly url: string
   readonly sent: { readonly text: string; readonly atMs: number }[] = []
+  onSend: (text: string) => void = () => {}
 
   constructor(url: string) {
     super()
@@ -23,6 +24,7 @@ export class FakeSocket extends EventTarget {
 
   send(text: string): void {
     this.sent.push({ text, atMs: Date.now() })
+    this.onSend(text)
   }
 
   close(): void {}

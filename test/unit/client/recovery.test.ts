@@ -46,7 +46,7 @@ describe('after a stall of the store', () => {
     game.sendClock({ outage: false })
     await game.pass(1_000)
     expect(move.outcome).toBe('applied')
-    expect(new Set(game.sent('moves').map(({ body }) => body)).size).toBe(1)
+    expect(new Set(game.sent('moves').map(({ updateId }) => updateId)).size).toBe(1)
   })
 
   it('[MATCH-281] each recovery triggers one resend, even while a copy hangs', async () => {
@@ -58,7 +58,7 @@ describe('after a stall of the store', () => {
     game.respond = () => UNAVAILABLE
     for (const outage of [true, false, true, false]) {
       game.sendClock({ outage })
-      await game.pass(3_000)
+      await game.pass(1_100)
     }
     expect(game.sent('moves')).toHaveLength(3)
   })

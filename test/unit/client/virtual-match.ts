@@ -8,6 +8,14 @@ import { FakeSocket } from './fake-socket.ts'
 
 export type Reply = readonly [status: number, body: object, retryAfter?: string]
 
+interface SentRequest {
+  readonly action: string | undefined
+  readonly host: string
+  readonly transport: 'http' | 'socket'
+  readonly atMs: number
+  readonly updateId: string | undefined
+}
+
 const STEP_MS = 100
 export const MATCH = {
   match_id: 'm',
@@ -34,20 +42,20 @@ export class VirtualMatch {
   /** The hosts that reject all connections. */
   downHosts: readonly string[] = []
   rejectsSockets = false
-  /** Responds to the requests that need the store. For a poll, a match is wrapped in a ticket. */
+  /** Responds to the requests that need the store. For a poll or a move on the socket, the reply is converted. */
   respond: (host: string) => Reply | Promise<Reply> = () => [200, MATCH]
   /** The socket that a server accepted last. */
   socket: FakeSocket
   /** The device's monotonic clock. */
   elapsedMs = 1
-  readonly #requests: { action: string | undefined; host: string; atMs: number; body: unknown }[] = []
+  readonly #requests: SentRequest[] = []
   #handledSockets = 1
 
   /** Each region has one host of the same name. The first region hosts the session. */
   constructor(regions: readonly [string, ...string[]], fields: object = {}) {
     enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'] })
     jest.spyOn(performance, 'now').mockImplementation(() => this.elapsedMs)
-    globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init?.body)
+    globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init?.body as string | undefined)
 
     const servers = new Servers([], undefined)
     for (const region of regions) servers.add(`http://${region}`, region)
@@ -57,7 +65,7 @@ export class VirtualMatch {
       region: regions[0],
       status: 'active',
     })
-    this.socket = FakeSocket.newest
+    this.socket = this.#accept(FakeSocket.newest)
     this.socket.receive({ type: 'ticket', ...ticketWith(fields) })
     this.match = this.session.match as Match
   }
@@ -94,14 +102,35 @@ export class VirtualMatch {
     for (const socket of FakeSocket.all.slice(this.#handledSockets)) {
       this.#handledSockets += 1
       if (this.rejectsSockets || this.downHosts.includes(new URL(socket.url).host)) socket.closeWith(1006)
-      else this.socket = socket
+      else this.socket = this.#accept(socket)
     }
     this.socket.receive()
   }
 
-  async #fetch({ host, pathname }: URL, body: unknown): Promise<Response> {
+  #accept(socket: FakeSocket): FakeSocket {
+    socket.onSend = (text) => {
+      const { type, update_id: updateId } = JSON.parse(text)
+      if (type === 'move') void this.#respondToMove(socket, updateId)
+    }
+    return socket
+  }
+
+  async #respondToMove(socket: FakeSocket, updateId: string): Promise<void> {
+    const { host } = new URL(socket.url)
+    this.#requests.push({ action: 'moves', host, transport: 'socket', atMs: this.elapsedMs, updateId })
+
+    const [status, json, retryAfter] = await this.respond(host)
+    const response =
+      status < 300
+        ? { type: 'move_applied', match: json }
+        : { type: 'move_failed', problem: { ...json, status }, retry_after: Number(retryAfter ?? 0) }
+    socket.receive({ ...response, update_id: updateId })
+  }
+
+  async #fetch({ host, pathname }: URL, body = '{}'): Promise<Response> {
     const action = pathname.split('/').at(-1)
-    this.#requests.push({ action, host, atMs: this.elapsedMs, body })
+    const updateId = JSON.parse(body).update_id
+    this.#requests.push({ action, host, transport: 'http', atMs: this.elapsedMs, updateId })
     if (this.downHosts.includes(host)) throw new TypeError('refused')
 
     const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host)

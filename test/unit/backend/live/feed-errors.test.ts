@@ -7,7 +7,7 @@ const bug = () => {
 
 describe('an invalid message', () => {
   it.each([
-    [{ type: 'dance' }, 'the message must be a JSON object whose type is token, score, watch or ping'],
+    [{ type: 'dance' }, 'the message must be a JSON object whose type is token, move, score, watch or ping'],
     [{ type: 'score', score: 1.5 }, 'score must be a whole number'],
     [{ type: 'score', score: 1, write: -1 }, 'write must be an integer from 0 to 9007199254740991'],
     [{ type: 'score', score: 1, metadata: [] }, 'metadata must be a JSON object'],

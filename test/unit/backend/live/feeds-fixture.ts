@@ -24,13 +24,21 @@ export class Client implements ClientSocket {
   /** The server's end, once it has accepted the client. */
   listener: SocketListener | undefined
   unsentBytes = 0
+  /** A `state` message appears as the `match` message that it stands for. */
   readonly messages: Record<string, unknown>[] = []
+  readonly rawMessages: Record<string, unknown>[] = []
   closed: { readonly code: number; readonly reason: string } | 'cut' | undefined
   respondsToPings = true
   pings = 0
+  #match: object | undefined
 
   send(text: string): void {
-    this.messages.push(JSON.parse(text))
+    const raw = JSON.parse(text)
+    const { type, ...changes } = raw
+    const message = type === 'state' ? { type: 'match', match: { ...this.#match, ...changes } } : raw
+    if (['ticket', 'match'].includes(message.type)) this.#match = message.match
+    this.rawMessages.push(raw)
+    this.messages.push(message)
   }
 
   close(code: number, reason: string): void {

@@ -39,6 +39,34 @@ describe('a feed', () => {
   })
 })
 
+describe('a state message', () => {
+  it('[LIVE-443] replaces the match message while nothing but the state changes', async () => {
+    const { feed, match } = await startMatch()
+    feed.rawMessages.length = 0
+
+    await match.update(player('bob'), { stateVersion: 0, state: 1 })
+    await match.leave('bob')
+    await match.update(player('ann'), { stateVersion: 1, state: 2 })
+    const stateMessage = { type: 'state', match_id: match.matchId, version: expect.any(Number) }
+    expect(feed.rawMessages).toEqual([
+      { ...stateMessage, state_version: 1, state: 1 },
+      { type: 'match', match: expect.objectContaining({ left: ['bob'], state: 1 }) },
+      { ...stateMessage, state_version: 2, state: 2 },
+    ])
+  })
+
+  it('[LIVE-444] is not sent to a slow feed, where it could replace another change', async () => {
+    const { feed, match, takeMessages } = await startMatch()
+    takeMessages()
+
+    const resume = feed.stall()
+    await match.leave('bob')
+    await match.update(player('ann'), { stateVersion: 0, state: 1 })
+    resume()
+    expect(takeMessages()).toMatchObject([{ type: 'match', match: { left: ['bob'], state: 1 } }])
+  })
+})
+
 describe('a slow feed', () => {
   it('[LIVE-444] keeps the latest ticket and the latest message of each match, in order', async () => {
     const { feed, match, put, lobby, advance, takeMessages } = await startMatch()

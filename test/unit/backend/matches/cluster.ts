@@ -225,6 +225,7 @@ export function createCluster(
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,
+      rawMessages: client.rawMessages,
       closed: () => client.closed,
       /** Stops reading, and returns a function that resumes. */
       stall: () => {

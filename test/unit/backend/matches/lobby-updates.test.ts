@@ -191,8 +191,9 @@ describe('a profile', () => {
 
     await lobby.start('ann')
     await lobby.update(player('bob'), { stateVersion: 0, state: 1 })
-    expect(feed.latest()).toMatchObject({ match: { state: 1 } })
-    expect(JSON.stringify(feed.latest())).not.toMatch(/profiles|ready|settings/)
+    await lobby.leave('bob')
+    expect(feed.latest()).toMatchObject({ match: { state: 1, left: ['bob'] } })
+    expect(JSON.stringify(feed.rawMessages.slice(-2))).not.toMatch(/profiles|ready|settings/)
 
     const secondTab = connect('ann')
     await advance(500)

@@ -1,0 +1,180 @@
+import { describe, expect, it } from '@jest/globals'
+import { serveInMemory } from '../../../simulation/world/sim-http.ts'
+import { bearer } from '../api/fixture.ts'
+import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from '../api/match-fixture.ts'
+import { Client } from './feeds-fixture.ts'
+
+const ROUTE = '/game/matches/{match_id}/moves'
+
+/** Starts a match with rules between alice and bob. */
+async function startMatch(queue = 'secrets', cluster: 'protected' | 'open' = 'protected') {
+  const server = matchServer(cluster)
+  const path = await server.startMatch(queue)
+  const matchId = path.split('/').at(-1)
+
+  async function connect(userId: string, token: string | undefined) {
+    const { body } = await server.send(OPERATOR, 'POST /game/start', { user_id: userId })
+    const { accept } = await serveInMemory(server.app).handle({
+      method: 'GET',
+      target: `/game/sessions/${body.session_id}/live`,
+      headers: { host: 'localhost', ...bearer(token) },
+      isUpgrade: true,
+    })
+    const client = new Client()
+    client.listener = accept?.(client)
+    await server.advance(100)
+    client.rawMessages.length = 0
+
+    /** Sends a move, and returns the messages that have arrived since the last call. */
+    const move = async (fields: object = {}) => {
+      client.say({ type: 'move', match_id: matchId, update_id: 'one', state_version: 1, move: 1, ...fields })
+      await server.advance(0)
+      return client.rawMessages.splice(0)
+    }
+    return Object.assign(client, { move })
+  }
+
+  const post = (token: string, fields: object = {}) =>
+    server.send(token, `POST ${path}/moves`, { update_id: 'one', state_version: 1, move: 1, ...fields })
+  const readEvents = async () => (await server.send(OPERATOR, `GET ${path}`)).body.state.events
+  return { ...server, path, matchId, connect, post, readEvents }
+}
+
+describe('a move on the socket', () => {
+  it('[LIVE-707] sends each player the new view once, and then the response', async () => {
+    const { connect, matchId } = await startMatch()
+    const [alice, bob] = [await connect('alice', ALICE), await connect('bob', BOB)]
+
+    const stateMessage = {
+      type: 'state',
+      match_id: matchId,
+      version: expect.any(Number),
+      state_version: 2,
+      state: { events: ['start', 'move alice'], secret: expect.any(Number) },
+      now_ms: expect.any(Number),
+      resumes_in_ms: 0,
+    }
+    expect(await alice.move()).toEqual([stateMessage, { type: 'move_applied', update_id: 'one' }])
+    expect(bob.rawMessages).toEqual([stateMessage])
+  })
+
+  it('[LIVE-707] has the state in its response if the backlog could let the response overtake it', async () => {
+    const { connect, post, advance } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    alice.unsentBytes = Infinity
+    await alice.move()
+    await post(BOB).expect(200)
+
+    alice.unsentBytes = 0
+    await advance(1_000)
+    expect(alice.rawMessages).toMatchObject([
+      { type: 'move_applied', match: { state: { events: ['start', 'move alice'] } } },
+      { type: 'match', match: { state: { events: ['start', 'move alice', 'move bob'] } } },
+    ])
+  })
+
+  it('[LIVE-708] is applied once if it is also sent over HTTP, in either order', async () => {
+    const { connect, post, readEvents } = await startMatch()
+    const alice = await connect('alice', ALICE)
+
+    await alice.move({ update_id: 'one' })
+    await post(ALICE, { update_id: 'one' }).expect(200)
+    await post(ALICE, { update_id: 'two' }).expect(200)
+    expect((await alice.move({ update_id: 'two' })).at(-1)).toEqual({
+      type: 'move_applied',
+      update_id: 'two',
+    })
+    expect(await readEvents()).toEqual(['start', 'move alice', 'move alice'])
+  })
+
+  it.each([
+    ['illegal_move', { move: 'illegal' }],
+    ['rules_failed', { move: 'throw' }],
+    ['invalid_request', { move: undefined }],
+    ['invalid_request', { move: '__proto__' }],
+    ['invalid_request', { move: 'x'.repeat(3_000) }],
+    ['invalid_request', { state_version: 99 }],
+    ['invalid_request', { color: 'red' }],
+    ['payload_too_large', { move: 'x'.repeat(7_000) }],
+  ])('[LIVE-706] fails with %s like a request, and leaves the socket open (%#)', async (code, fields) => {
+    const { connect, post, readEvents } = await startMatch()
+    const alice = await connect('alice', ALICE)
+
+    const { body } = await post(ALICE, fields)
+    expect(body.code).toBe(code)
+    expect(await alice.move(fields)).toMatchObject([
+      { type: 'move_failed', update_id: 'one', problem: { ...body, request_id: expect.any(String) } },
+    ])
+    expect([alice.closed, await readEvents()]).toEqual([undefined, ['start']])
+  })
+
+  it.each([undefined, '', 7, 'x'.repeat(65)])(
+    '[LIVE-706] closes the socket if its update_id is %j',
+    async (updateId) => {
+      const { connect } = await startMatch()
+      const alice = await connect('alice', ALICE)
+      await alice.move({ update_id: updateId })
+      expect(alice.closed).toMatchObject({ code: 4400, reason: expect.stringContaining('update_id') })
+    },
+  )
+
+  it.each([
+    ['a stranger', 'mallory', MALLORY, {}, 'match_not_found'],
+    ['a stranger in the name of a member', 'mallory', MALLORY, { user_id: 'alice' }, 'invalid_request'],
+    ['a read-only operator', 'alice', READER, {}, 'forbidden'],
+    ['a game server', 'alice', GAME_SERVER, {}, 'forbidden'],
+  ])('[LIVE-706] is not accepted from %s', async (_title, userId, token, fields, code) => {
+    const { connect, readEvents } = await startMatch()
+    const messages = await (await connect(userId, token)).move(fields)
+    expect(messages).toMatchObject([{ type: 'move_failed', problem: { code } }])
+    expect(JSON.stringify(messages)).not.toContain('secret')
+    expect(await readEvents()).toEqual(['start'])
+  })
+
+  it.each([
+    ['an operator', 'protected', OPERATOR],
+    ['anyone, if authentication is off,', 'open', undefined],
+  ] as const)("[LIVE-706] from %s is made for the session's player", async (_title, cluster, token) => {
+    const { connect, readEvents } = await startMatch('secrets', cluster)
+    await (await connect('bob', token)).move()
+    expect(await readEvents()).toEqual(['start', 'move bob'])
+  })
+
+  it('[LIVE-706] shares the limit of five moves per second with HTTP', async () => {
+    const { connect, post } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    for (let count = 0; count < 3; count++) await post(ALICE, { move: 'illegal' }).expect(422)
+    for (let count = 0; count < 2; count++) await alice.move({ move: 'illegal' })
+
+    expect(await alice.move()).toMatchObject([{ problem: { code: 'rate_limited' }, retry_after: 1 }])
+    await post(ALICE).expect(429)
+  })
+
+  it("[LIVE-706] closes the socket once the player's rate limit is used up", async () => {
+    const { connect } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    for (let count = 0; count <= 100; count++) await alice.move({ move: 'illegal' })
+    expect(alice.closed).toMatchObject({ code: 4429 })
+  })
+
+  it('[LIVE-706] fails when its deadline expires', async () => {
+    const { connect, store, advance } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    store.compareAndSet = () => new Promise(() => {})
+
+    await alice.move()
+    await advance(5_000)
+    expect(alice.rawMessages.at(-1)).toMatchObject({ type: 'move_failed', problem: { status: 503 } })
+  })
+
+  it('[LIVE-706] is counted in the metrics of the HTTP route', async () => {
+    const { connect, send } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    await alice.move()
+    await alice.move({ move: 'illegal', update_id: 'two' })
+
+    const lines = (await send(OPERATOR, 'GET /metrics')).text.split('\n')
+    const counts = lines.filter((line) => line.includes('_count{') && line.includes(ROUTE))
+    expect(counts).toEqual([expect.stringMatching(/"200".* 1$/), expect.stringMatching(/"422".* 1$/)])
+  })
+})
