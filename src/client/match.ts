@@ -11,8 +11,8 @@ import {
 } from './lobby.ts'
 import type { ClockReading, MatchClock } from './match-clock.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
-import type { Connection } from './connection.ts'
-import type { RequestOptions, Servers } from './servers.ts'
+import type { RequestOptions, Server as KnownServer, Servers } from './servers.ts'
+import type { MoveMessage } from './socket-moves.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
 export interface MatchEvents<State = unknown, Server = unknown> {
@@ -99,7 +99,8 @@ export interface MatchDeps {
   readonly userId: string
   readonly ticketVersion: number
   readonly request: Servers['request']
-  readonly sendMove: Connection['sendMove']
+  /** Returns undefined unless a socket to that server can take the move. */
+  readonly sendMove: (server: KnownServer, move: MoveMessage) => Promise<unknown> | undefined
   readonly onRecovery: OnRecovery
   readonly clock: MatchClock
   /** Aborts when the session's client stops. */
