@@ -1,6 +1,7 @@
 import { describe, expect } from '@jest/globals'
 import { exchanges, prematureResponses } from './support/flush-order.ts'
 import {
+  moveVisibilityDelayMs,
   SEQUENTIAL_STARTS,
   CONCURRENT_STARTS,
   UNSAFE_FLUSH_MS,
@@ -21,6 +22,10 @@ describe('a server on the embedded store', () => {
 
   it('[DSK-1] does not return a session that another server has not flushed yet', async () => {
     expect(await visibilityDelayMs()).toBeGreaterThanOrEqual(VERY_SLOW_FLUSH_MS)
+  })
+
+  it('[DSK-1] reveals a move to nobody before it has been flushed', async () => {
+    expect(await moveVisibilityDelayMs()).toBeGreaterThanOrEqual(VERY_SLOW_FLUSH_MS)
   })
 })
 

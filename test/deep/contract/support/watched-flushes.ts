@@ -1,13 +1,17 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect } from '../../../../src/client/index.ts'
 import { type Running, runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
+import { SECRET_RULES, writeQueueFile } from '../../../support/queues.ts'
+import type { View } from '../../../support/secret-rules.ts'
 import { FLUSH_CALLS, WATCHED_CALLS } from './flush-order.ts'
 import { Trace, type SystemCall } from './strace.ts'
 
 const UNSAFE = new URL('./unsafe-lmdb.ts', import.meta.url).href
+const QUEUES = { secrets: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000], rules: SECRET_RULES } }
 /** How many sessions are started and ended sequentially. A concurrent group follows them. */
 export const SEQUENTIAL_STARTS = 5
 export const CONCURRENT_STARTS = 20
@@ -36,9 +40,10 @@ interface Server {
   /** How the server avoids waiting for the disk. See `unsafe-lmdb.ts`. */
   readonly unsafe: string | undefined
   readonly under?: readonly string[]
+  readonly queues?: string
 }
 
-function serve({ folder, port, unsafe, under = [] }: Server): Running {
+function serve({ folder, port, unsafe, under = [], queues }: Server): Running {
   return runGamemesh(['serve'], {
     folder,
     environment: {
@@ -47,6 +52,7 @@ function serve({ folder, port, unsafe, under = [] }: Server): Running {
       HOST: '127.0.0.1',
       PORT: String(port),
       REQUEST_TIMEOUT_SECONDS: '30',
+      ...(queues !== undefined && { MATCH_QUEUES: queues }),
       ...(unsafe !== undefined && { UNSAFE_LMDB: unsafe }),
     },
     under,
@@ -106,7 +112,7 @@ export function visibilityDelayMs(unsafe?: string): Promise<number> {
       for (let index = 0; index < WATCHED_STARTS; index++) {
         const sentAtMs = performance.now()
         const started = start(slowUrl, `slow-${index}`)
-        await seen(`${fastUrl}/game/sessions?user_id=slow-${index}`)
+        await seen(`${fastUrl}/game/sessions?user_id=slow-${index}`, '"session_id"')
         durationMs.push(performance.now() - sentAtMs)
         await started
       }
@@ -117,10 +123,46 @@ export function visibilityDelayMs(unsafe?: string): Promise<number> {
   })
 }
 
-async function seen(listUrl: string): Promise<void> {
+/** Makes a move on a server with a slow disk. Returns the time until the mover, the opponent or a poll first learned of it. */
+export function moveVisibilityDelayMs(): Promise<number> {
+  return withTrace(async (folder, trace) => {
+    const port = await freePorts(1)
+    const url = `http://127.0.0.1:${port}`
+    const under = trace.command(FLUSH_CALLS, { calls: FLUSH_CALLS, ms: VERY_SLOW_FLUSH_MS })
+    const server = serve({ folder, port, unsafe: undefined, under, queues: writeQueueFile(folder, QUEUES) })
+    try {
+      await ready(url)
+      return await timeFirstSighting(url)
+    } finally {
+      await stop([server])
+    }
+  })
+}
+
+async function timeFirstSighting(url: string): Promise<number> {
+  using sessions = new DisposableStack()
+  const play = async (userId: string) => {
+    const session = await (await connect(url)).start<View>(userId)
+    sessions.defer(() => session.disconnect())
+    return session.play('secrets')
+  }
+  const [mover, opponent] = await Promise.all([play('ann'), play('bob')])
+
+  const sentAtMs = performance.now()
+  const sightings = [
+    mover.move(1),
+    eventually('the opponent sees the move', () => opponent.state?.events.includes('move ann')),
+    seen(`${url}/game/matches/${mover.id}/public`, 'move ann'),
+  ]
+  await Promise.race(sightings)
+  const delayMs = performance.now() - sentAtMs
+  await Promise.all(sightings)
+  return delayMs
+}
+
+async function seen(url: string, text: string): Promise<void> {
   for (;;) {
-    const { sessions } = (await (await fetch(listUrl)).json()) as { sessions: unknown[] }
-    if (sessions.length > 0) return
+    if ((await (await fetch(url)).text()).includes(text)) return
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
   }
 }
