@@ -589,7 +589,9 @@ namespace Gamemesh
         private Task<GamemeshException?> SendMoveAsync(Json move, CancellationToken cancellation)
         {
             var body = new MoveRequest(move, _userId, _state.Version ?? 0, Guid.NewGuid());
-            return WriteOnceAsync(CallTo("POST", "moves", body), cancellation, GetMoveTimeoutMs);
+            var call = CallTo("POST", "moves", body);
+            call.Move = new MoveMessage(move, Id, body.StateVersion, body.UpdateId);
+            return WriteOnceAsync(call, cancellation, GetMoveTimeoutMs);
         }
 
         private int GetMoveTimeoutMs() =>
@@ -641,7 +643,14 @@ namespace Gamemesh
             try
             {
                 var response = await write.RunAsync(timeoutMs, cancellation);
-                Apply(new MatchSnapshot(response), requestedAtMs);
+
+                // The response to a move on the socket omits a match that the socket has already
+                // delivered.
+                if (response.Exists)
+                {
+                    Apply(new MatchSnapshot(response), requestedAtMs);
+                }
+
                 return null;
             }
             catch (GamemeshException error)

@@ -67,6 +67,7 @@ namespace Gamemesh
                 () => servers.RankedForMatches(SocketServer, Region));
             _tickets = new Tickets(_api, UserId, _events, _stop.Token);
             _connection = new Connection(this, _scores, _api);
+            _api.Connection = _connection;
             _outbox = new Outbox(_connection);
         }
 
@@ -329,6 +330,12 @@ namespace Gamemesh
                     break;
                 case MatchMessage update:
                     _tickets.ApplyMatchMessage(update.Match);
+                    break;
+                case StateMessage update:
+                    _tickets.ApplyStateMessage(update);
+                    break;
+                case MoveResponse response:
+                    _connection.ReceiveMoveResponse(response);
                     break;
                 case ClockMessage clock:
                     HandleClock(clock);

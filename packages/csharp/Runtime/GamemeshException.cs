@@ -17,11 +17,20 @@ namespace Gamemesh
         }
 
         internal GamemeshException(string url, TransportResponse response, Problem problem)
-            : base(problem.Detail ?? $"{url} is not a Gamemesh server.")
+            : this(
+                problem.Detail ?? $"{url} is not a Gamemesh server.",
+                problem,
+                response.Status,
+                response.RetryAfter ?? TimeSpan.Zero)
+        {
+        }
+
+        internal GamemeshException(string message, Problem problem, int status, TimeSpan retryAfter)
+            : base(message)
         {
             Code = problem.Code ?? "unexpected_response";
-            Status = response.Status;
-            RetryAfter = response.RetryAfter ?? TimeSpan.Zero;
+            Status = status;
+            RetryAfter = retryAfter;
             Problem = problem;
         }
 

@@ -26,6 +26,9 @@ namespace Gamemesh.Internal
         /// <summary>Overrides the game's token provider.</summary>
         public string? Token { get; set; }
 
+        /// <summary>The same move as a socket message, if this call sends a move.</summary>
+        public MoveMessage? Move { get; set; }
+
         /// <summary>The server of each copy that has been sent.</summary>
         public List<Server> SentTo { get; } = new();
 
@@ -43,6 +46,9 @@ namespace Gamemesh.Internal
 
         /// <summary>True once the session has ended because the cluster was restored.</summary>
         public bool WasRestored { get; set; }
+
+        /// <summary>The session's socket. Null before a session has started.</summary>
+        public Connection? Connection { get; set; }
 
         public void ReportRecovery(Server server, int jitterMs)
         {

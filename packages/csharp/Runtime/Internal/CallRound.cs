@@ -79,12 +79,9 @@ namespace Gamemesh.Internal
             _call.SentTo.Add(server);
             HedgeIfStalled(server);
 
-            var url = server.Url + _call.Path;
-            var request = new TransportRequest(_call.Method, url, _headers, _call.Body);
-            var platform = _api.Servers.Platform;
             try
             {
-                var response = await platform.FetchAsync(request, Platform.AttemptTimeoutMs, _done);
+                var response = await (TrySendOnSocket(server) ?? FetchAsync(server));
                 _result.TrySetResult(response);
                 server.MarkHealthy();
                 _api.Budget.Add(TokensPerSuccess);
@@ -94,6 +91,22 @@ namespace Gamemesh.Internal
                 _inFlight.Remove(server);
                 HandleFailure(server, error);
             }
+        }
+
+        /// <summary>
+        /// Only the first copy may use the socket, so that a retry never depends on the path that
+        /// has just failed.
+        /// </summary>
+        private Task<Json>? TrySendOnSocket(Server server) =>
+            _call.Move != null && _call.SentTo.Count == 1
+                ? _api.Connection?.TrySendMove(server, _call.Move, _done)
+                : null;
+
+        private Task<Json> FetchAsync(Server server)
+        {
+            var url = server.Url + _call.Path;
+            var request = new TransportRequest(_call.Method, url, _headers, _call.Body);
+            return _api.Servers.Platform.FetchAsync(request, Platform.AttemptTimeoutMs, _done);
         }
 
         private void HandleFailure(Server server, GamemeshException error)

@@ -1,6 +1,8 @@
 #nullable enable
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
@@ -87,6 +89,19 @@ namespace Gamemesh.Internal
             _servers.Ranked().Find(server => server.Region == _session.Region);
 
         public void Send(string message) => _link?.Send(message);
+
+        /// <summary>
+        /// Returns null without sending unless a healthy socket leads to that server.
+        /// </summary>
+        public Task<Json>? TrySendMove(
+            Server server,
+            MoveMessage move,
+            CancellationToken cancellation) =>
+            _state == State.Live && _link!.Server == server
+                ? _link.Moves.SendAsync(move, cancellation)
+                : null;
+
+        public void ReceiveMoveResponse(MoveResponse response) => _link?.Moves.Receive(response);
 
         public void ScoreHandled()
         {

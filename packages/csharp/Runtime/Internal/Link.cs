@@ -64,6 +64,7 @@ namespace Gamemesh.Internal
             _owner = owner;
             _servers = servers;
             Server = server;
+            Moves = new SocketMoves(Send);
             _sentNearest = Nearest;
             _timeout.Set(Servers.CheckAfterMs + 2 * server.LatencyMs, CheckServer);
 
@@ -77,6 +78,7 @@ namespace Gamemesh.Internal
         }
 
         public Server Server { get; }
+        public SocketMoves Moves { get; }
 
         /// <summary>The messages that wait until this link becomes the current socket.</summary>
         public Queue<ServerMessage> Inbox { get; } = new();
@@ -142,6 +144,7 @@ namespace Gamemesh.Internal
         {
             _owner = null;
             _timeout.Clear();
+            Moves.Close();
             if (_socket != null)
             {
                 _lastWrite = WriteAsync(_lastWrite, _socket.CloseAsync);

@@ -39,6 +39,12 @@ namespace Gamemesh.Internal
         /// </summary>
         private GameMatch? _played;
 
+        /// <summary>
+        /// What a state message builds on. A response can have other fields, from a version that
+        /// the socket skipped.
+        /// </summary>
+        private MatchSnapshot? _feedMatch;
+
         private bool _hasExposedMatch;
         private Task _play = Task.CompletedTask;
         private CancellationTokenSource? _cancelPlay;
@@ -158,15 +164,27 @@ namespace Gamemesh.Internal
         public void ApplyTicketMessage(TicketSnapshot ticket)
         {
             _isFeedTrusted = true;
+            _feedMatch = ticket.Match;
             Apply(ticket);
         }
 
         public void ApplyMatchMessage(MatchSnapshot match)
         {
             _isFeedTrusted = true;
+            _feedMatch = match;
             if (match.Id == _ticket.Match?.Id)
             {
                 Apply(_ticket with { Match = match });
+            }
+        }
+
+        public void ApplyStateMessage(StateMessage message)
+        {
+            var (matchId, version, state, clock) = message;
+            if (_feedMatch?.Id == matchId)
+            {
+                ApplyMatchMessage(
+                    _feedMatch with { Version = version, State = state, Clock = clock });
             }
         }
 

@@ -1,4 +1,5 @@
 #nullable enable
+using System;
 using System.Collections.Generic;
 
 namespace Gamemesh.Internal
@@ -32,6 +33,19 @@ namespace Gamemesh.Internal
             writer.Write("score", Score);
             writer.Write("write", Stamp);
             writer.Write("metadata", Metadata);
+        }
+    }
+
+    internal sealed record MoveMessage(Json Move, string MatchId, long StateVersion, Guid UpdateId)
+        : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "move");
+            writer.Write("move", Move);
+            writer.Write("match_id", MatchId);
+            writer.Write("state_version", StateVersion);
+            writer.Write("update_id", UpdateId.ToString());
         }
     }
 

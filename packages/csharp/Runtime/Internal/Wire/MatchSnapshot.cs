@@ -5,7 +5,7 @@ using System.Linq;
 namespace Gamemesh.Internal
 {
     /// <summary>A match as this player sees it, from an HTTP response or the live feed.</summary>
-    internal sealed class MatchSnapshot
+    internal sealed record MatchSnapshot
     {
         public MatchSnapshot(Json json)
         {
@@ -40,7 +40,7 @@ namespace Gamemesh.Internal
         }
 
         public string Id { get; }
-        public long Version { get; }
+        public long Version { get; init; }
         public string Queue { get; }
         public string Region { get; }
         public string? Code { get; }
@@ -57,8 +57,8 @@ namespace Gamemesh.Internal
         public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
         public LobbySnapshot Lobby { get; }
         public long SettingsVersion { get; }
-        public MatchState State { get; }
-        public ClockReading? Clock { get; }
+        public MatchState State { get; init; }
+        public ClockReading? Clock { get; init; }
         public MatchStatus Status { get; }
         public MatchEndReason? EndReason { get; }
         public string? ResultJson { get; }

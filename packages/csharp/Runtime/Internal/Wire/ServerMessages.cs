@@ -1,4 +1,5 @@
 #nullable enable
+using System;
 using System.Collections.Generic;
 using System.Linq;
 
@@ -21,6 +22,13 @@ namespace Gamemesh.Internal
                 "session" => new SessionMessage(new SessionSnapshot(json)),
                 "ticket" => new TicketMessage(new TicketSnapshot(json)),
                 "match" => new MatchMessage(new MatchSnapshot(json["match"])),
+                "state" => new StateMessage(
+                    json["match_id"].AsString() ?? "",
+                    json["version"].AsLong(),
+                    new MatchState(json),
+                    ClockReading.Read(json)),
+                "move_applied" => ReadMoveResponse(json, error: null),
+                "move_failed" => ReadMoveResponse(json, ReadMoveError(json)),
                 "clock" => new ClockMessage(
                     json["match_id"].AsString() ?? "",
                     ClockReading.Read(json),
@@ -39,6 +47,17 @@ namespace Gamemesh.Internal
             };
         }
 
+        private static MoveResponse ReadMoveResponse(Json json, GamemeshException? error) =>
+            new(json["update_id"].AsString() ?? "", json["match"], error);
+
+        private static GamemeshException ReadMoveError(Json json)
+        {
+            var problem = new Problem(json["problem"]);
+            var status = (int)json["problem"]["status"].AsLong();
+            var retryAfter = TimeSpan.FromSeconds((int)json["retry_after"].AsLong());
+            return new GamemeshException(problem.Detail ?? "", problem, status, retryAfter);
+        }
+
         private static PlayerScore ReadPlayer(Json json)
         {
             var userId = json["id"].AsString() ?? "";
@@ -51,6 +70,19 @@ namespace Gamemesh.Internal
     internal sealed record TicketMessage(TicketSnapshot Ticket) : ServerMessage;
 
     internal sealed record MatchMessage(MatchSnapshot Match) : ServerMessage;
+
+    /// <summary>Only these fields differ from the last match that the socket delivered.</summary>
+    internal sealed record StateMessage(
+        string MatchId,
+        long Version,
+        MatchState State,
+        ClockReading? Clock) : ServerMessage;
+
+    /// <summary>
+    /// <c>Match</c> is a JSON null if the socket has already delivered the move's state.
+    /// </summary>
+    internal sealed record MoveResponse(string UpdateId, Json Match, GamemeshException? Error)
+        : ServerMessage;
 
     internal sealed record ClockMessage(string MatchId, ClockReading? Reading, bool IsOutage)
         : ServerMessage;
