@@ -35,6 +35,8 @@ var token := "":
 
 var _session := {}
 var _ticket := {"number": 0, "version": 0, "status": ""}
+## The last match that the socket delivered, which a "state" message builds on.
+var _feed_match := {}
 var _region_urls := {}
 ## The addresses that failed, most recent last.
 var _failed := []
@@ -312,9 +314,13 @@ func _receive(message: Dictionary) -> void:
 		"session":
 			_set_session(message)
 		"ticket":
+			_feed_match = message.get("match", {})
 			_set_ticket(message)
 		"match":
 			_set_match(message["match"])
+		"state":
+			message.erase("type")
+			_set_match(_feed_match.merged(message, true))
 		"saved":
 			_handle_saved(message)
 		"error":
@@ -356,6 +362,7 @@ func _set_ticket(ticket: Dictionary) -> void:
 
 
 func _set_match(latest: Dictionary) -> void:
+	_feed_match = latest
 	if latest.match_id == _ticket.get("match", {}).get("match_id"):
 		_set_ticket(_ticket.merged({"match": latest}, true))
 

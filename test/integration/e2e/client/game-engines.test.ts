@@ -128,8 +128,12 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   await feed.next('players', (message) => 'removed' in message)
   await sendWithRetries('PUT', `${main.url}/game/players/ann/ticket`, { queue: 'duel', lobby: 'new' })
   const { match } = await feed.next('ticket', ({ status }) => status === 'matched')
-  await post(`/game/matches/${Object(match).match_id}/leave`, { user_id: 'ann' })
-  await feed.next('match')
+  const matchPath = `/game/matches/${Object(match).match_id}`
+  await sendWithRetries('PUT', `${main.url}/game/players/bob/ticket`, { lobby: Object(match).code })
+  await post(`${matchPath}/start`, { user_id: 'ann' })
+  await feed.next('match', (message) => Object(message['match']).status === 'running')
+  await sendWithRetries('PUT', `${main.url}${matchPath}/state`, { state_version: 0, state: 1 })
+  await feed.next('state')
   const [path, body] = exit
   expect(Object.keys(body)).toEqual(['session_id'])
   expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })
@@ -139,7 +143,7 @@ it('[GAME-2] the Godot example follows the protocol', async () => {
   const known = [regionList, rejection, first, ...feed.messages, ...(players as Fields[])].flatMap(
     (message) => [...Object.keys(message), message['type']],
   )
-  expect(reads.length).toBeGreaterThan(5)
+  expect(reads).toEqual(expect.arrayContaining(['session', 'ticket', 'match', 'state', 'saved', 'players']))
   expect(reads.filter((name) => !known.includes(name))).toEqual([])
 })
 
