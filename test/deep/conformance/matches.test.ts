@@ -1,6 +1,10 @@
 // Tickets, matches and lobbies.
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
+import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
+import type { Match } from '../../../src/client/index.ts'
+import type { FaultyProxy } from '../../integration/e2e/client/faulty-proxy.ts'
+import { isMoveResponse } from '../../integration/e2e/client/websocket-frames.ts'
 import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
@@ -8,6 +12,9 @@ import { startStudioServer } from '../../support/studio-server.ts'
 import { Cluster, DUEL } from './cluster.ts'
 import type { DriverProcess, Fields } from './driver-process.ts'
 import { type Context, scenario } from './scenario.ts'
+
+/** A timer can fire slightly early. */
+const TIMER_SLACK_MS = 20
 
 const services = new AsyncDisposableStack()
 let cluster: Cluster
@@ -25,6 +32,7 @@ beforeAll(async () => {
       brief: { ...DUEL, timeout_seconds: 1 },
       hosted: { ...DUEL, allocator: allocator.url, server_timeout_seconds: 3 },
       'secret-duel': { ...DUEL, rules: SECRET_RULES },
+      'presence-duel': { ...DUEL, away_seconds: 1 },
       doubles: { ...DUEL, team_size: 2 },
       party,
       presence: { ...party, away_seconds: 1 },
@@ -47,7 +55,7 @@ async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'due
   ])
   expect(match).toMatchObject({ match_id: opponent.id, teams: opponent.teams })
   const append = (item: string) => opponent.update((items) => [...(items ?? []), item])
-  return { network, player, opponent, append }
+  return { network, player, opponent, session, append }
 }
 
 const readTicket = (userId: string) => cluster.get(`players/${encodeURIComponent(userId)}/ticket`)
@@ -61,6 +69,30 @@ const waitForState = (player: DriverProcess, expected: unknown) =>
 const latestView = (player: DriverProcess) => player.events('change').at(-1)?.['state'] as View | undefined
 const expectFailure = (outcome: Promise<unknown>, code: string) =>
   expect(outcome).rejects.toMatchObject({ code })
+
+function disconnectBeforeMoveResponse(network: FaultyProxy): void {
+  network.editMessages((message) => {
+    if (!isMoveResponse(message)) return message
+    network.editMessages(undefined)
+    network.drop()
+    return undefined
+  })
+}
+
+/** Expects that a move went on the socket first, and then only over HTTP. Describes the first retry. */
+function expectHttpRetry({ moves: [first, ...retries] }: FaultyProxy) {
+  const [retry] = retries
+  if (!first || !retry) throw new Error('The move was not retried.')
+  expect(first.transport).toBe('socket')
+  for (const copy of retries) expect(copy).toMatchObject({ transport: 'http', updateId: first.updateId })
+  return { delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
+}
+
+async function expectOneMove(userId: string, opponent: Match<unknown[]>): Promise<void> {
+  await opponent.move('theirs')
+  const { events } = opponent.state as unknown as View
+  expect(events.filter((event) => event === `move ${userId}`)).toHaveLength(1)
+}
 
 scenario(
   '[MATCH-51] Ticket: can be canceled, is canceled by an exit, and times out',
@@ -84,7 +116,7 @@ scenario(
 )
 
 scenario(
-  '[LIVE-443, CLIENT-665] Shared state: follows a match by `match` messages alone',
+  '[LIVE-443, CLIENT-665] Shared state: follows a match by `state` and `match` messages alone',
   async (context) => {
     const { network, player, opponent, append } = await startMatch(context)
     await append('first')
@@ -99,7 +131,7 @@ scenario(
     await opponent.rematch()
     expect(await player.event('rematch')).toMatchObject({ match_id: opponent.id })
 
-    expect(new Set(network.matchMessages)).toEqual(new Set(['match']))
+    expect(new Set(network.matchMessages)).toEqual(new Set(['state', 'match']))
     expect(network.requests(sinceMs).filter(({ path }) => /\/ticket|\/matches\//.test(path))).toEqual([])
   },
 )
@@ -116,27 +148,142 @@ scenario(
   },
 )
 
-scenario('[RULES-10] Lost response: a move is applied once', async (context) => {
+scenario(
+  '[CLIENT-666] Shared state: a `state` message builds on the last match from the socket',
+  async (context) => {
+    const { network, player, opponent, session } = await startMatch(context, 'presence-duel')
+    await opponent.update(() => ['first'])
+    await waitForState(player, ['first'])
+
+    // The socket skips every version in which the opponent is away, and the one in which they return.
+    let skippedAway: unknown[] | undefined
+    network.editMessages((message) => {
+      if (message['type'] === 'match') skippedAway = Object(message['match']).away ?? []
+      return message['type'] === 'match' || message['type'] === 'state' ? undefined : message
+    })
+    session.disconnect()
+    await eventually('the opponent is away', () => skippedAway?.length === 1)
+    await player.call('append', { item: 'mine' })
+    await player.event('roster', ({ away }) => String(away) === session.userId)
+    const returned = await context.join(cluster.url, { user_id: session.userId })
+    await returned.event('match')
+    await eventually('the opponent is back', () => skippedAway?.length === 0)
+
+    network.editMessages(undefined)
+    network.matchMessages.length = 0
+    await returned.call('append', { item: 'theirs' })
+    await waitForState(player, ['first', 'mine', 'theirs'])
+    expect(network.matchMessages).toEqual(['state'])
+    expect(player.events('roster').at(-1)).toMatchObject({ away: [] })
+  },
+)
+
+scenario(
+  '[CLIENT-667] Move: uses only the socket, which stays open after an illegal move',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel')
+    const sinceMs = performance.now()
+
+    await expect(player.call('move', { move: 'illegal' })).rejects.toMatchObject({
+      code: 'illegal_move',
+      message: 'That move is illegal.',
+    })
+    const view = (await player.call('move', { move: 'mine' })) as View
+
+    expect(view.events.at(-1)).toBe(`move ${player.userId}`)
+    expect(network.moves).toMatchObject([{ transport: 'socket' }, { transport: 'socket' }])
+    expect(network.requests(sinceMs).filter(({ path }) => /\/ticket|\/matches\//.test(path))).toEqual([])
+    expect(player.history).toEqual(['live'])
+  },
+)
+
+scenario('[CLIENT-667] Move: takes the state from a response that has the match', async (context) => {
   const { network, player, opponent } = await startMatch(context, 'secret-duel')
-  network.loseResponse('/moves')
-  await player.call('move', { move: 'mine' })
-  await opponent.move('theirs')
-  expect(network.requests().filter(({ path }) => path.endsWith('/moves')).length).toBeGreaterThan(1)
-  const { events } = opponent.state as unknown as View
-  expect(events.filter((event) => event === `move ${player.userId}`)).toHaveLength(1)
+  let match = await cluster.get(`matches/${opponent.id}`)
+  network.editMessages((message) => {
+    if (message['type'] !== 'state') return isMoveResponse(message) ? { ...message, match } : message
+    match = { ...match, ...message }
+    return undefined
+  })
+
+  const view = (await player.call('move', { move: 'mine' })) as View
+
+  expect(view.events.at(-1)).toBe(`move ${player.userId}`)
 })
+
+scenario('[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_after`', async (context) => {
+  const { network, player, opponent } = await startMatch(context, 'secret-duel')
+  const problem = { status: 429, code: 'rate_limited', detail: 'Too many requests.' }
+  network.editMessages((message) =>
+    isMoveResponse(message) ? { ...message, type: 'move_failed', problem, retry_after: 1 } : message,
+  )
+
+  await player.call('move', { move: 'mine' })
+
+  const { delayMs } = expectHttpRetry(network)
+  expect(delayMs).toBeGreaterThan(1_000 - TIMER_SLACK_MS)
+  await expectOneMove(player.userId, opponent)
+})
+
+scenario(
+  '[RULES-10, LIVE-708, CLIENT-667] Lost response: a move is applied once, although its socket closes',
+  async (context) => {
+    const { network, player, opponent } = await startMatch(context, 'secret-duel')
+    disconnectBeforeMoveResponse(network)
+
+    await player.call('move', { move: 'mine' })
+
+    expectHttpRetry(network)
+    await expectOneMove(player.userId, opponent)
+  },
+)
+
+scenario(
+  '[LIVE-708, CLIENT-667] Lost response: a move is hedged to another server, and applied once',
+  async (context) => {
+    const { network, player, opponent } = await startMatch(context, 'secret-duel')
+    network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
+
+    await player.call('move', { move: 'mine' })
+
+    const { delayMs, isSameServer } = expectHttpRetry(network)
+    expect(delayMs).toBeLessThan(ATTEMPT_TIMEOUT_MS)
+    expect(isSameServer).toBe(false)
+    await expectOneMove(player.userId, opponent)
+    return `${(delayMs / 1_000).toFixed(1)} s`
+  },
+)
+
+scenario(
+  '[CLIENT-667] Silent socket: a move goes over HTTP before its attempt times out',
+  async (context) => {
+    const { network, player, opponent } = await startMatch(context, 'secret-duel')
+    network.silence()
+    const sentAtMs = performance.now()
+
+    await player.call('move', { move: 'mine' })
+
+    const [retry] = network.moves
+    const delayMs = Number(retry?.atMs) - sentAtMs
+    expect(retry?.transport).toBe('http')
+    expect(delayMs).toBeLessThan(ATTEMPT_TIMEOUT_MS)
+    await expectOneMove(player.userId, opponent)
+    return `${(delayMs / 1_000).toFixed(1)} s`
+  },
+)
 
 scenario(
   '[MATCH-283] Rejected move: reports the reason after a retry, and is not sent again',
   async (context) => {
     const { network, player } = await startMatch(context, 'secret-duel')
-    network.loseResponse('/moves')
+    disconnectBeforeMoveResponse(network)
     await expectFailure(player.call('move', { move: 'illegal' }), 'illegal_move')
+    expectHttpRetry(network)
 
-    const sinceMs = performance.now()
+    network.moves.length = 0
     await expectFailure(player.call('move', { move: 'throw' }), 'rules_failed')
     // A slow response can cause a hedge, but retries would reach all three servers.
-    expect(network.requests(sinceMs).filter(({ path }) => path.endsWith('/moves')).length).toBeLessThan(3)
+    expect([1, 2]).toContain(network.moves.length)
   },
 )
 
@@ -150,8 +297,8 @@ scenario(
     await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
     await player.call('move', { move: 'mine' })
 
-    const move = network.requests(sinceMs).find(({ path }) => path.endsWith('/moves'))
-    expect([network.sockets(sinceMs)[0]?.server, move?.server]).not.toContain(oldServer)
+    expect(network.moves).not.toEqual([])
+    expect([network.sockets(sinceMs)[0]?.server, network.moves[0]?.server]).not.toContain(oldServer)
   },
 )
 

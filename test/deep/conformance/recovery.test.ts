@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
 import type { FaultyProxy } from '../../integration/e2e/client/faulty-proxy.ts'
+import { isMoveResponse } from '../../integration/e2e/client/websocket-frames.ts'
 import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
@@ -51,17 +52,18 @@ scenario(
     await eventually('the client reports the pause', () => player.call('paused'))
 
     // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
-    network.loseResponse('/moves', () => new Promise(() => {}))
+    network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
     await context.together(() => {})
     const move = player.call('move', { move: 'mine' })
-    await player.waitFor('the first copy', () => requestsTo(network, '/moves')[0])
+    await player.waitFor('the first copy', () => network.moves[0])
     await context.together(resume)
     const recoveredAtMs = performance.now()
     await move
     const measurement = secondsSince(recoveredAtMs)
 
-    const [first, second] = requestsTo(network, '/moves')
+    const [first, second] = network.moves
     expect(Number(second?.atMs) - Number(first?.atMs)).toBeLessThan(ATTEMPT_TIMEOUT_MS)
+    network.editMessages(undefined)
 
     await eventually('the clock runs again', () => isClockRunning(player))
     expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)

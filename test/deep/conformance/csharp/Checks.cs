@@ -249,6 +249,10 @@ internal static class Checks
             """,
             """{"type":"error","write":1,"code":"forbidden","detail":"No."}""",
             """{"type":"top","ids":["bob"]}""",
+            """{"type":"state","match_id":"m","version":2,"state_version":2,"state":[2]}""",
+            """
+            {"type":"move_failed","problem":{"status":429},"retry_after":9223372036854775807}
+            """,
         };
         for (var count = 0; count < 20_000; count++)
         {

@@ -150,6 +150,9 @@ internal static class Driver
                 return _match.IsPaused;
             case "end":
                 return Parse(await _match.EndAsync(command.ResultJson, canceled));
+            case "move":
+                await _match.MoveAsync(command.MoveJson, canceled);
+                return Parse(_match.StateJson);
             default:
                 await RunWithoutResult(command, canceled);
                 return null;
@@ -177,9 +180,6 @@ internal static class Driver
                 break;
             case "append":
                 await _match.UpdateAsync(state => Append(state, command.ItemJson), canceled);
-                break;
-            case "move":
-                await _match.MoveAsync(command.MoveJson, canceled);
                 break;
             case "start_match":
                 await _match.StartAsync(canceled);

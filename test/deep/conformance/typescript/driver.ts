@@ -110,7 +110,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   },
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
-  move: ({ move }) => match.move(move),
+  move: ({ move }) => match.move(move).then(() => match.state),
   now: () => match.nowMs(),
   paused: () => match.isPaused(),
   update_lobby: ({ ready, profile, settings }) => match.updateLobby({ ready, profile, settings }),

@@ -2,13 +2,12 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../support/ports.ts'
+import { CLOSE_FRAME, editMessages, type MessageEdit, readMessages, TEXT_FRAME } from './websocket-frames.ts'
 
-/** The first byte of a WebSocket text frame from a server. */
-const TEXT_FRAME = 0x81
-const CLOSE_FRAME = 0x88
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
-const MATCH_MESSAGE_TYPE = /(?<=\{"type":")(?:ticket|match)(?=")/g
+const MATCH_MESSAGE_TYPE = /(?<=\{"type":")(?:ticket|match|state)(?=")/g
+const UPDATE_ID = /"update_id":"([^"]+)"/
 
 /** An HTTP request or a WebSocket handshake. */
 export interface ProxiedRequest {
@@ -17,6 +16,14 @@ export interface ProxiedRequest {
   /** Includes the query. */
   readonly path: string
   /** The value of `performance.now()` when the request arrived. */
+  readonly atMs: number
+}
+
+/** One copy of a move. */
+export interface ProxiedMove {
+  readonly transport: 'socket' | 'http'
+  readonly server: number
+  readonly updateId: unknown
   readonly atMs: number
 }
 
@@ -46,12 +53,15 @@ export class FaultyProxy {
   #socketLifetimeMs: number | undefined
   #nextLoss: LostResponse | undefined
   #cutsNextFrame = false
+  #edit: MessageEdit | undefined
   /** How many connections were made. */
   count = 0
   /** How many `ping` messages the servers have responded to. */
   pongs = 0
-  /** The types of the `ticket` and `match` messages that the servers have sent, in order. */
+  /** The types of the `ticket`, `match` and `state` messages that the servers have sent, in order. */
   readonly matchMessages: string[] = []
+  /** The moves that the servers have received, in order. */
+  readonly moves: ProxiedMove[] = []
   /** While true, new connections get a 502, as they do from a load balancer whose servers are down. */
   isBadGateway = false
 
@@ -110,6 +120,11 @@ export class FaultyProxy {
     this.#nextLoss = { pathEnd, meanwhile }
   }
 
+  /** Replaces or drops the servers' WebSocket messages. Undefined ends the fault. */
+  editMessages(edit: MessageEdit | undefined): void {
+    this.#edit = edit
+  }
+
   /** Returns the WebSocket handshakes since a time from `performance.now()`. */
   sockets(sinceMs = 0): ProxiedRequest[] {
     return this.#log.filter((request) => request.atMs >= sinceMs && isHandshake(request))
@@ -129,8 +144,11 @@ export class FaultyProxy {
     this.count += 1
     if (this.isBadGateway) return this.#reject(client, index)
     const server = connect({ port: this.#target + index, host: '127.0.0.1', noDelay: true })
+    let lastRequest: ProxiedRequest | undefined
     client.setNoDelay().on('data', (data: Buffer) => {
       const request = this.#record(data, index)
+      lastRequest = request ?? lastRequest
+      if (lastRequest) this.#recordMoves(data, lastRequest)
       if (!request) return
       if (isHandshake(request)) {
         this.#feeds.add(client).add(server)
@@ -140,7 +158,10 @@ export class FaultyProxy {
         this.#lose(client, server, this.#nextLoss)
     })
     this.#forward(client, server, index, (data) => data)
-    this.#forward(server, client, index, (data) => this.#rewritePorts(data))
+    this.#forward(server, client, index, (data) => {
+      const edit = this.#feeds.has(server) && this.#edit
+      return this.#rewritePorts(edit ? editMessages(data, edit) : data)
+    })
   }
 
   #reject(client: Socket, index: number): void {
@@ -159,6 +180,19 @@ export class FaultyProxy {
     const request = { server: index, path, atMs: performance.now() }
     this.#log.push(request)
     return request
+  }
+
+  /** `request` is the last one on the data's connection. Its body can arrive after its headers. */
+  #recordMoves(data: Buffer, request: ProxiedRequest): void {
+    const record = (transport: ProxiedMove['transport'], updateId: unknown) =>
+      this.moves.push({ transport, server: request.server, updateId, atMs: performance.now() })
+
+    if (isHandshake(request)) {
+      for (const { type, update_id } of readMessages(data)) if (type === 'move') record('socket', update_id)
+    } else if (request.path.endsWith('/moves')) {
+      const [, updateId] = UPDATE_ID.exec(data.toString()) ?? []
+      if (updateId) record('http', updateId)
+    }
   }
 
   #lose(client: Socket, server: Socket, { meanwhile }: LostResponse): void {
