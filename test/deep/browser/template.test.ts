@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import type { Browser, BrowserContextOptions, Route, WebSocketRoute } from 'playwright-core'
+import type { Browser, BrowserContextOptions, WebSocketRoute } from 'playwright-core'
 import { expectAccessible } from '../../integration/browser/accessibility.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
 import {
@@ -181,19 +181,29 @@ describe('npm start', () => {
   })
 
   it('[GAME-1] a match that an operator ends during a move is shown as neither a draw nor an error', async () => {
-    const [first, second] = await openTwoTabs(await newPage(), url)
-    const held = Promise.withResolvers<Route>()
-    await first.route('**/moves', held.resolve, { times: 1 })
+    const page = await newPage()
+    const matchId = Promise.withResolvers<string>()
+    const ended = Promise.withResolvers<void>()
+    // The move's first copy is lost on the socket, and its retries arrive after the end.
+    await page.context().routeWebSocket(/\/live/, (socket) => {
+      const upstream = socket.connectToServer()
+      socket.onMessage((text) => {
+        const message = JSON.parse(String(text))
+        if (message.type === 'move') matchId.resolve(message.match_id)
+        else upstream.send(text)
+      })
+    })
+    await page.context().route('**/moves', (route) => ended.promise.then(() => route.continue()))
+    const [first, second] = await openTwoTabs(page, url)
     await button(first, 'Column 1').click()
-    const move = await held.promise
 
-    const matchId = move.request().url().split('/').at(-2)
-    await shell(`npx gamemesh matches end ${matchId}`, game)
+    await shell(`npx gamemesh matches end ${await matchId.promise}`, game)
     await status(first, 'Game over')
-    await move.continue()
-    await move.request().response()
+    const response = first.waitForResponse('**/moves')
+    ended.resolve()
+    await response
 
-    for (const page of [second, first]) await page.getByText('The match ended without a result.').waitFor()
+    for (const tab of [second, first]) await tab.getByText('The match ended without a result.').waitFor()
   })
 
   it("[GAME-620] the server requires tokens, and commands find the project's store", async () => {
