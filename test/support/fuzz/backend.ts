@@ -159,8 +159,8 @@ function liveMessage(
   }
 }
 
-/** The type check fails if a message type has no sample. */
-const liveMessages: Record<`live ${ClientMessage['type']}`, Target<Backend>> = {
+/** The type check fails if a message type has no sample. A move needs a match, so its target is in `matches.ts`. */
+const liveMessages: Record<`live ${Exclude<ClientMessage['type'], 'move'>}`, Target<Backend>> = {
   'live token': liveMessage((token) => ({ type: 'token', token })),
   'live score': liveMessage(() => ({ type: 'score', ...PLAYER, write: 1 })),
   'live watch': liveMessage((_token, id) => ({ type: 'watch', players: [id] })),

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
-import type { ticketRequest } from '../../../src/backend/schemas/match-requests.ts'
+import type { moveMessage, ticketRequest } from '../../../src/backend/schemas/match-requests.ts'
 import { matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
 import { readRow } from '../../../src/backend/matches/versioned-rows.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
+import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 import { serveInMemory } from '../../simulation/world/sim-http.ts'
-import { bearer, JSON_HEADERS, type LogLine } from '../../unit/backend/api/fixture.ts'
+import { bearer, JSON_HEADERS, type LogLine, upgrade } from '../../unit/backend/api/fixture.ts'
 import { matchServer, OPERATOR } from '../../unit/backend/api/match-fixture.ts'
 import { vacancy } from '../../unit/backend/matchmaking/matcher/support.ts'
 import { manualRuntime } from '../manual-runtime.ts'
@@ -123,6 +124,27 @@ function hostRequest(action: string, createSample: (match: Exact) => object): Ta
     assert.deepEqual(bodyOf(await server.request(`GET ${path}`)), view)
     return isAccepted(response)
   }
+}
+
+/** Sends a message on a new socket of the player. Returns the responses to moves, and the close code and reason. */
+async function sendOnSocket({ app, request, advance }: Server, userId: string, message: string) {
+  const session = bodyOf(await request('POST /game/start', toJson({ user_id: userId })))
+  const { accept } = await upgrade(app, `/game/sessions/${session.session_id}/live`, bearer(OPERATOR))
+  const received: Exact[] = []
+  let close = ''
+  const listener = accept?.({
+    unsentBytes: 0,
+    send: (text) => received.push(parseExactly(text)),
+    close: (code, reason) => (close = `${code} ${reason}`),
+    terminate() {},
+    ping() {},
+  })
+
+  await advance(0)
+  await listener?.message(message)
+  await advance(0)
+  listener?.closed()
+  return { responses: received.filter(({ type }) => type.startsWith('move_')), close }
 }
 
 const targets: Record<string, Target<Server>> = {
@@ -248,6 +270,37 @@ const targets: Record<string, Target<Server>> = {
     (id) => ({ move: { card: ['7♣'] }, state_version: 1, update_id: 'one', user_id: id }),
     (stored, sent) => assert.deepEqual(stored.state.events, ['start', `move ${sent.user_id}`]),
   ),
+  async 'live move'(server, mutate, id) {
+    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, 'secrets'))
+    const sample: Required<z.input<typeof moveMessage>> = {
+      type: 'move',
+      match_id: view.match_id,
+      update_id: 'one',
+      state_version: 1,
+      move: { card: ['7♣'] },
+    }
+    const message = toJson(mutate(sample))
+    const { responses, close } = await sendOnSocket(server, userId, message)
+    const stored = bodyOf(await server.request(`GET ${path}`))
+
+    const [{ type, problem } = {}] = responses
+    assert.match(close, type ? /^$/ : /^4400 \S/)
+    if (type)
+      assert.deepEqual(
+        responses.map(({ update_id }) => update_id),
+        [JSON.parse(message).update_id],
+      )
+    if (type === 'move_applied') {
+      server.unusedMatch = undefined
+      assert.deepEqual(stored.state.events, ['start', `move ${userId}`])
+      return true
+    }
+
+    const headers = { 'content-type': PROBLEM_TYPE }
+    if (type) assert(!isAccepted({ status: problem.status, headers, body: toJson(problem) }))
+    assert.deepEqual(stored, view)
+    return false
+  },
   'PUT /game/matches/:match_id/backfill': matchWrite(
     ['PUT', 'backfill'],
     'duel',
