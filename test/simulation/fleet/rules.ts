@@ -139,6 +139,8 @@ type MatchRule =
   | 'a new epoch missed an acknowledged save'
   | 'an update was applied twice'
   | 'an update was overwritten'
+  | 'a state message hid another change'
+  | "a move's response overtook its state"
   | 'a match has more members than seats'
   | 'a player was seated again without being allowed to rejoin'
   | 'a player changed teams during a match'

@@ -46,15 +46,15 @@ const BUGS: readonly PlantedBug[] = [
     rule: 'a timer overtook a move that its server had read in time',
     plan: deadlinePlan('request backlog'),
     plant: () => ({
-      app: (deps) => ({
-        ...deps,
-        matches: withMethods(deps.matches, {
-          async move(matchId, move, context, admit) {
-            await admit?.()
-            return deps.matches.move(matchId, move, context)
-          },
-        }),
-      }),
+      // The sockets already have this service, so a copy of it would affect only HTTP.
+      app(deps) {
+        const move = deps.matches.move.bind(deps.matches)
+        deps.matches.move = async (matchId, request, context, admit) => {
+          await admit?.()
+          return move(matchId, request, context)
+        }
+        return deps
+      },
     }),
   },
 ]

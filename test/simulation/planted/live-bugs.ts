@@ -9,7 +9,10 @@ const SLOW_MS = 2_000
 const IS_SESSION = '{"type":"session"'
 
 /** Wraps the server-side socket of each feed. */
-function withSockets(http: SimHttpServer, replace: (socket: ClientSocket) => ClientSocket): SimHttpServer {
+export function withSockets(
+  http: SimHttpServer,
+  replace: (socket: ClientSocket) => ClientSocket,
+): SimHttpServer {
   return {
     async handle(request) {
       const response = await http.handle(request)

@@ -4,6 +4,7 @@ import { addMember, findTeam } from '../../../src/backend/matches/roster.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
 import type { GameState } from '../fleet/matches/sim-rules.ts'
+import { withSockets } from './live-bugs.ts'
 import { failWrite, matchBug, MATCHES, onRequest, onWrite, RACES, withFields } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
@@ -73,6 +74,14 @@ function reuseRolls(): Sabotage {
   }
 }
 
+/** Replaces each message that a server sends on a socket. */
+function onServerMessage(rewrite: (text: string) => string): Sabotage {
+  return {
+    http: (http) =>
+      withSockets(http, (socket) => withMethods(socket, { send: (text) => socket.send(rewrite(text)) })),
+  }
+}
+
 const BUGS: readonly PlantedBug[] = [
   {
     name: 'a join does not count the seats again after a conflict',
@@ -132,6 +141,42 @@ const BUGS: readonly PlantedBug[] = [
       onRequest(/^POST .*\/moves$/, async (request, http) => {
         const response = await http.handle(request)
         return response.status === 503 ? { ...response, status: 204, body: '' } : response
+      }),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'a move on the socket does not record its update ID',
+    rule: 'an update was applied twice',
+    plant: () => ({
+      // The sockets already have this object, so a copy of it would have no effect.
+      app(deps) {
+        const handleMessage = deps.moves.handleMessage.bind(deps.moves)
+        deps.moves.handleMessage = (move) =>
+          handleMessage({ ...move, text: JSON.stringify({ ...JSON.parse(move.text), update_id: undefined }) })
+        return deps
+      },
+    }),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'move_applied never includes the match',
+    rule: "a move's response overtook its state",
+    plant: () =>
+      onServerMessage((text) => {
+        const message = JSON.parse(text)
+        return message.type === 'move_applied' ? JSON.stringify({ ...message, match: undefined }) : text
+      }),
+    plan: lobbyPlan('rules'),
+  },
+  {
+    name: 'every change of a running match is sent as a state message',
+    rule: 'a state message hid another change',
+    plant: () =>
+      onServerMessage((text) => {
+        const { type, match } = JSON.parse(text)
+        if (type !== 'match' || match.status !== 'running') return text
+        const { match_id, version, state_version, state } = match
+        return JSON.stringify({ type: 'state', match_id, version, state_version, state })
       }),
     plan: lobbyPlan('rules'),
   },

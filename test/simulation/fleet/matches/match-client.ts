@@ -1,7 +1,7 @@
 import { OperatingError } from '../../../../src/base/errors.ts'
 import { tryParseJson } from '../../../../src/base/exact-json.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
-import { type Runtime, withDeadline } from '../../../../src/base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline, within } from '../../../../src/base/runtime-port.ts'
 import type { IncomingResponse, OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
 import { SimClock } from '../../world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
@@ -15,10 +15,13 @@ import {
   type TicketView,
   type UpdateLog,
 } from './match-history.ts'
+import type { MatchSocket, MoveFields } from './match-socket.ts'
 
 const TIMEOUT_MS = 3_000
 const LATE_SHARE = 0.03
 const DUPLICATE_SHARE = 0.05
+/** The other moves keep HTTP covered for players who have a socket. */
+const SOCKET_MOVE_SHARE = 0.75
 const LONGEST_DELAY_MS = 8_000
 const MAX_RESPONSE_BYTES = 64 * 1024
 
@@ -34,6 +37,8 @@ interface MatchRequest {
   readonly method: OutgoingRequest['method']
   readonly path: string
   readonly body?: object
+  /** Replaces HTTP for this attempt. A duplicate still uses HTTP. */
+  readonly sendOnSocket?: (() => Promise<IncomingResponse | undefined>) | undefined
 }
 
 export interface MatchResponse {
@@ -96,7 +101,8 @@ export class MatchClient {
     const isLate = this.misbehaves(LATE_SHARE)
     if (isLate || this.misbehaves(DUPLICATE_SHARE)) {
       this.#run.world.injectedFaults.add(isLate ? 'late request' : 'late duplicate')
-      void this.pause(0, LONGEST_DELAY_MS).then(() => this.#sendOnce(request, expected))
+      const late = isLate ? request : { ...request, sendOnSocket: undefined }
+      void this.pause(0, LONGEST_DELAY_MS).then(() => this.#sendOnce(late, expected))
     }
     return isLate ? UNKNOWN : this.#sendOnce(request, expected)
   }
@@ -136,42 +142,67 @@ export class MatchClient {
   }
 
   /** Sends a move, and retries as the SDK does. Returns the final response. */
-  async move(matchId: string, stateVersion: number, isIllegal: boolean): Promise<MatchResponse> {
+  async move(
+    matchId: string,
+    stateVersion: number,
+    isIllegal: boolean,
+    socket?: MatchSocket<MatchView>,
+  ): Promise<MatchResponse> {
     const { history } = this.#run
     const { name } = this.simProcess
     const id = `${name}.${++this.#updates}`
-    const body = { user_id: name, move: { id, isIllegal }, state_version: stateVersion, update_id: id }
+    const fields = { move: { id, isIllegal }, state_version: stateVersion, update_id: id }
+    const body = { user_id: name, ...fields }
     const request = { method: 'POST', path: `/game/matches/${matchId}/moves`, body } as const
     const final = ['match_ended', isIllegal ? 'illegal_move' : 'ok']
+    // `forbidden` is not final, because a late duplicate can still be applied after the player has rejoined.
+    const expected = [...final, 'forbidden', 'rate_limited', 'version_too_old']
+    let sendOnSocket =
+      socket?.isOpen && this.random.next() < SOCKET_MOVE_SHARE
+        ? () => this.#moveOnSocket(socket, matchId, fields)
+        : undefined
+
     for (;;) {
-      // `forbidden` is not final, because a late duplicate can still be applied after the player has rejoined.
-      const response = await this.send(request, [...final, 'forbidden', 'rate_limited', 'version_too_old'])
+      const response = await this.send({ ...request, sendOnSocket }, expected)
       const { code } = response
       if (final.includes(code)) history.updated({ matchId, id, epoch: undefined }, code === 'ok')
       if (!RETRYABLE_CODES.includes(code)) return response
-      history.count('move resent')
+      history.count(sendOnSocket ? 'socket move resent over HTTP' : 'move resent')
+      sendOnSocket = undefined
       await this.pause(200, 1_000)
     }
   }
 
-  async #sendOnce({ method, path, body }: MatchRequest, expected: readonly string[]): Promise<MatchResponse> {
-    const { world, history, responses } = this.#run
-    const { name } = this.simProcess
-    const sentMs = world.scheduler.nowMs
+  async #moveOnSocket(socket: MatchSocket<MatchView>, matchId: string, fields: MoveFields) {
+    const response = await socket.move(matchId, fields)
+    if (response?.status === 200)
+      this.#run.history.sawMoveApplied(matchId, fields.update_id, JSON.parse(response.body))
+    return response
+  }
+
+  #sendOverHttp({ method, path, body }: MatchRequest, { signal }: Deadline): Promise<IncomingResponse> {
     const origin = (this.random.next() < 0.6 ? this.preferredOrigin : undefined) ?? this.anyOrigin()
     const headers = {
       ...(body && { 'content-type': 'application/json' }),
       ...(this.#host && { authorization: `Bearer ${this.#host.token}` }),
     }
-    const received = await withDeadline(this.#runtime, TIMEOUT_MS, ({ signal }) =>
-      world.network.client(this.simProcess).send({
-        method,
-        url: `${origin}${path}`,
-        headers,
-        ...(body && { body: JSON.stringify(body) }),
-        signal,
-        maxResponseBytes: MAX_RESPONSE_BYTES,
-      }),
+    return this.#run.world.network.client(this.simProcess).send({
+      method,
+      url: `${origin}${path}`,
+      headers,
+      ...(body && { body: JSON.stringify(body) }),
+      signal,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
+    })
+  }
+
+  async #sendOnce(request: MatchRequest, expected: readonly string[]): Promise<MatchResponse> {
+    const { world, history, responses } = this.#run
+    const { method, path, sendOnSocket } = request
+    const { name } = this.simProcess
+    const sentMs = world.scheduler.nowMs
+    const received = await withDeadline(this.#runtime, TIMEOUT_MS, (deadline) =>
+      sendOnSocket ? within(deadline, 'move', sendOnSocket()) : this.#sendOverHttp(request, deadline),
     ).catch((error: unknown) => {
       if (!(error instanceof OperatingError)) throw error
     })

@@ -14,6 +14,7 @@ import {
   ticketState,
   type TicketStatus,
 } from '../../../../src/backend/matchmaking/ticket.ts'
+import { matchSummary } from '../../../../src/backend/schemas/match-views.ts'
 import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { checkBatch } from './batch-history.ts'
@@ -85,6 +86,9 @@ export const SITUATIONS = [
   'pending claims voided',
   'ticket canceled while being added',
   'move resent',
+  'move applied on the socket',
+  'socket move resent over HTTP',
+  'state message',
   'batch of moves',
   'timer event',
   'join event',
@@ -111,6 +115,7 @@ export interface MatchView {
   readonly status: Match['status']
   readonly teams: readonly (readonly string[])[]
   readonly left: readonly string[]
+  readonly away: readonly string[]
   readonly code?: string
   readonly rematch_of?: string
   readonly started_at?: string
@@ -169,6 +174,8 @@ export class MatchHistory {
   readonly #rosters = new RosterHistory(this)
   readonly #matchedAtMs = new Map<string, number>()
   readonly #firstSeen = new Map<string, string | undefined>()
+  /** The details of each committed row, keyed by match ID and version. */
+  readonly #details = new Map<string, string>()
   readonly #allocations = new Map<string, AllocationRequest>()
   readonly #updates: (UpdateCall & { readonly isApplied: boolean })[] = []
 
@@ -257,6 +264,21 @@ export class MatchHistory {
     if (state) this.checkLog(id, toLog(state))
   }
 
+  /** Compares the match that a player built from a `state` message with the committed row. */
+  sawStateMessage(match: MatchView): void {
+    const key = `${match.match_id} ${match.version}`
+    const [stored, seen] = [this.#details.get(key), detailsOf(match)]
+    this.count('state message')
+    if (seen !== stored) this.fail('a state message hid another change', `${key}: ${seen}, not ${stored}`)
+  }
+
+  /** `known` is the match in a `move_applied` message, or else the last match that the socket delivered. */
+  sawMoveApplied(matchId: string, id: string, known: Partial<MatchView>): void {
+    this.count('move applied on the socket')
+    if (known.match_id !== matchId || !toLog(known.state).includes(id))
+      this.fail("a move's response overtook its state", `${matchId}: ${id}: ${JSON.stringify(known)}`)
+  }
+
   allocated(request: AllocationRequest): void {
     const key = `${request.match_id} ${request.epoch}`
     if (this.#allocations.has(key)) this.fail('the allocator received an epoch twice', key)
@@ -327,6 +349,7 @@ export class MatchHistory {
     const { matchId, status } = match
     const previous = this.matches.get(matchId)
     this.matches.set(matchId, match)
+    this.#details.set(`${matchId} ${match.version}`, detailsOf(matchSummary(match)))
     if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
     if (previous && currentMembers(match).length < currentMembers(previous).length) this.count('member left')
     if (match.hosting) this.hosting.matchCommitted(match, previous)
@@ -369,6 +392,11 @@ export class MatchHistory {
     if (known !== json) this.fail(rule, `${subject}: ${known}, then ${json}`)
     this.#firstSeen.set(key, json)
   }
+}
+
+function detailsOf(match: Pick<MatchView, 'status' | 'teams' | 'left' | 'away' | 'backfill'>): string {
+  const { status, teams, left, away, backfill } = match
+  return JSON.stringify({ status, teams, left, away, backfill })
 }
 
 function ticketId(userId: string, ticket: Pick<Ticket, 'version' | 'number'>): string {

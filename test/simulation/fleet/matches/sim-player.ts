@@ -1,7 +1,7 @@
 import { integerBelow } from '../../../../src/base/rng.ts'
-import { SimSocket } from '../../world/sim-socket.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
 import { type MatchView, rowId, type TicketView, toLog } from './match-history.ts'
+import { MatchSocket } from './match-socket.ts'
 import { type Friends, SimFriend } from './sim-friend.ts'
 import { BANNED_DATA } from './sim-rules.ts'
 import type { SimStudio } from './sim-studio.ts'
@@ -70,7 +70,7 @@ export class SimPlayer {
   readonly #path: string
   readonly #latenciesMs: Record<string, number>
   #sessionId: string | undefined
-  #socket: SimSocket | undefined
+  #socket: MatchSocket<MatchView> | undefined
   #isLoaded = false
   #nextPingAtMs = 0
   #nextPollAtMs = 0
@@ -288,14 +288,11 @@ export class SimPlayer {
     if (client.misbehaves(ACTION_PROBABILITIES.readMatches))
       for (const path of [`/game/matches/${matchId}`, `/game/players/${this.name}/matches`])
         void client.send({ method: 'GET', path })
+    const move = (isIllegal: boolean) => client.move(matchId, stateVersion, isIllegal, this.#socket)
     // Concurrent moves make the server commit batches.
     if (client.misbehaves(ACTION_PROBABILITIES.burstOfMoves))
-      await Promise.all(
-        [false, true, false, false].map((isIllegal) => client.move(matchId, stateVersion, isIllegal)),
-      )
-    this.#receive(
-      await client.move(matchId, stateVersion, client.misbehaves(ACTION_PROBABILITIES.illegalMove)),
-    )
+      await Promise.all([false, true, false, false].map(move))
+    this.#receive(await move(client.misbehaves(ACTION_PROBABILITIES.illegalMove)))
   }
 
   async #leave(matchId: string): Promise<void> {
@@ -336,7 +333,7 @@ export class SimPlayer {
       } else if (!this.#socket) this.#connect(this.#sessionId)
       else if (scheduler.nowMs >= this.#nextPingAtMs) {
         this.#nextPingAtMs = scheduler.nowMs + PING_INTERVAL_MS
-        this.#socket.send('{"type":"ping"}')
+        this.#socket.ping()
       }
       await client.pause(200, this.#socket ? 2_000 : 600)
     }
@@ -348,9 +345,9 @@ export class SimPlayer {
     client.preferredOrigin = client.anyOrigin()
     this.#nextPingAtMs = Infinity
     const url = new URL(`/game/sessions/${sessionId}/live`, client.preferredOrigin)
-    this.#socket = new SimSocket(world.network, client.random, client.simProcess, url, {
+    this.#socket = new MatchSocket<MatchView>(world.network, client.random, client.simProcess, url, {
       opened: () => (this.#nextPingAtMs = 0),
-      message: (text) => this.#receiveMessage(text),
+      message: ({ type, match }, text) => this.#receiveMessage(type, match, text),
       closed: (code = 0) => {
         this.#socket = client.preferredOrigin = undefined
         if (SESSION_GONE.includes(code)) this.#sessionId = undefined
@@ -358,15 +355,15 @@ export class SimPlayer {
     })
   }
 
-  #receiveMessage(text: string): void {
+  #receiveMessage(type: string, match: MatchView | undefined, text: string): void {
     const { history } = this.#run
-    const message: TicketView & { readonly type: string } = JSON.parse(text)
     history.sawMessage(this.name, text)
-    const { type, match } = message
     if (type === 'ticket') {
-      history.sawTicket(this.name, message)
-      this.#receive({ code: 'ok', ticket: message })
-    } else if (type === 'match' && match) {
+      const ticket: TicketView = JSON.parse(text)
+      history.sawTicket(this.name, ticket)
+      this.#receive({ code: 'ok', ticket })
+    } else if (match) {
+      if (type === 'state') history.sawStateMessage(match)
       history.sawMatch(match)
       // Unlike a response, a message can have the same version and still add a view that was late.
       if (this.ticket?.match?.match_id === match.match_id)

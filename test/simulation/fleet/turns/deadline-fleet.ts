@@ -2,6 +2,7 @@ import type { Match } from '../../../../src/backend/matches/match.ts'
 import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import type { Violation } from '../../../../src/lab/simulator/world/trace.ts'
+import type { AcceptSocket } from '../../../../src/platform/http/sockets.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
 import { withMethods } from '../../planted/planted-bug.ts'
@@ -152,20 +153,46 @@ export class DeadlineFleet {
     })
   }
 
-  #observeMoves(http: SimHttpServer, { name, runtime }: SabotagedServer): SimHttpServer {
+  #observeMoves(http: SimHttpServer, server: SabotagedServer): SimHttpServer {
     return {
       handle: async (request) => {
         const [, matchId] = /^\/game\/matches\/(.+)\/moves$/.exec(request.target) ?? []
-        const turn = matchId && this.#turns.get(`${matchId} ${JSON.parse(String(request.body)).move}`)
-        if (!turn) return http.handle(request)
-
-        // Match time never runs ahead of the server's wall time, so a pause can only add to the time that is left.
-        const leftMs = turn.state.nowMs + TURN_MS - runtime.wallNowMs()
+        const recordStatus = matchId && this.#moveRead(server, matchId, JSON.parse(String(request.body)).move)
         const response = await http.handle(request)
-        const { status } = response
-        if (leftMs > 0 && status < 429) turn.timelyMoves.push({ server: name, leftMs, status })
-        return response
+        const { status, accept } = response
+        if (recordStatus) recordStatus(status)
+        return accept ? { ...response, accept: this.#observeSocket(accept, server) } : response
       },
+    }
+  }
+
+  #observeSocket(accept: AcceptSocket, server: SabotagedServer): AcceptSocket {
+    const statusRecorders = new Map<string, (status: number) => void>()
+    return (socket) => {
+      const send = (text: string) => {
+        const { update_id: updateId, problem } = JSON.parse(text)
+        statusRecorders.get(updateId)?.(problem?.status ?? 200)
+        socket.send(text)
+      }
+      const listener = accept(withMethods(socket, { send }))
+
+      return withMethods(listener, {
+        message: (text) => {
+          const { type, match_id: matchId, update_id: updateId, move } = JSON.parse(text)
+          if (type === 'move') statusRecorders.set(updateId, this.#moveRead(server, matchId, move))
+          return listener.message(text)
+        },
+      })
+    }
+  }
+
+  /** Returns the function that records the status of the move's response. */
+  #moveRead({ name, runtime }: SabotagedServer, matchId: string, move: number): (status: number) => void {
+    const turn = this.#turns.get(`${matchId} ${move}`)
+    // Match time never runs ahead of the server's wall time, so a pause can only add to the time that is left.
+    const leftMs = turn ? turn.state.nowMs + TURN_MS - runtime.wallNowMs() : 0
+    return (status) => {
+      if (leftMs > 0 && status < 429) turn?.timelyMoves.push({ server: name, leftMs, status })
     }
   }
 

@@ -1,14 +1,17 @@
+import type { IncomingResponse } from '../../../../src/backend/regions/ports.ts'
 import { OperatingError } from '../../../../src/base/errors.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
-import { type Runtime, withDeadline } from '../../../../src/base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline, within } from '../../../../src/base/runtime-port.ts'
 import { SimClock } from '../../world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../world/sim-process.ts'
-import { SimSocket } from '../../world/sim-socket.ts'
 import { pick } from '../fleet-plan.ts'
 import type { FleetWorld } from '../fleet-world.ts'
+import { MatchSocket } from '../matches/match-socket.ts'
 import { TURN_MS, type TurnState } from './turn-rules.ts'
 
 const TIMEOUT_MS = 3_000
+/** The other moves keep HTTP covered. */
+const SOCKET_MOVE_SHARE = 0.5
 const MAX_RESPONSE_BYTES = 64 * 1024
 
 interface TurnMatch {
@@ -28,7 +31,7 @@ export class TurnPlayer {
   readonly #random: RandomStream
   readonly #thinkingMs: (state: TurnState) => number
   #turn = 0
-  #connection: { readonly origin: string; close(): void } | undefined
+  #socket: MatchSocket<TurnMatch> | undefined
   #offlineUntilMs = 0
 
   constructor(
@@ -53,12 +56,12 @@ export class TurnPlayer {
 
   /** The server of the player's socket. */
   get origin(): string | undefined {
-    return this.#connection?.origin
+    return this.#socket?.origin
   }
 
   disconnectFor(durationMs: number): void {
     this.#offlineUntilMs = this.#runtime.monotonicNowMs() + durationMs
-    this.#connection?.close()
+    this.#socket?.close()
   }
 
   async play(queue: string): Promise<void> {
@@ -68,7 +71,7 @@ export class TurnPlayer {
 
     for (;;) {
       this.closeCodes.push(await this.#listen(session.session_id))
-      this.#connection = undefined
+      this.#socket = undefined
       await this.#backOff()
       while (this.#runtime.monotonicNowMs() < this.#offlineUntilMs) await this.#backOff()
     }
@@ -78,16 +81,10 @@ export class TurnPlayer {
   #listen(sessionId: string): Promise<number | undefined> {
     const url = new URL(`/game/sessions/${sessionId}/live?playing=true`, pick(this.#random, this.#origins))
     return new Promise((resolve) => {
-      const socket = new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
-        opened: () => {},
-        message: (text) => void this.#takeTurn(JSON.parse(text).match),
+      this.#socket = new MatchSocket<TurnMatch>(this.#world.network, this.#random, this.#simProcess, url, {
+        message: ({ match }) => void this.#takeTurn(match),
         closed: resolve,
       })
-      const close = () => {
-        socket.close()
-        resolve(undefined)
-      }
-      this.#connection = { origin: url.origin, close }
     })
   }
 
@@ -98,14 +95,21 @@ export class TurnPlayer {
     this.#turn = turn
 
     await this.#runtime.sleep(this.#thinkingMs(match.state))
-    const body = { user_id: userId, move: turn, state_version: match.state_version, update_id: String(turn) }
-    await this.#send('POST', `/game/matches/${match.match_id}/moves`, body)
+    const fields = { move: turn, state_version: match.state_version, update_id: String(turn) }
+    const socket = this.#socket
+    if (socket?.isOpen && this.#random.next() < SOCKET_MOVE_SHARE) {
+      const body = await this.#attempt((deadline) =>
+        within(deadline, 'move', socket.move(match.match_id, fields)),
+      )
+      if (body !== undefined) return
+    }
+    await this.#send('POST', `/game/matches/${match.match_id}/moves`, { user_id: userId, ...fields })
   }
 
   /** Retries until a server accepts or rejects the request, and returns the body of that response. */
   async #send(method: 'POST' | 'PUT', path: string, body: object): Promise<string> {
     for (;;) {
-      const response = await withDeadline(this.#runtime, TIMEOUT_MS, ({ signal }) =>
+      const responseBody = await this.#attempt(({ signal }) =>
         this.#world.network.client(this.#simProcess).send({
           method,
           url: pick(this.#random, this.#origins) + path,
@@ -114,12 +118,21 @@ export class TurnPlayer {
           signal,
           maxResponseBytes: MAX_RESPONSE_BYTES,
         }),
-      ).catch((error: unknown) => {
-        if (!(error instanceof OperatingError)) throw error
-      })
-      if (response && response.status < 429) return response.body
-      await this.#backOff()
+      )
+      if (responseBody !== undefined) return responseBody
     }
+  }
+
+  /** Returns the body of a final response. Otherwise, backs off and returns undefined. */
+  async #attempt(
+    send: (deadline: Deadline) => Promise<IncomingResponse | undefined>,
+  ): Promise<string | undefined> {
+    const response = await withDeadline(this.#runtime, TIMEOUT_MS, send).catch((error: unknown) => {
+      if (!(error instanceof OperatingError)) throw error
+    })
+    if (response && response.status < 429) return response.body
+    await this.#backOff()
+    return undefined
   }
 
   #backOff(): Promise<void> {
