@@ -1,10 +1,10 @@
 import { between, type RandomStream } from '../../src/base/rng.ts'
 import { type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import type { FleetWorld } from '../../test/simulation/fleet/fleet-world.ts'
+import { MatchSocket } from '../../test/simulation/fleet/matches/match-socket.ts'
 import { TURN_RULES, type TurnState } from '../../test/simulation/fleet/turns/turn-rules.ts'
 import { SimClock } from '../../test/simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../../test/simulation/world/sim-process.ts'
-import { SimSocket } from '../../test/simulation/world/sim-socket.ts'
 
 export const QUEUE = 'duel'
 
@@ -45,7 +45,7 @@ export class Player {
   readonly #runtime: Runtime
   readonly #random: RandomStream
   readonly #watchesTop: boolean
-  #socket: SimSocket | undefined
+  #socket: MatchSocket<MatchView> | undefined
   #opponent: string | undefined
   #lastTurn = ''
   #matchEnd = Promise.withResolvers<void>()
@@ -85,15 +85,15 @@ export class Player {
   #connect(sessionId: string): Promise<void> {
     const url = new URL(`/game/sessions/${sessionId}/live`, this.#origin)
     return new Promise((resolve) => {
-      this.#socket = new SimSocket(this.#world.network, this.#random, this.#simProcess, url, {
+      this.#socket = new MatchSocket<MatchView>(this.#world.network, this.#random, this.#simProcess, url, {
         opened: resolve,
-        message: (text) => this.#receive(JSON.parse(text)),
+        message: ({ type, match }) => this.#receive(type, match),
         closed: () => {},
       })
     })
   }
 
-  #receive({ type, match }: { type: string; match?: MatchView }): void {
+  #receive(type: string, match: MatchView | undefined): void {
     if (type === 'players' && !this.#watchesTop) this.#record("Opponents' scores seen")
     if (match?.status === 'ended') return this.#matchEnd.resolve()
     if (!match?.state) return
@@ -126,7 +126,7 @@ export class Player {
   }
 
   #send(message: object): void {
-    this.#socket?.send(JSON.stringify(message))
+    this.#socket?.send(message)
   }
 
   /** There are no faults, so a failed request ends the benchmark. */

@@ -50,14 +50,14 @@ export class MatchSocket<View> {
     return this.#isOpen
   }
 
-  ping(): void {
-    this.#socket.send('{"type":"ping"}')
+  send(message: object): void {
+    this.#socket.send(JSON.stringify(message))
   }
 
   /** Resolves with the equivalent HTTP response, or with undefined if the socket closes. The caller sets the timeout. */
   async move(matchId: string, fields: MoveFields): Promise<IncomingResponse | undefined> {
     if (!this.#isOpen) return undefined
-    this.#socket.send(JSON.stringify({ type: 'move', match_id: matchId, ...fields }))
+    this.send({ type: 'move', match_id: matchId, ...fields })
     return new Promise((resolve) => this.#pendingMoves.set(fields.update_id, resolve))
   }
 

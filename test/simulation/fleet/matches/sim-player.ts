@@ -333,7 +333,7 @@ export class SimPlayer {
       } else if (!this.#socket) this.#connect(this.#sessionId)
       else if (scheduler.nowMs >= this.#nextPingAtMs) {
         this.#nextPingAtMs = scheduler.nowMs + PING_INTERVAL_MS
-        this.#socket.ping()
+        this.#socket.send({ type: 'ping' })
       }
       await client.pause(200, this.#socket ? 2_000 : 600)
     }
