@@ -60,7 +60,7 @@ export function hasPlayed(match: Match, member: Member | undefined): boolean {
 
 /** Returns the value of `refilledAtMs` after one more match. */
 function countMatch(refilledAtMs: number, matchedAtMs: number): number {
-  const debtMs = Math.max(0, refilledAtMs - matchedAtMs) + MATCH_INTERVAL_MS
+  const debtMs = waitMs(refilledAtMs, matchedAtMs) + MATCH_INTERVAL_MS
   return matchedAtMs + Math.min(debtMs, MATCH_BURST * MATCH_INTERVAL_MS)
 }
 
