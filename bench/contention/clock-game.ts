@@ -9,6 +9,7 @@ export interface Account {
 }
 
 export interface ClockPlayer extends Account {
+  readonly sessionId: string
   readonly match: Match<Game>
 }
 
@@ -25,7 +26,7 @@ export async function startClockGame(
     const client = await connect(url, { token })
     const session = stack.adopt(await client.start(userId), (started) => started.disconnect())
     const match = await (code ? session.joinLobby<Game>(code) : session.createLobby<Game>('clock'))
-    return { userId, token, match }
+    return { userId, token, sessionId: session.id, match }
   }
 
   const host = await join()

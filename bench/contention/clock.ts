@@ -11,6 +11,7 @@ import type { Row } from '../matches/report.ts'
 import { Cluster } from '../server-cluster.ts'
 import { type Account, type ClockPlayer, LONG_CLOCK_MS, startClockGame } from './clock-game.ts'
 import type { Game } from './clock-rules.ts'
+import type { Transport } from './guest-flood-worker.ts'
 import { PLAYER_KEY } from './quiz.ts'
 
 const QUEUES = { clock: { teams: 2, team_size: 1, rules: join(import.meta.dirname, 'clock-rules.ts') } }
@@ -35,15 +36,19 @@ export async function* measureClock(): AsyncGenerator<Row> {
   await using flood = await startGuestFlood(url)
 
   // The first flood opens the connections and warms up the server.
-  await flood.send()
+  await flood.send('HTTP')
   await flood.settle()
 
   const quietMs = await measureSpentTime(url, (move) => move())
+  const sendRequests = () => flood.send('HTTP')
+  const sendMessages = () => flood.send('WebSocket')
   const attacks: Record<string, Attack> = {
-    'after their move': (move) => move().then(flood.send),
-    'just before their move': (move) => flood.send().then(move),
+    'after their move': (move) => move().then(sendRequests),
+    'just before their move': (move) => sendRequests().then(move),
     'just before their move, which follows an illegal one': (move, moveIllegally) =>
-      flood.send().then(() => Promise.all([moveIllegally(), move()])),
+      sendRequests().then(() => Promise.all([moveIllegally(), move()])),
+    'on their sockets, after their move': (move) => move().then(sendMessages),
+    'on their sockets, just before their move': (move) => sendMessages().then(move),
   }
   for (const [name, attack] of Object.entries(attacks)) {
     const spentMs = await measureSpentTime(url, attack, flood)
@@ -105,7 +110,7 @@ async function moveAtLastMoment(url: string, flood: GuestFlood) {
   // Opens the connection, because a busy server is slow to accept one.
   await post(`${url}/game/matches/${match.id}/moves`, token, 'illegal')
   await sleep(timeLeftMs() - LAST_MOMENT_MS - THINKING_MS)
-  await flood.send()
+  await flood.send('HTTP')
   await sleep(Math.max(0, timeLeftMs() - LAST_MOMENT_MS))
 
   let leftMs = -Infinity
@@ -141,8 +146,8 @@ async function startGuestFlood(url: string) {
   await messages.next()
 
   /** Resolves when the flood has been sent. */
-  async function send(): Promise<void> {
-    worker.postMessage('flood', [])
+  async function send(transport: Transport): Promise<void> {
+    worker.postMessage(transport, [])
     await messages.next()
   }
 
