@@ -34,7 +34,9 @@ export class EmbeddedMatchStore implements MatchStore {
   }
 
   async read(table: MatchTable, key: string, _level: MatchReadLevel, deadline: Deadline) {
-    const row = this.#read(`the read from ${table}`, deadline, () => this.#get([table, key]))
+    const row = this.#read(`the read from ${table}`, deadline, () =>
+      this.#unlessExpired(this.#get([table, key])),
+    )
     return row && { version: row.version, data: row.data }
   }
 
@@ -45,26 +47,19 @@ export class EmbeddedMatchStore implements MatchStore {
     row: VersionedRow,
     deadline: Deadline,
   ): Promise<boolean> {
-    return this.#writeIf(
-      `the write to ${table}`,
-      deadline,
-      () => this.#get([table, key])?.version === expected,
-      () => this.#put([table, key], row, ROW_TTL_MS),
+    return this.#writeIfVersion(`the write to ${table}`, [table, key], expected, deadline, (stored) =>
+      this.#put([table, key], stored, row, ROW_TTL_MS),
     )
   }
 
   deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean> {
-    return this.#writeIf(
-      'the ticket deletion',
-      deadline,
-      () => this.#get(['tickets', userId])?.version === expected,
-      () => this.#remove(['tickets', userId]),
-    )
+    const key: MatchKey = ['tickets', userId]
+    return this.#writeIfVersion('the ticket deletion', key, expected, deadline, () => this.#remove(key))
   }
 
   async putEntry(table: EntryTable, partition: string, { key, value }: Entry, deadline: Deadline) {
-    const write = () => this.#put([table, partition, key], { version: 0, data: value }, ENTRY_TTL_MS[table])
-    await this.#writeIf(`the write to ${table}`, deadline, () => true, write)
+    const write = () => this.#putData([table, partition, key], value, ENTRY_TTL_MS[table])
+    await this.#commits.submit(`the write to ${table}`, deadline, () => ({ write }))
   }
 
   async listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
@@ -85,7 +80,7 @@ export class EmbeddedMatchStore implements MatchStore {
 
   /** Waits for the write lock. After a failed commit, only a real write shows whether the disk has recovered. */
   async check(deadline: Deadline): Promise<void> {
-    const write = () => this.#put(['match_cursors', 'check'], { version: 0, data: '' }, ROW_TTL_MS)
+    const write = () => this.#putData(['match_cursors', 'check'], '', ROW_TTL_MS)
     const hasFailed = this.#commits.lastFailure !== undefined
     await this.#commits.submit('the store check', deadline, () => (hasFailed ? { write } : {}))
   }
@@ -97,23 +92,37 @@ export class EmbeddedMatchStore implements MatchStore {
       this.#remove(key)
   }
 
-  async #writeIf(operationName: string, deadline: Deadline, condition: () => boolean, write: () => void) {
-    // If the write's condition is already false, skip the transaction.
-    if (!this.#read(operationName, deadline, condition)) return false
-    const decision = await this.#commits.submit(operationName, deadline, () => (condition() ? { write } : {}))
+  async #writeIfVersion(
+    operationName: string,
+    key: MatchKey,
+    expected: number | undefined,
+    deadline: Deadline,
+    write: (stored: MatchRow | undefined) => void,
+  ): Promise<boolean> {
+    const decision = await this.#commits.submit(operationName, deadline, () => {
+      const stored = this.#get(key)
+      return this.#unlessExpired(stored)?.version === expected ? { write: () => write(stored) } : {}
+    })
     return decision.write !== undefined
   }
 
   #get(key: MatchKey): MatchRow | undefined {
-    const row = this.#environment.tables.matchRows.get(key)
+    return this.#environment.tables.matchRows.get(key)
+  }
+
+  #unlessExpired(row: MatchRow | undefined): MatchRow | undefined {
     return row && row.expiresAtMs > this.#expiryNowMs() ? row : undefined
   }
 
-  #put(key: MatchKey, row: VersionedRow, ttlMs: number): void {
-    const expiresAtMs = this.#runtime.wallNowMs() + ttlMs
-    this.#remove(key)
-    putMatchRow(this.#environment, key, { ...row, expiresAtMs })
-    this.deleteExpired()
+  #putData(key: MatchKey, data: string, ttlMs: number): void {
+    this.#put(key, this.#get(key), { version: 0, data }, ttlMs)
+  }
+
+  /** Only a new key makes the folder grow, so only a new key pays for deleting expired ones. */
+  #put(key: MatchKey, stored: MatchRow | undefined, row: VersionedRow, ttlMs: number): void {
+    if (stored) this.#environment.tables.matchExpiry.removeSync([stored.expiresAtMs, ...key])
+    else this.deleteExpired()
+    putMatchRow(this.#environment, key, { ...row, expiresAtMs: this.#runtime.wallNowMs() + ttlMs })
   }
 
   #remove(key: MatchKey): void {
