@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { CooldownError } from '../../../../src/backend/matchmaking/errors.ts'
+import { addRejectedJoin, cooldownMs } from '../../../../src/backend/matchmaking/player-history.ts'
 import { DeadlineExceededError } from '../../../../src/base/errors.ts'
 import { isCurrentMember } from '../../../../src/backend/matches/roster.ts'
 import { ALLOCATOR, createCluster, player } from '../matches/cluster.ts'
@@ -15,6 +16,12 @@ function tryPut({ put }: Cluster, userId: string): Promise<number> {
 }
 
 describe('a cooldown', () => {
+  it('[MATCH-96] does not result from a match that was counted by a clock far ahead', () => {
+    const nowMs = 1_000_000
+    const history = addRejectedJoin(addRejectedJoin(undefined, nowMs + 3_600_000), nowMs)
+    expect(cooldownMs(history, nowMs)).toBe(0)
+  })
+
   it('[MATCH-96] doubles for each early leave up to five minutes, and resets after an hour', async () => {
     const cluster = createCluster()
     const waits = []
