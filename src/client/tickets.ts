@@ -206,7 +206,8 @@ export class Tickets {
   }
 
   applyStateMessage(changes: Partial<MatchSnapshot>): void {
-    if (this.#feedMatch) this.applyMatchMessage({ ...this.#feedMatch, ...changes })
+    const base = this.#feedMatch
+    if (base && base.match_id === changes.match_id) this.applyMatchMessage({ ...base, ...changes })
   }
 
   /** Polls at the shorter interval until the feed delivers a ticket or a match again. */

@@ -42,6 +42,8 @@ export interface LiveFeedsDeps
   readonly tickets?: Pick<FollowedTickets, 'addFeed' | 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
   readonly maxFeeds: number
   readonly allowsGuests: boolean
+  /** Returns true if the cluster now requires authentication, but this server has no PLAYER_KEY. */
+  readonly isLocked?: (() => boolean) | undefined
 }
 
 /** Opens and closes the clients' WebSockets, and routes their messages. */
@@ -300,7 +302,9 @@ export class LiveFeeds {
   #tick(): void {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     const wallMs = this.#deps.runtime.wallNowMs()
+    const isLocked = this.#deps.isLocked?.()
     for (const feed of this.#feeds) {
+      if (isLocked) feed.close(CLOSE.restart, 'the server has no PLAYER_KEY; connect to another server')
       if (hasTokenExpired(feed.caller, wallMs))
         feed.close(CLOSE.unauthorized, 'the token expired or was revoked; use a new one')
       if (!feed.isOpen) continue

@@ -20,6 +20,8 @@ import type { Feed } from './feed.ts'
 import { BUSY_MESSAGE, CLOSE } from './protocol.ts'
 
 const VIEW_RETRY_MS = 500
+/** An HTTP connection has one request in flight. Without a limit, a few sockets could fill the load shedder's queue. */
+const MAX_MOVES_IN_FLIGHT = 5
 
 export interface SocketMove {
   /** The whole message. */
@@ -55,6 +57,7 @@ export class PlayerFeed implements TicketFeed {
   readonly #deps: PlayerFeedDeps
   #ticketKey = ''
   #sent: SentMatch | undefined
+  #movesInFlight = 0
 
   constructor(feed: Feed, userId: string, deps: PlayerFeedDeps) {
     this.#feed = feed
@@ -65,13 +68,19 @@ export class PlayerFeed implements TicketFeed {
   /** Applies the move in a `move` message, and responds to it. */
   async move(updateId: string, text: string): Promise<void> {
     const feed = this.#feed
+    if (this.#movesInFlight >= MAX_MOVES_IN_FLIGHT)
+      return feed.close(CLOSE.tooManyMessages, 'too many moves at once; wait for the responses')
+
+    this.#movesInFlight += 1
     const outcome = await this.#deps.moves.handleMessage({
       text,
       caller: feed.caller,
       userId: this.#userId,
       address: feed.address,
-      isClosed: () => !feed.isOpen,
+      // A server that was frozen reads a move together with its sender's close frame, and must drop that move.
+      isClosed: () => !feed.isOpen || !feed.socket.isOpen,
     })
+    this.#movesInFlight -= 1
 
     const response = 'match' in outcome ? this.#moveApplied(outcome.match) : moveFailed(outcome.problem)
     feed.send(`move ${updateId}`, stringifyJson({ ...response, update_id: updateId }))

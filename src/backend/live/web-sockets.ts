@@ -62,6 +62,9 @@ export function acceptWebSocket(req: IncomingMessage, res: ServerResponse, accep
 
 function attach(webSocket: WebSocket, accept: AcceptSocket): void {
   const listener = accept({
+    get isOpen() {
+      return webSocket.readyState === webSocket.OPEN
+    },
     get unsentBytes() {
       return webSocket.bufferedAmount
     },

@@ -57,13 +57,8 @@ export function ticketView(
 }
 
 /** Returns a player's view of a match. Without a player, the view has neither a join token nor a state that rules hide. */
-export function memberMatchView(
-  match: Match,
-  userId: string | undefined,
-  viewer: MatchViewer,
-  isRepeat = false,
-) {
-  return { ...matchDetailsView(match, userId, viewer, isRepeat), ...playView(match, userId, viewer) }
+export function memberMatchView(match: Match, userId: string | undefined, viewer: MatchViewer) {
+  return { ...matchDetailsView(match, userId, viewer, false), ...playView(match, userId, viewer) }
 }
 
 /** Returns the part of a player's view that every move changes. */
@@ -74,7 +69,7 @@ export function playView(match: Match, userId: string | undefined, viewer: Match
   }
 }
 
-/** Returns the rest of a player's view. */
+/** Returns the rest of a player's view. See `lobbyView` for `isRepeat`. */
 export function matchDetailsView(
   match: Match,
   userId: string | undefined,

@@ -7,7 +7,7 @@ import type { Features } from './features.ts'
 
 /** Builds the players' WebSockets, and subscribes them to the changes that they stream. */
 export function composeLiveFeeds(
-  { config, store, generation, guestTokens, runtime, log }: ComposeDeps,
+  { config, store, generation, guestTokens, isLocked, runtime, log }: ComposeDeps,
   events: ServerEvents,
   { auth, cluster, sessions, role, players, matchmaking, requests }: Omit<Features, 'feeds' | 'webConsole'>,
 ): LiveFeeds {
@@ -25,6 +25,7 @@ export function composeLiveFeeds(
     rateLimiter: auth.rateLimiter,
     guestLimiter: auth.guestLimiter,
     allowsGuests: guestTokens !== undefined,
+    isLocked,
     identify: auth.identify,
     regions: cluster.regionHealth,
     availableServers: () => cluster.regionHealth.availableServers().map(({ descriptor }) => descriptor),

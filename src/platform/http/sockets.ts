@@ -6,6 +6,8 @@ export type AcceptSocket = (socket: ClientSocket) => SocketListener
 
 /** The server's end of a WebSocket. */
 export interface ClientSocket {
+  /** False as soon as either side has begun the closing handshake. */
+  readonly isOpen: boolean
   /** Bytes that are queued for the client. */
   readonly unsentBytes: number
   send(text: string): void

@@ -121,6 +121,7 @@ export class SimSocket {
     this.#served = {
       simProcess,
       listener: accept({
+        isOpen: true,
         unsentBytes: 0,
         send: (text) => this.#toClient.send(() => this.#atClient(text, () => this.#events.message(text))),
         ping: () =>

@@ -133,6 +133,7 @@ async function sendOnSocket({ app, request, advance }: Server, userId: string, m
   const received: Exact[] = []
   let close = ''
   const listener = accept?.({
+    isOpen: true,
     unsentBytes: 0,
     send: (text) => received.push(parseExactly(text)),
     close: (code, reason) => (close = `${code} ${reason}`),

@@ -121,6 +121,7 @@ async function startMain() {
     assert(accept, `the handshake for ${path} was rejected`)
     const close = (code = 1006) => log.error('a socket was closed', { code })
     const socket = {
+      isOpen: true,
       unsentBytes: 0,
       send: (text: string) => void received.push(text),
       close,

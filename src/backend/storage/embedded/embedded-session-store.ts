@@ -329,7 +329,7 @@ class EmbeddedSessionStore implements OpenedStore {
   async #flushAndClose(): Promise<void> {
     const timeout = new AbortController()
     const timedOut = this.#runtime.sleep(this.#commitTimeoutMs, timeout.signal).then(() => 'stuck' as const)
-    const outcome = await Promise.race([this.#commits.idle(), timedOut])
+    const outcome = await Promise.race([this.#commits.close(), timedOut])
     timeout.abort()
     // LMDB cannot close during a write, so if a write is stuck, leave the folder open until the process
     // exits.

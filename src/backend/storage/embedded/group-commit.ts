@@ -1,7 +1,7 @@
 import { OverloadedError, DeadlineExceededError, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
-import { OutcomeUnknownError } from '../../sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
 
 /** The result of an operation. The `write` function applies the changes. It is undefined if nothing changes. */
 export interface Decision {
@@ -49,6 +49,7 @@ export class GroupCommit {
   #scheduledAtMs: number | undefined
   #inFlight = 0
   #lastFailure: string | undefined
+  #isClosed = false
   #onIdle: (() => void)[] = []
 
   constructor(transact: Transact, runtime: Runtime, log: Logger) {
@@ -70,6 +71,7 @@ export class GroupCommit {
   /** Runs `decide` and its write in the next batch. Resolves with the decision after the flush. */
   submit<D extends Decision>(operationName: string, deadline: Deadline, decide: () => D): Promise<D> {
     return new Promise<D>((resolve, reject) => {
+      if (this.#isClosed) throw new StoreUnavailableError('the store is closed')
       if (this.#queuedOperations.length >= MAX_QUEUE_LENGTH) {
         throw new OverloadedError(
           `${operationName} was not queued: ${MAX_QUEUE_LENGTH} writes are waiting for the disk`,
@@ -108,8 +110,9 @@ export class GroupCommit {
     })
   }
 
-  /** Resolves when every submitted operation has settled. */
-  idle(): Promise<void> {
+  /** Rejects later operations, and resolves when the earlier ones have settled. */
+  close(): Promise<void> {
+    this.#isClosed = true
     return new Promise((resolve) => {
       this.#onIdle.push(resolve)
       this.#notifyIfIdle()

@@ -5,6 +5,18 @@ const bug = () => {
   throw new TypeError('a bug')
 }
 
+it('[LIVE-5] a server without PLAYER_KEY closes its feeds once the cluster is protected', async () => {
+  let isLocked = false
+  const { connect, advance } = await createFeeds({ isLocked: () => isLocked })
+  const client = await connect()
+  await advance(1_000)
+  expect(client.closed).toBeUndefined()
+
+  isLocked = true
+  await advance(1_000)
+  expect(client.closed).toMatchObject({ code: 1012 })
+})
+
 describe('an invalid message', () => {
   it.each([
     [{ type: 'dance' }, 'the message must be a JSON object whose type is token, move, score, watch or ping'],

@@ -23,6 +23,7 @@ export const NO_MOVES = { handleMessage: () => Promise.reject(new Error('this fe
 export class Client implements ClientSocket {
   /** The server's end, once it has accepted the client. */
   listener: SocketListener | undefined
+  isOpen = true
   unsentBytes = 0
   /** A `state` message appears as the `match` message that it stands for. */
   readonly messages: Record<string, unknown>[] = []

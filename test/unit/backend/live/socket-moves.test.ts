@@ -157,6 +157,26 @@ describe('a move on the socket', () => {
     expect(alice.closed).toMatchObject({ code: 4429 })
   })
 
+  it('[LIVE-706] closes the socket if five others are in flight', async () => {
+    const { connect, matchId } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    const move = { type: 'move', match_id: matchId, state_version: 1, move: 'illegal' }
+    for (let count = 0; count < 5; count++) alice.say({ ...move, update_id: `move ${count}` })
+    expect(alice.closed).toBeUndefined()
+
+    alice.say({ ...move, update_id: 'one more' })
+    expect(alice.closed).toMatchObject({ code: 4429 })
+  })
+
+  it('[LIVE-706] is dropped if the server reads it together with the close frame', async () => {
+    const { connect, readEvents } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    const moved = alice.move()
+    alice.isOpen = false
+    await moved
+    expect(await readEvents()).toEqual(['start'])
+  })
+
   it('[LIVE-706] fails when its deadline expires', async () => {
     const { connect, store, advance } = await startMatch()
     const alice = await connect('alice', ALICE)

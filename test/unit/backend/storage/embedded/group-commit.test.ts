@@ -72,7 +72,7 @@ describe('group commit', () => {
     deadline.cancel('the caller is gone')
     expect(await result).toBeInstanceOf(OutcomeUnknownError)
     transactions[0]?.flush()
-    await commits.idle()
+    await commits.close()
   })
 
   it('[DSK-1] fails only the operation that throws', async () => {
@@ -113,7 +113,7 @@ describe('group commit', () => {
     transactions[0]?.fail(new Error('Input/output error'))
     expect(await result).toBeInstanceOf(OutcomeUnknownError)
     expect(written).toEqual([])
-    await commits.idle()
+    await commits.close()
   })
 
   it('[DSK-1] splits operations across several batches when they do not fit in one', async () => {
