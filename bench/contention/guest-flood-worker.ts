@@ -11,23 +11,30 @@ export type Transport = 'HTTP' | 'WebSocket'
 
 const GAMES = 50
 const MOVES_PER_GUEST = 12
+/** The server allows five moves in flight per socket. */
+const SOCKETS_PER_GUEST = 3
 
 const url: string = workerData
 const pool = new Pool(url)
-const guests: (ClockPlayer & { readonly socket: WebSocket })[] = []
+const guests: (ClockPlayer & { readonly sockets: readonly WebSocket[] })[] = []
 
 for (let game = 0; game < GAMES; game++) {
   const { host, guest } = await startClockGame(url, createGuest, LONG_CLOCK_MS)
-  for (const player of [host, guest]) guests.push({ ...player, socket: await openSocket(player) })
+  for (const player of [host, guest]) {
+    const sockets = Array.from({ length: SOCKETS_PER_GUEST }, () => openSocket(player))
+    guests.push({ ...player, sockets: await Promise.all(sockets) })
+  }
 }
 
 parentPort?.on('message', (transport: Transport) => void flood(transport))
 parentPort?.postMessage('ready', [])
 
 async function flood(transport: Transport): Promise<void> {
-  const responses = Array.from({ length: MOVES_PER_GUEST }, () =>
+  const responses = Array.from({ length: MOVES_PER_GUEST }, (_, count) =>
     guests.map((guest) =>
-      transport === 'HTTP' ? postIllegalMove(guest) : sendIllegalMove(guest.socket, guest),
+      transport === 'HTTP'
+        ? postIllegalMove(guest)
+        : sendIllegalMove(guest.sockets[count % SOCKETS_PER_GUEST], guest),
     ),
   ).flat()
   await nextTurn()
@@ -53,18 +60,18 @@ async function postIllegalMove({ token, match }: ClockPlayer): Promise<number> {
   return statusCode
 }
 
-/** The real client sends one move at a time, so the flood needs a socket of its own. */
+/** The real client sends one move at a time, so the flood needs its own sockets. */
 async function openSocket({ sessionId, token }: ClockPlayer): Promise<WebSocket> {
   const socket = new WebSocket(`${url}/game/sessions/${sessionId}/live`, {
     headers: { authorization: `Bearer ${token}` },
   })
   await once(socket, 'open')
-  return socket.setMaxListeners(2 * MOVES_PER_GUEST)
+  return socket
 }
 
 /** Resolves with the problem's status, or with 0 if the server has closed the socket. */
-async function sendIllegalMove(socket: WebSocket, { match }: ClockPlayer): Promise<number> {
-  if (socket.readyState !== WebSocket.OPEN) return 0
+async function sendIllegalMove(socket: WebSocket | undefined, { match }: ClockPlayer): Promise<number> {
+  if (socket?.readyState !== WebSocket.OPEN) return 0
   const move = { match_id: match.id, update_id: randomUUID(), state_version: 0, move: 'illegal' }
   socket.send(JSON.stringify({ type: 'move', ...move }))
 

@@ -4,9 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { errorMessage } from '../../src/base/errors.ts'
+import { startCassandraStore } from '../cassandra-store.ts'
 import { type Capacity, findCapacity } from './capacity.ts'
 import { chooseCores, isInMemory, pin } from './linux.ts'
-import { HELP, parseOptions, type SaturationOptions, type SystemName } from './options.ts'
+import { HELP, parseOptions, type SaturationOptions } from './options.ts'
 import { formatCapacity, formatThroughput } from './report.ts'
 import { limit, workerd } from './systems/bare-socket.ts'
 import { boardgame } from './systems/boardgame.ts'
@@ -16,20 +17,21 @@ import { measureThroughput } from './throughput.ts'
 
 const INSTALL_TIMEOUT_MS = 300_000
 
-const SYSTEMS: Readonly<Record<SystemName, System>> = {
-  gamemesh: gamemesh('Gamemesh', join(import.meta.dirname, '../..')),
-  limit,
-  'boardgame.io': boardgame,
-  workerd,
-}
+const CHECKOUT = join(import.meta.dirname, '../..')
+const PEERS = { limit, 'boardgame.io': boardgame, workerd }
 
 async function run(options: SaturationOptions): Promise<void> {
   const machine = { cores: chooseCores(), directory: createDirectory() }
-  const systems = options.systems.map((name) => SYSTEMS[name])
+  // Cassandra inherits this core.
+  pin(process.pid, machine.cores.generator)
+  await using cassandra = options.usesCassandra ? await startCassandraStore() : undefined
+
+  const systems = options.systems.map((name) =>
+    name === 'gamemesh' ? gamemesh('Gamemesh', CHECKOUT, cassandra?.env) : PEERS[name],
+  )
   if (options.baseline !== undefined) systems.unshift(gamemesh('Baseline', options.baseline))
 
   installPeers(systems, machine.directory)
-  pin(process.pid, machine.cores.generator)
   console.log(`${cpus()[0]?.model.trim()}, Node ${process.versions.node}`)
 
   if (options.parts.includes('throughput'))
@@ -38,7 +40,7 @@ async function run(options: SaturationOptions): Promise<void> {
   if (options.parts.includes('capacity')) {
     const results: Capacity[] = []
     for (const system of systems) results.push(await findCapacity(system, machine, options))
-    console.log(`\n${formatCapacity(results)}`)
+    console.log(`\n${formatCapacity(results, options.usesCassandra)}`)
   }
 }
 

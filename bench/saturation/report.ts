@@ -41,7 +41,7 @@ export function formatThroughput(results: readonly Throughput[]): string {
   return [formatTable(header, rows), ...warnings].join('\n\n')
 }
 
-export function formatCapacity(results: readonly Capacity[]): string {
+export function formatCapacity(results: readonly Capacity[], usesCassandra: boolean): string {
   const header = [
     'System',
     `Playing players with a p99 under ${MAX_P99_MS} ms`,
@@ -49,6 +49,7 @@ export function formatCapacity(results: readonly Capacity[]): string {
     'Server CPU',
     'Generator CPU',
     'Too slow at',
+    ...(usesCassandra ? ['Cassandra CPU'] : []),
   ]
   const rows = results.map(({ name, passed, failed }) => [
     name,
@@ -61,6 +62,7 @@ export function formatCapacity(results: readonly Capacity[]): string {
         ]
       : ['Not found; lower `--players`', '', '', '']),
     failed ? formatValue(failed.players, '') : '',
+    ...(usesCassandra ? [passed ? formatShare(passed.shares.store) : ''] : []),
   ])
   const warnings = results.flatMap(({ name, failed }) => findWarnings(name, failed ? [failed] : []))
   return [formatTable(header, rows), ...warnings].join('\n\n')

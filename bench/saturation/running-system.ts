@@ -40,6 +40,8 @@ export interface CoreShares {
   readonly generator: number
   /** Other programs on the server's core. */
   readonly others: number
+  /** Other programs on the generator's core, such as Cassandra. */
+  readonly store: number
 }
 
 /** A system's running server, and its players. */
@@ -47,13 +49,13 @@ export class RunningSystem implements AsyncDisposable {
   readonly system: System
   readonly tables: Table[] = []
   readonly #server: ServerProcess
-  readonly #serverCore: number
+  readonly #cores: Cores
   readonly #wire: Wire
 
-  private constructor(system: System, server: ServerProcess, serverCore: number) {
+  private constructor(system: System, server: ServerProcess, cores: Cores) {
     this.system = system
     this.#server = server
-    this.#serverCore = serverCore
+    this.#cores = cores
     this.#wire = new Wire(server.port)
   }
 
@@ -73,7 +75,7 @@ export class RunningSystem implements AsyncDisposable {
       `${system.name} is ready`,
       async () => !server.isRunning || (await fetch(`${server.url}/ready`)).status < 500,
     )
-    const running = new RunningSystem(system, server, cores.server)
+    const running = new RunningSystem(system, server, cores)
     running.#checkAlive()
     return running
   }
@@ -102,21 +104,24 @@ export class RunningSystem implements AsyncDisposable {
     const startMs = performance.now()
     const serverBefore = cpuMicros(this.#pid)
     const generatorBefore = cpuMicros(process.pid)
-    const busyBefore = busyMicros(this.#serverCore)
+    const busyBefore = busyMicros(this.#cores.server)
+    const generatorBusyBefore = busyMicros(this.#cores.generator)
     const { bytesReceived } = this.#wire
 
     await sleep(seconds * 1_000)
 
     const elapsedMicros = (performance.now() - startMs) * 1_000
     const serverMicros = cpuMicros(this.#pid) - serverBefore
+    const generatorMicros = cpuMicros(process.pid) - generatorBefore
     return {
       seconds: elapsedMicros / 1_000_000,
       serverMicros,
       bytesSent: this.#wire.bytesReceived - bytesReceived,
       shares: {
         server: serverMicros / elapsedMicros,
-        generator: (cpuMicros(process.pid) - generatorBefore) / elapsedMicros,
-        others: (busyMicros(this.#serverCore) - busyBefore - serverMicros) / elapsedMicros,
+        generator: generatorMicros / elapsedMicros,
+        store: (busyMicros(this.#cores.generator) - generatorBusyBefore - generatorMicros) / elapsedMicros,
+        others: (busyMicros(this.#cores.server) - busyBefore - serverMicros) / elapsedMicros,
       },
     }
   }

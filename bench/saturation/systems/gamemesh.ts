@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { writeQueueFile } from '../../../test/support/queues.ts'
+import type { Env } from '../../../test/support/server-process.ts'
 import type { Move } from '../../play/rules.ts'
 import type { Seat } from '../../play/table.ts'
 import { CLI_ENTRY } from '../options.ts'
@@ -20,8 +21,8 @@ const QUEUES = {
 const MOVE_ATTEMPTS = 20
 const RETRY_MS = 500
 
-/** Uses the embedded store, so that the process's CPU time includes saving each move. */
-export function gamemesh(name: string, checkout: string): System {
+/** Uses the embedded store by default, so that the process's CPU time includes saving each move. */
+export function gamemesh(name: string, checkout: string, storeEnv: Env = {}): System {
   const transport = acceptsSocketMoves(checkout) ? 'socket' : 'http'
   return {
     name,
@@ -32,6 +33,7 @@ export function gamemesh(name: string, checkout: string): System {
       MATCH_QUEUES: writeQueueFile(folder, QUEUES),
       SESSION_TTL_SECONDS: '300',
       MAX_WEBSOCKETS: '1000000',
+      ...storeEnv,
     }),
     runtime: 'node',
     filesPerPlayer: transport === 'socket' ? 1 : 2,
