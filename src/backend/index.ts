@@ -11,7 +11,14 @@ export type {
   TicketAttempt,
   TicketChanges,
 } from './hooks.ts'
-export type { Rules, RulesContext, RulesEvent, RulesOutcome, RulesPlayer } from './matches/rules/rules.ts'
+export type {
+  Rules,
+  RulesContext,
+  RulesEvent,
+  RulesLogEntry,
+  RulesOutcome,
+  RulesPlayer,
+} from './matches/rules/rules.ts'
 export {
   createServer,
   type RouteContext,

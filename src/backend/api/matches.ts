@@ -17,6 +17,7 @@ import {
   endRequest,
   leaveRequest,
   lobbyRequest,
+  logQuery,
   matchParams,
   matchQuery,
   readyRequest,
@@ -28,17 +29,22 @@ import {
   type MatchViewer,
   fullMatchView,
   inspectedMatchView,
+  listedMatchView,
   matchSummary,
   memberMatchView,
   publicMatchView,
   serverMatchView,
 } from '../schemas/match-views.ts'
+import { logPageView } from '../schemas/log-views.ts'
 import { playerParams } from '../schemas/player.ts'
 import { memberId, parseBody } from './match-request.ts'
 import type { Middleware } from './middleware.ts'
 import { MOVE_ROLES, type Moves } from './moves.ts'
 import { allowServerToken, getServerToken } from './server-token.ts'
 import { noQuery, validate } from './validate.ts'
+
+/** In rate limit units. A player can read the longest log in one burst. */
+const LOG_PAGE_COST = 4
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
@@ -76,7 +82,7 @@ export function matchesRouter(
         const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
         checkUser(caller, userId)
         middleware.charge(caller, MAX_HISTORY_LENGTH)
-        sendJson(res, { matches: (await tickets.listMatches(userId, context)).map(matchSummary) })
+        sendJson(res, { matches: (await tickets.listMatches(userId, context)).map(listedMatchView) })
       },
     )
     .all(methodNotAllowed)
@@ -95,6 +101,21 @@ export function matchesRouter(
         res,
         viewerId === undefined ? matchView(match, actor) : inspectedMatchView(match, viewerId, viewer),
       )
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/log')
+    .get(allowStrictly('player', 'game-server', 'operator'), middleware.shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const { after, user_id: userId } = validate(logQuery, req.query)
+      const readsAll = actsForAnyUser(caller) && userId === undefined
+      const actor: Actor = readsAll
+        ? toActor(req, caller)
+        : { kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) }
+
+      middleware.charge(caller, LOG_PAGE_COST)
+      sendJson(res, logPageView(await matches.readLog(matchId(req, res), actor, after, context), readsAll))
     })
     .all(methodNotAllowed)
 

@@ -57,6 +57,8 @@ export class PlayerFeed implements TicketFeed {
   readonly #deps: PlayerFeedDeps
   #ticketKey = ''
   #sent: SentMatch | undefined
+  /** The version of the last state that the socket delivered for that match. */
+  #sentStateVersion = 0
   #movesInFlight = 0
 
   constructor(feed: Feed, userId: string, deps: PlayerFeedDeps) {
@@ -97,6 +99,7 @@ export class PlayerFeed implements TicketFeed {
 
     this.#ticketKey = ticketKey
     this.#sent = undefined
+    this.#sentStateVersion = 0
     this.#guard(() => {
       const ticket = ticketView(state, this.#deps.viewer)
       this.#feed.send('ticket', stringifyJson({ type: 'ticket', ...ticket }))
@@ -133,9 +136,9 @@ export class PlayerFeed implements TicketFeed {
     const { viewer } = this.#deps
     const { matchId, version } = match
     const next = this.#identify(match)
-    const play = playView(match, this.#userId, viewer)
     // A slow feed keeps only a match's latest message, so that message must be complete.
     const isRepeat = !this.#feed.isSlow && this.#sent?.lobbyKey === next.lobbyKey
+    const play = playView(match, this.#userId, viewer, isRepeat ? this.#sentStateVersion : 0)
 
     const message =
       isRepeat && 'state' in play && this.#sent?.detailsKey === next.detailsKey
@@ -167,6 +170,7 @@ export class PlayerFeed implements TicketFeed {
 
   #recordSent(match: Match, sent: SentMatch, hasState: boolean): void {
     this.#sent = sent
+    if (hasState) this.#sentStateVersion = match.stateVersion
     if (!hasState && !match.hosting && isCurrentMember(match, this.#userId))
       this.#guard(() => this.#sendLateView(match))
   }

@@ -5,6 +5,7 @@ import type { OutageMonitor } from '../regions/outages/outage-monitor.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { OutcomeUnknownError } from '../sessions/errors.ts'
 import type { BackgroundTasks } from './background-tasks.ts'
+import { hasFullTail, storeTail } from './log/log-chunks.ts'
 import { isActive, isGameServerSave, isRunningWithRules, type Match } from './match.ts'
 import { type Action, LINGER_MS, nextAction, type ScheduleDeps } from './next-action.ts'
 import type { MatchFeed, MatchListener, MatchReadLevel, MatchStore, Players } from './ports.ts'
@@ -191,8 +192,10 @@ export class LocalMatch implements QueuedMatch {
     return this.#use(this.#write(previous, next, deadline))
   }
 
-  async #write(previous: Match | undefined, next: Match, deadline: Deadline): Promise<Match | undefined> {
+  async #write(previous: Match | undefined, changed: Match, deadline: Deadline): Promise<Match | undefined> {
     const { store } = this.#deps
+    const next =
+      previous && hasFullTail(previous) ? await storeTail(store, previous, changed, deadline) : changed
     const version = nextVersion(previous ?? next)
     // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
     const dueAtMs = reminderBefore(previous, next)

@@ -20,9 +20,17 @@ import {
 } from './match-access.ts'
 import type { MatchConfigs } from './match-config.ts'
 import type { LocalMatches } from './local-matches.ts'
-import { finishMatch, type StateUpdate, updateBackfill, updateState } from './match-state.ts'
-import { hasStarted, isRunningOnGameServer, type Match } from './match.ts'
-import type { MatchReadLevel } from './ports.ts'
+import { readLogPage } from './log/log-chunks.ts'
+import { filterForPlayer, lastReadableVersion } from './log/match-log.ts'
+import {
+  checkVersionExists,
+  finishMatch,
+  type StateUpdate,
+  updateBackfill,
+  updateState,
+} from './match-state.ts'
+import { hasStarted, isRunningOnGameServer, type LogEntry, type Match } from './match.ts'
+import type { MatchReadLevel, MatchStore } from './ports.ts'
 import { findMember } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
@@ -38,11 +46,19 @@ export interface Leave {
   readonly ticketVersion?: number | undefined
 }
 
+export interface LogPage {
+  readonly entries: readonly LogEntry[]
+  /** The cursor for the next page. */
+  readonly through: number
+  readonly hasMore: boolean
+}
+
 interface ChangeOptions extends Pick<MatchChange, 'isIdempotent' | 'isPaced' | 'admit'> {
   readonly sender?: Actor
 }
 
 export interface MatchServiceDeps {
+  readonly store: MatchStore
   readonly queues: MatchConfigs
   readonly localMatches: LocalMatches
   readonly gameServers: Pick<GameServers, 'failOver'>
@@ -67,6 +83,20 @@ export class MatchService {
     const match = checkReader(row, matchId, actor)
     if (isRevoked(match, actor)) throw superseded()
     return match
+  }
+
+  /** Returns the next page of the log above `after`. A player gets only their own entries, and any other actor gets all. */
+  async readLog(matchId: string, actor: Actor, after: number, context: RequestContext): Promise<LogPage> {
+    const match = await this.get(matchId, actor, context)
+    checkVersionExists(match, after)
+
+    const userId = playerId(actor)
+    const lastVersion = userId === undefined ? match.stateVersion : lastReadableVersion(match, userId)
+    if (after >= lastVersion) return { entries: [], through: after, hasMore: false }
+
+    const page = await readLogPage(this.#deps.store, match, after, context.deadline)
+    const { entries, through } = userId === undefined ? page : filterForPlayer(match, page, userId)
+    return { entries, through, hasMore: through < lastVersion }
   }
 
   /** Applies a state update and returns the current match. After a retry, the result can include later updates. */

@@ -35,6 +35,12 @@ export interface MatchFields {
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]
+  /** Absent until the rules have logged something. */
+  readonly log?: MatchLog | undefined
+  /** The user IDs of the members who must act, as the rules last returned them. */
+  readonly turn?: readonly string[] | undefined
+  /** What the rules tell every member about the game, such as the score. */
+  readonly summaryJson?: string | undefined
   /** What the host of the lobby has chosen. */
   readonly settingsJson?: string | undefined
   /** Present if the match is private, even after it has started. */
@@ -45,6 +51,27 @@ export interface MatchFields {
   readonly webhook: 'pending' | 'delivered' | undefined
   /** The trace context of one of the tickets. */
   readonly trace: TraceContext | undefined
+}
+
+export interface MatchLog {
+  /** The last state version in each of the chunks that hold the older entries. */
+  readonly chunkEnds: readonly number[]
+  /** The entries that follow the last chunk. */
+  readonly tail: readonly LogEntry[]
+  readonly tailBytes: number
+  readonly totalBytes: number
+  /** True if the log is full, and lacks the later entries. */
+  readonly isTruncated?: true | undefined
+}
+
+export interface LogEntry {
+  /** The version of the state that the entry's event produced. */
+  readonly stateVersion: number
+  /** In match time. */
+  readonly nowMs: number
+  readonly dataJson: string
+  /** The user IDs of the recipients. Absent if the entry is for every member. */
+  readonly to?: readonly string[] | undefined
 }
 
 /** A match that is being created. It is not a `Match`, so it cannot be stored. */
@@ -192,6 +219,8 @@ export interface Departure {
   /** The number of members who left earlier. */
   readonly order: number
   readonly atMs: number
+  /** In a match with rules, the last state version that the member took part in. */
+  readonly stateVersion?: number
   /** True if the member left a lobby, and therefore never played. */
   readonly isFromLobby?: true
   /** True if the member abandoned a match that had just begun, which leads to a cooldown. */

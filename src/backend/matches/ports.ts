@@ -12,11 +12,13 @@ export const ROW_TTL_MS = 7 * 24 * 3_600_000
 export const ENTRY_TTL_MS: Readonly<Record<EntryTable, number>> = {
   match_heartbeats: 3_600_000,
   match_reminders: ROW_TTL_MS,
+  // A chunk must outlive its match's row, which can still be written long after the chunk.
+  match_log: 3 * ROW_TTL_MS,
 }
 
 export type MatchTable = 'tickets' | 'matches' | 'match_cursors'
 /** Tables of sorted entries, which are written without conditions and are never deleted before they expire. */
-export type EntryTable = 'match_heartbeats' | 'match_reminders'
+export type EntryTable = 'match_heartbeats' | 'match_reminders' | 'match_log'
 
 export interface Entry {
   readonly key: string

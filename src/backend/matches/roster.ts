@@ -130,6 +130,7 @@ export function leaveMatch(match: Match, userId: string, nowMs: number, isRemove
   const departure: Departure = {
     order: match.members.length - currentMembers(match).length,
     atMs: nowMs,
+    ...(hasRules(match) && { stateVersion: match.stateVersion }),
     ...(isFromLobby
       ? { isFromLobby }
       : !isEliminated && isEarlyLeave(match, member, nowMs) && { isEarly: true }),

@@ -123,6 +123,22 @@ export const matchQuery = z.strictObject({
   }),
 })
 
+export const logQuery = z.strictObject({
+  after: z
+    .string('must appear only once')
+    .refine((value) => /^\d{1,15}$/.test(value), 'must be a state version: an integer of at least 0')
+    .transform(Number)
+    .default(0)
+    .meta({
+      override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999, default: 0 },
+      description: 'Returns the entries above this state version. Pass the `through` of the previous page.',
+    }),
+  user_id: userId.optional().meta({
+    description:
+      'Returns only the entries that this member may read. It defaults to the user in a player token.',
+  }),
+})
+
 export const cancelQuery = z.strictObject({
   number: z
     .string('must appear only once')

@@ -6,6 +6,7 @@ import { acceptedUserIds } from '../matches/lobbies/rematch.ts'
 import {
   currentEpoch,
   currentRegion,
+  isActive,
   isRunningOnGameServer,
   isRunningWithRules,
   type Match,
@@ -22,9 +23,11 @@ import {
   isCurrentMember,
   participants,
 } from '../matches/roster.ts'
+import { appliedUpdateIds } from '../matches/rules/moves.ts'
 import type { ViewState } from '../matches/rules/rules-engine.ts'
 import type { TicketState } from '../matchmaking/ticket.ts'
 import { lobbyView } from './lobby-view.ts'
+import { recentLogView } from './log-views.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
@@ -61,10 +64,18 @@ export function memberMatchView(match: Match, userId: string | undefined, viewer
   return { ...matchDetailsView(match, userId, viewer, false), ...playView(match, userId, viewer) }
 }
 
-/** Returns the part of a player's view that every move changes. */
-export function playView(match: Match, userId: string | undefined, viewer: MatchViewer) {
+/**
+ * Returns the part of a player's view that every move changes. It omits the log entries and update IDs that a receiver with the
+ * state version `after` already has.
+ */
+export function playView(match: Match, userId: string | undefined, viewer: MatchViewer, after = 0) {
+  const state = stateView(match, viewer.state(match, userId))
+  const updateIds = state && userId !== undefined ? appliedUpdateIds(match, userId, after) : []
   return {
-    ...stateView(match, viewer.state(match, userId)),
+    ...state,
+    ...(updateIds.length > 0 && { applied_update_ids: updateIds }),
+    ...turnView(match),
+    ...recentLogView(match, userId, after),
     ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
   }
 }
@@ -83,6 +94,7 @@ export function matchDetailsView(
     ...hostingView(match, userId === undefined || isCurrentMember(match, userId)),
     ...(canJoin && { join_token: joinToken(match.hosting.secret, currentEpoch(match), userId) }),
     ...(userId !== undefined && { removed: findMember(match, userId)?.departure?.isRemoved }),
+    log_truncated: match.log?.isTruncated,
     rematch_accepted: acceptedUserIds(match, userId, viewer.runtime.wallNowMs()),
   }
 }
@@ -120,6 +132,20 @@ export function publicMatchView(match: Match, viewer: MatchViewer) {
     allocated: isAllocated,
   }))
   return { ...memberMatchView(match, undefined, viewer), ...(epochs && { epochs }) }
+}
+
+/** Returns a match as a player's list shows it. */
+export function listedMatchView(match: Match) {
+  return { ...matchSummary(match), ...turnView(match) }
+}
+
+/** Nobody must act once they have left, or after the end. */
+function turnView(match: Match) {
+  const { turn, summaryJson } = match
+  return {
+    turn: turn?.filter((userId) => isActive(match) && isCurrentMember(match, userId)),
+    summary: summaryJson === undefined ? undefined : new SerializedJson(summaryJson),
+  }
 }
 
 export function stateView({ stateVersion }: Match, stateJson: string | undefined) {

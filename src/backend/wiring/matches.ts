@@ -112,6 +112,12 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     listener: {
       matchChanged(match, previous) {
         for (const listener of [matchmaking, rematches, resultSender]) listener.matchChanged(match, previous)
+        if (match.log?.isTruncated && !previous?.log?.isTruncated)
+          deps.log.warn("a match's log is full, so the match continues without one", {
+            match_id: match.matchId,
+            queue: match.queue,
+            remedy: 'log less data per event',
+          })
       },
     },
     recover,

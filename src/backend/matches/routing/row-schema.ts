@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ClockState, Match, MatchFields, Member } from '../match.ts'
+import type { ClockState, LogEntry, Match, MatchFields, MatchLog, Member } from '../match.ts'
 import { MAX_MEMBERS } from '../roster.ts'
 
 /** Makes the compiler require a schema for every field of `T`. */
@@ -28,7 +28,7 @@ const member = z.object({
   previousConnection: z.object({ server: z.string(), connectedAtMs: time }).optional(),
   isDisconnected: z.literal(true).optional(),
   away: z.literal(true).optional(),
-  departure: z.object({ order: z.int(), atMs: time }).optional(),
+  departure: z.object({ order: z.int(), atMs: time, stateVersion: z.int().optional() }).optional(),
   refilledAtMs: z.number().optional(),
   moveTimesMs: z.array(time).optional(),
   moveIds: z.array(z.tuple([z.string(), z.int()])).optional(),
@@ -49,6 +49,21 @@ const lobby = z.object({
   admitsStrangers: z.boolean(),
 })
 
+const logEntry = z.object({
+  stateVersion: z.int(),
+  nowMs: z.number(),
+  dataJson: z.string(),
+  to: z.array(z.string()).optional(),
+} satisfies Shape<LogEntry>)
+
+const log = z.object({
+  chunkEnds: z.array(z.int()),
+  tail: z.array(logEntry),
+  tailBytes: z.int(),
+  totalBytes: z.int(),
+  isTruncated: z.literal(true).optional(),
+} satisfies Shape<MatchLog>)
+
 const fields = z.object({
   matchId: z.string(),
   version: z.int(),
@@ -65,6 +80,9 @@ const fields = z.object({
   stateVersion: z.int(),
   updateIds: z.array(z.string()),
   updateTimesMs: z.array(time),
+  log: log.optional(),
+  turn: z.array(z.string()).optional(),
+  summaryJson: z.string().optional(),
   settingsJson: z.string().optional(),
   lobby: lobby.optional(),
   hosting: z.undefined().optional(),

@@ -10,7 +10,8 @@ import type { RulesEngine } from './rules-engine.ts'
 export const MOVES_PER_SECOND = 5
 /** The clients send one move at a time, so they only ever retry a member's last move. */
 const MAX_MOVE_IDS = 5
-const ID_LENGTH = 8
+/** The row stores an ID of up to this length as it is, so that the player's view can list it. */
+const MAX_SHORT_ID_LENGTH = 12
 
 export interface Move {
   readonly userId: string
@@ -44,9 +45,21 @@ export function applyMove(match: Match, move: Move, rules: Pick<RulesEngine, 'ap
   return rules.apply(recorded, { type: 'move', userId, move: parseWithEscapedKeys(moveJson) }, nowMs)
 }
 
-/** A short hash is enough, because it is compared only with the same player's recent moves. */
+/** A short hash is enough for a long ID, because it is compared only with the same player's recent moves. */
 function shorten(updateId: string): string {
-  return createHash('sha256').update(updateId).digest('base64url').slice(0, ID_LENGTH)
+  if (updateId.length <= MAX_SHORT_ID_LENGTH) return updateId
+  return createHash('sha256')
+    .update(updateId)
+    .digest('base64url')
+    .slice(0, MAX_SHORT_ID_LENGTH + 1)
+}
+
+/** Returns the short IDs among the player's recent moves that are missing from the state version `after`. */
+export function appliedUpdateIds(match: Match, userId: string, after: number): string[] {
+  const { moveIds = [] } = findMember(match, userId) ?? {}
+  return moveIds.flatMap(([id, appliedTo]) =>
+    appliedTo >= after && id.length <= MAX_SHORT_ID_LENGTH ? id : [],
+  )
 }
 
 /** Throws `version_too_old` if the move could be one whose ID is no longer stored. */

@@ -2,8 +2,9 @@ import { z } from 'zod'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import { RulesRejectedError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
+import { appendToLog } from '../log/match-log.ts'
 import { type Match, type RulesMatch, withState } from '../match.ts'
-import { currentMembers, leaveMatch } from '../roster.ts'
+import { currentMembers, isNonmember, leaveMatch } from '../roster.ts'
 import { matchTimeMs } from './match-clock.ts'
 import type { QueueRules } from './queue-rules.ts'
 import type { RandomSeed } from './rules-runner.ts'
@@ -11,12 +12,17 @@ import type { RulesEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
 const MIN_TIMER_DELAY_MS = 200
+const MAX_SUMMARY_BYTES = 256
 const HIDDEN_ERROR = 'The rules do not allow this.'
 
 const rejection = z.object({
   error: z.string(),
   reject: z.array(z.string()).optional(),
   drawCount: z.number(),
+})
+const logEntry = z.strictObject({
+  data: z.unknown().refine((data) => data !== undefined, 'is required, and must be a JSON value'),
+  to: z.array(z.string()).optional(),
 })
 const outcome = z.strictObject({
   state: z.string('is required'),
@@ -25,6 +31,9 @@ const outcome = z.strictObject({
   error: z.undefined().optional(),
   remove: z.array(z.string()).optional(),
   backfill: z.boolean().optional(),
+  log: z.array(logEntry).optional(),
+  turn: z.array(z.string()).optional(),
+  summary: z.unknown().optional(),
 })
 
 /** Calls the studio's `reduce`, and returns the changed match. Throws `illegal_move` if it returns an error. */
@@ -60,8 +69,41 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
     timerAtMs:
       timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),
   }
+  next = applyReport(next, parsed.data, matchTimeMs(match))
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
   return result === undefined ? next : closeMatch(next, 'finished', nowMs, result)
+}
+
+/** Applies what the rules report about the event. Call it with the event's new state. */
+function applyReport(
+  match: Match,
+  { log = [], turn, summary }: z.output<typeof outcome>,
+  nowMs: number,
+): Match {
+  const summaryJson = summary === undefined ? match.summaryJson : JSON.stringify(summary)
+  const summaryBytes = Buffer.byteLength(summaryJson ?? '')
+  if (summaryBytes > MAX_SUMMARY_BYTES)
+    throw new Error(
+      `the summary is ${summaryBytes} bytes of JSON, but the limit is ${MAX_SUMMARY_BYTES} bytes`,
+    )
+
+  const entries = log.map(({ data, to }) => ({
+    stateVersion: match.stateVersion,
+    nowMs,
+    dataJson: JSON.stringify(data),
+    to: to && checkMembers(match, 'to', to),
+  }))
+  const reported = { ...match, summaryJson, turn: turn ? checkMembers(match, 'turn', turn) : match.turn }
+  return appendToLog(reported, entries)
+}
+
+/** Returns the user IDs without duplicates. A member who has left is no error, because the rules may not know of that yet. */
+function checkMembers(match: Match, field: string, userIds: readonly string[]): string[] {
+  const unique = [...new Set(userIds)]
+  const stranger = unique.find((userId) => isNonmember(match, userId))
+  if (stranger !== undefined)
+    throw new Error(`"${field}" names ${JSON.stringify(stranger)}, who is not a member of the match`)
+  return unique
 }
 
 /** Names who is responsible for an event's time. A match is never responsible for a move, or one player could block the others. */

@@ -46,6 +46,12 @@ export interface RulesPlayer {
   readonly ready: boolean
 }
 
+export interface RulesLogEntry<Data = unknown> {
+  readonly data: Data
+  /** The user IDs of the only members who receive the entry. The default is every member. */
+  readonly to?: readonly string[] | undefined
+}
+
 export type RulesOutcome<State = unknown> =
   | {
       /** Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`. */
@@ -62,6 +68,12 @@ export type RulesOutcome<State = unknown> =
       readonly result?: unknown
       /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */
       readonly remove?: readonly string[] | undefined
+      /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */
+      readonly log?: readonly RulesLogEntry[] | undefined
+      /** The user IDs of the members who must act. Omit it to keep its value. */
+      readonly turn?: readonly string[] | undefined
+      /** Up to 256 bytes of JSON that every member may see, such as the score. Omit it to keep its value. */
+      readonly summary?: unknown
       /** Whether new players can take the free seats. */
       readonly backfill?: boolean | undefined
     }

@@ -1,3 +1,4 @@
+import { MAX_TAIL_BYTES } from '../log/match-log.ts'
 import { isActive, type Match } from '../match.ts'
 import { isNonmember } from '../roster.ts'
 import { catchUp, type CatchUpDeps } from './catch-up.ts'
@@ -55,6 +56,8 @@ export function reduceBatch(
 
     // Listeners compare each stored row with the previous one, so a write must not skip a status.
     if (match.status !== row.status && isActive(match)) break
+    // Only the next write can move these entries out of the row.
+    if ((match.log?.totalBytes ?? 0) - (row.log?.totalBytes ?? 0) > MAX_TAIL_BYTES) break
   }
   return { previous: row, match, accepted, rejected }
 }

@@ -19,7 +19,7 @@ const MAX_EXPIRED_PER_WRITE = 100
 /** Sorts after the key of every entry. */
 const LAST_KEY = '\uffff'
 
-/** Stores tickets, matches, heartbeats and reminders in the data folder. Both `local` and `serial` reads see the latest commit. */
+/** Stores tickets, matches, heartbeats, reminders and logs in the data folder. Both `local` and `serial` reads see the latest commit. */
 export class EmbeddedMatchStore implements MatchStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit

@@ -30,6 +30,7 @@ const STATEMENT_NAMES = {
   match_cursors: { read: 'read cursor' },
   match_heartbeats: { read: 'read heartbeats', write: 'write heartbeat' },
   match_reminders: { read: 'read reminders', write: 'write reminder' },
+  match_log: { read: 'read log', write: 'write log chunk' },
 } as const
 
 /** A row that changes only through Paxos rounds, which behave as they do in `UserPartition`. */
@@ -66,7 +67,11 @@ class PaxosRow {
 
 /** The matchmaking tables of the simulated database. */
 export class MatchTables {
-  readonly entries = { match_heartbeats: new ReplicatedTable(), match_reminders: new ReplicatedTable() }
+  readonly entries = {
+    match_heartbeats: new ReplicatedTable(),
+    match_reminders: new ReplicatedTable(),
+    match_log: new ReplicatedTable(),
+  }
   /**
    * The duration of a simulated cluster shutdown. The simulation skips this time, but it still counts toward row TTLs.
    */

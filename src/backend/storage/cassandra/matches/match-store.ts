@@ -34,7 +34,7 @@ interface MatchStoreDeps {
   readonly runtime: Runtime
 }
 
-/** Stores tickets, matches, heartbeats and reminders. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
+/** Stores tickets, matches, heartbeats, reminders and logs. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
 export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
@@ -157,6 +157,7 @@ function statements(keyspace: string) {
     match_cursors: versioned('match_cursors'),
     match_heartbeats: entries('match_heartbeats'),
     match_reminders: entries('match_reminders'),
+    match_log: entries('match_log'),
     deleteTicket: `DELETE FROM ${keyspace}.tickets WHERE user_id = ? IF version = ?`,
   }
 }

@@ -120,7 +120,7 @@ function matchTables(keyspace: string): string[] {
       `WITH ${TTL_ONLY}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.match_cursors (shard text PRIMARY KEY, version bigint, data text) ` +
       `WITH ${TTL_ONLY}`,
-    ...['match_heartbeats', 'match_reminders'].map(
+    ...['match_heartbeats', 'match_reminders', 'match_log'].map(
       (table) =>
         `CREATE TABLE IF NOT EXISTS ${keyspace}.${table} (bucket text, key text, value text, ` +
         `PRIMARY KEY (bucket, key)) WITH ${TTL_ONLY}`,

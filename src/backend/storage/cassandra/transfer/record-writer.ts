@@ -103,6 +103,7 @@ export class RecordWriter {
       }
       case 'match_heartbeats':
       case 'match_reminders':
+      case 'match_log':
         return put(record.kind, { bucket: record.partition, key: record.key }, { value: record.value })
       default:
         return assertNever(record)

@@ -55,7 +55,8 @@ function writeRecord(environment: Environment, sessions: SessionTables, record: 
       return putMatchRow(environment, [kind, key], row)
     }
     case 'match_heartbeats':
-    case 'match_reminders': {
+    case 'match_reminders':
+    case 'match_log': {
       const { kind, partition, key, value: data, expiresAtMs } = record
       return putMatchRow(environment, [kind, partition, key], { version: 0, data, expiresAtMs })
     }
