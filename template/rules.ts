@@ -38,8 +38,11 @@ export interface Result {
 
 export type View = ReturnType<typeof view>
 
+/** The page gets its types from what `reduce`, `view` and `moves` return. */
+type Outcome = RulesOutcome<State, Result>
+
 /** Applies an event. `state` is a copy, so you can modify it. It is null only for `start`. */
-export function reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
+export function reduce(state: State | null, event: RulesEvent, context: RulesContext): Outcome {
   if (state === null) return startTurn(newGame(context), 0, context.nowMs)
 
   switch (event.type) {
@@ -59,7 +62,7 @@ export function view({ seats, board, turn, deadlineMs, winningLine }: State, use
   const mySeat = seats.indexOf(userId)
   const playableColumns = turn === mySeat ? openColumns(board) : []
 
-  return { mySeat, isMyTurn: turn === mySeat, playableColumns, board, deadlineMs, winningLine }
+  return { mySeat, playableColumns, board, deadlineMs, winningLine }
 }
 
 /** Lists a player's legal moves, from which `gamemesh playtest` chooses. */
@@ -75,12 +78,12 @@ function newGame({ players, random }: RulesContext): State {
   return { seats, board, turn: 0, deadlineMs: 0, winningLine: [] }
 }
 
-function startTurn(state: State, turn: number, nowMs: number): RulesOutcome<State> {
+function startTurn(state: State, turn: number, nowMs: number): Outcome {
   const deadlineMs = nowMs + TURN_MS
-  return { state: { ...state, turn, deadlineMs }, timerAtMs: deadlineMs }
+  return { state: { ...state, turn, deadlineMs }, turn: [state.seats[turn]], timerAtMs: deadlineMs }
 }
 
-function dropDisc(state: State, userId: string, move: unknown, nowMs: number): RulesOutcome<State> {
+function dropDisc(state: State, userId: string, move: unknown, nowMs: number): Outcome {
   const { seats, board, turn } = state
   if (userId !== seats[turn]) return { error: 'It is not your turn.' }
 
@@ -96,7 +99,7 @@ function dropDisc(state: State, userId: string, move: unknown, nowMs: number): R
   return startTurn(state, 1 - turn, nowMs)
 }
 
-function finish(state: State, result: Result): RulesOutcome<State> {
+function finish(state: State, result: Result): Outcome {
   return { state, result }
 }
 

@@ -10,7 +10,7 @@ export interface Account {
 
 export interface ClockPlayer extends Account {
   readonly sessionId: string
-  readonly match: Match<Game>
+  readonly match: Match<{ state: Game }>
 }
 
 /** Starts a private game with two real clients. The host moves first. */
@@ -25,7 +25,9 @@ export async function startClockGame(
     const { userId, token } = await createAccount()
     const client = await connect(url, { token })
     const session = stack.adopt(await client.start(userId), (started) => started.disconnect())
-    const match = await (code ? session.joinLobby<Game>(code) : session.createLobby<Game>('clock'))
+    const match = await (code
+      ? session.joinLobby<{ state: Game }>(code)
+      : session.createLobby<{ state: Game }>('clock'))
     return { userId, token, sessionId: session.id, match }
   }
 

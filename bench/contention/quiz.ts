@@ -23,7 +23,7 @@ export interface Answer {
 
 /** A running quiz with one real client for each seat. */
 export class QuizTable implements Disposable {
-  readonly players: { readonly userId: string; readonly match: Match<Quiz> }[] = []
+  readonly players: { readonly userId: string; readonly match: Match<{ state: Quiz }> }[] = []
   /** How long after each deadline the first player saw the next round. */
   readonly timerDelaysMs: number[] = []
   readonly #sessions: GameSession[] = []
@@ -79,7 +79,9 @@ export class QuizTable implements Disposable {
     this.#sessions.push(session)
 
     const code = this.players[0]?.match.code
-    const match = await (code ? session.joinLobby<Quiz>(code) : session.createLobby<Quiz>('quiz'))
+    const match = await (code
+      ? session.joinLobby<{ state: Quiz }>(code)
+      : session.createLobby<{ state: Quiz }>('quiz'))
     this.players.push({ userId, match })
   }
 }

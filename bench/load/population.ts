@@ -23,7 +23,7 @@ type MatchState = Record<string, number>
 export interface Player {
   readonly home: 'eu' | 'us'
   readonly session: GameSession
-  match?: Match<MatchState>
+  match?: Match<{ state: MatchState }>
   score: number
   savedScore: number
   savedMoves: number
@@ -79,7 +79,9 @@ export class Population implements Disposable {
     const pairs = Math.round((size * inMatches) / 2)
     await Promise.all(
       this.players.slice(0, 2 * pairs).map(async (player, index) => {
-        player.match = await player.session.play<MatchState>('duel', { pool: `pair-${index >> 1}` })
+        player.match = await player.session.play<{ state: MatchState }>('duel', {
+          pool: `pair-${index >> 1}`,
+        })
         // Shuffled, so that opponents do not always move at the same moment.
         this.#inMatches.splice(randomInt(this.#inMatches.length + 1), 0, player)
       }),

@@ -52,7 +52,7 @@ export async function connectPlayer(
 export async function startMatch(sessions: readonly GameSession[]): Promise<Table> {
   const pool = randomUUID().slice(0, 13)
   const takeSeat = async (session: GameSession): Promise<Seat> => {
-    const match = await session.play<View>('cards', { pool })
+    const match = await session.play<{ state: View }>('cards', { pool })
     return {
       send: (move) => match.move(move),
       onView: (listener) => match.on('change', ({ state }) => state && listener(state)),

@@ -39,7 +39,7 @@ export function playCard(state: State, userId: string, { card }: Move): boolean 
 
 export function reduce(
   state: State | null,
-  event: RulesEvent<Move>,
+  event: RulesEvent,
   { players, nowMs }: RulesContext,
 ): RulesOutcome<State> {
   const timerAtMs = nowMs + TURN_MS
@@ -47,9 +47,10 @@ export function reduce(
   if (event.type === 'timer') return { state: { ...state, turn: state.turn + 1 }, timerAtMs }
   if (event.type !== 'move') return { state }
 
-  if (!playCard(state, event.userId, event.move)) return { error: 'It is not your turn.' }
-  if (event.move.endsMatch) return { state, result: { winner: event.userId } }
-  return { state, timerAtMs: nowMs + (event.move.nextTurnMs ?? TURN_MS) }
+  const move = event.move as Move
+  if (!playCard(state, event.userId, move)) return { error: 'It is not your turn.' }
+  if (move.endsMatch) return { state, result: { winner: event.userId } }
+  return { state, timerAtMs: nowMs + (move.nextTurnMs ?? TURN_MS) }
 }
 
 export function view({ turn, players, hands, deck }: State, userId: string) {

@@ -3,7 +3,7 @@ import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
 import { startSession, type View } from './player.ts'
 import type { Move } from './rules.js'
 
-type Game = Match<View, Move>
+type Game = Match<{ state: View; move: Move }>
 type Screen = 'home' | 'searching' | 'lobby' | 'game' | 'result' | 'rematch'
 
 /** The players of the game on the screen. */

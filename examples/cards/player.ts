@@ -10,7 +10,10 @@ import type { Move, view } from './rules.js'
 export type View = ReturnType<typeof view>
 
 /** Each tab has its own sessionStorage, so two tabs are two players, and a reload keeps the player. */
-export async function startSession(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
+export async function startSession(
+  url: string,
+  options: StartOptions,
+): Promise<GameSession<{ state: View; move: Move }>> {
   try {
     const guest = await loginAsGuest(url, { storage: sessionStorage })
     const client = await connect(url, { token: guest.token })
@@ -22,11 +25,16 @@ export async function startSession(url: string, options: StartOptions): Promise<
 }
 
 /** The open cluster of `npm start` accepts any ID. A real game does not need this fallback. */
-async function startWithoutLogin(url: string, options: StartOptions): Promise<GameSession<View, Move>> {
+async function startWithoutLogin(
+  url: string,
+  options: StartOptions,
+): Promise<GameSession<{ state: View; move: Move }>> {
   sessionStorage['guest'] ??= `guest-${crypto.getRandomValues(new Uint32Array(2)).join('')}`
   const client = await connect(url)
 
-  return client.start<View, Move>(sessionStorage['guest'], options).catch((error: GamemeshError) => {
-    throw error.code === 'unauthorized' ? new Error('This game needs GUESTS=true on the servers.') : error
-  })
+  return client
+    .start<{ state: View; move: Move }>(sessionStorage['guest'], options)
+    .catch((error: GamemeshError) => {
+      throw error.code === 'unauthorized' ? new Error('This game needs GUESTS=true on the servers.') : error
+    })
 }

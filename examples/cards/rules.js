@@ -17,7 +17,7 @@ const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
 const NO_SEAT = { error: 'You have no seat.' }
 
-/** @type {import('gamemesh').Rules<State, Move>['reduce']} */
+/** @type {import('gamemesh').Rules<State>['reduce']} */
 export function reduce(state, event, context) {
   // Only the `start` event has no state.
   if (state === null) return onStart(context)
@@ -108,7 +108,7 @@ function onLeave(state, userId, context) {
   return keepPlaying(state)
 }
 
-/** @type {(state: State, userId: string, move: Move, context: Context) => Outcome} */
+/** @type {(state: State, userId: string, move: unknown, context: Context) => Outcome} */
 function onMove(state, userId, move, context) {
   const seat = seatOf(state, userId)
   if (!seat) return NO_SEAT

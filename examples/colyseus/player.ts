@@ -18,7 +18,7 @@ const [userId = 'alice'] = process.argv.slice(2)
 const client = await connect((process.env['GAMEMESH_URLS'] ?? 'http://localhost:8080').split(','))
 const session = await client.start(userId)
 console.log('Waiting for an opponent...')
-const match = await session.play<null, never, GameServer>('race')
+const match = await session.play<{ server: GameServer }>('race')
 const input = createInterface(process.stdin)
 let currentEpoch = 0
 

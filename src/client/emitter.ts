@@ -28,6 +28,10 @@ export class Emitter<Events> {
     return () => listeners.delete(listener)
   }
 
+  hasListener(kind: keyof Events): boolean {
+    return !!this.#listeners.get(kind)?.size
+  }
+
   emit<K extends keyof Events>(kind: K, event: Events[K]): void {
     const listeners = this.#listeners.get(kind)
     for (const listener of listeners ?? [])

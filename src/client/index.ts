@@ -1,6 +1,7 @@
 /// <reference lib="dom" />
 import { checkMatchId, checkOptions, checkStart, checkToken, checkUrls } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
+import type { GameTypes } from './game-types.ts'
 import { newIdempotencyKey, retry } from './http.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
@@ -9,9 +10,11 @@ import { loadItem, saveItem } from './storage.ts'
 import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
+export type { GameTypes, LogDataOf, MoveOf, ResultOf, StateOf, SummaryOf } from './game-types.ts'
 export { type Guest, type GuestOptions, loginAsGuest } from './guest.ts'
 export type { LobbyUpdate, MatchPlayer } from './lobby.ts'
 export { Match, type MatchEvents } from './match.ts'
+export type { LogEntry, ReadLogOptions } from './match-log.ts'
 export type { LobbyOptions, PlayOptions } from './tickets.ts'
 export { GameSession, type PlayerScore, type SessionEvents } from './session.ts'
 export type { GuestStorage } from './saved-guests.ts'
@@ -84,12 +87,12 @@ export class Gamemesh {
   /**
    * Starts a session for a player and opens its live connection. After a page reload, this method returns the session
    * that the page had before. If the player has an active session elsewhere, the server's `ACTIVE_SESSION_POLICY`
-   * determines the result. The type parameters apply to all of the session's matches.
+   * determines the result. The type parameter, such as `typeof rules`, applies to all of the session's matches.
    */
-  async start<State = unknown, Move = unknown, Server = unknown>(
+  async start<Game extends GameTypes = GameTypes>(
     userId: string,
     options: StartOptions = {},
-  ): Promise<GameSession<State, Move, Server>> {
+  ): Promise<GameSession<Game>> {
     checkOptions(options)
     const { region, signal } = options
     checkStart(userId, region)
@@ -118,10 +121,10 @@ export class Gamemesh {
    * Watches a match or a lobby until it ends or you call `stop()`. It needs no session. Rejects with the code
    * `match_not_found` unless the match exists and its rules export `spectate`.
    */
-  async spectate<View = unknown>(
+  async spectate<Game extends GameTypes = GameTypes>(
     matchId: string,
     options: SpectateOptions = {},
-  ): Promise<SpectatedMatch<View>> {
+  ): Promise<SpectatedMatch<Game>> {
     checkMatchId(matchId)
     checkOptions(options)
 

@@ -1,6 +1,7 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
+import type { GameTypes, LogDataOf, MoveOf, ResultOf, ServerOf, StateOf, SummaryOf } from './game-types.ts'
 import { ATTEMPT_TIMEOUT_MS, newIdempotencyKey, RETRY_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
 import {
   checkLobbyUpdate,
@@ -10,17 +11,24 @@ import {
   toPlayers,
 } from './lobby.ts'
 import type { ClockReading, MatchClock } from './match-clock.ts'
+import { type LogEntry, type LogPage, type LogSnapshot, MatchLog, type ReadLogOptions } from './match-log.ts'
+import { newMoveId, type PendingMove, PendingMoves } from './pending-moves.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
 import type { RequestOptions, Server as KnownServer, Servers } from './servers.ts'
 import type { MoveMessage } from './socket-moves.ts'
 
-/** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
-export interface MatchEvents<State = unknown, Server = unknown> {
+/** The events that you can listen for with `Match.on()`. Except for `log`, a new listener first receives the current value. */
+export interface MatchEvents<Game extends GameTypes = GameTypes> {
   /**
-   * The state changed, or a member left. With rules, `state` is this player's view. The state is null in a lobby, and
-   * until the first update of a shared state.
+   * The state, `turn` or `pendingMoves` changed, or a member left. With rules, `state` is this player's view. The state
+   * is null in a lobby, and until the first update of a shared state. This event never follows `ended`.
    */
-  change: { readonly state: State | null; readonly left: readonly string[] }
+  change: { readonly state: StateOf<Game> | null; readonly left: readonly string[] }
+  /**
+   * The rules logged an entry for this player. Each entry arrives once, in order and without gaps. It normally precedes
+   * its `change`, but after a reconnect it can follow that event, or `ended`. For earlier entries, call `readLog()`.
+   */
+  log: LogEntry<LogDataOf<Game>>
   /** A player joined, left, went away, came back or called `updateLobby()`, or the lobby's start failed. */
   roster: {
     /** The user IDs of the current members, by team. */
@@ -42,7 +50,7 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    * The game should connect to this game server. The event fires again after a failover. If a call to
    * `reportUnreachable()` does not trigger a failover, the event fires again 2 s after that call.
    */
-  server: { readonly server: Server; readonly joinToken: string; readonly epoch: number }
+  server: { readonly server: ServerOf<Game>; readonly joinToken: string; readonly epoch: number }
   /** The match is waiting for a game server, after a lobby's start or a failure. `capacity` means that none is free yet. */
   placing: { readonly waitingFor: 'server' | 'capacity' }
   /**
@@ -57,7 +65,7 @@ export interface MatchEvents<State = unknown, Server = unknown> {
    */
   ended: {
     readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed'
-    readonly result: unknown
+    readonly result: ResultOf<Game> | null
   }
   /**
    * After the end, other players have offered a rematch or withdrawn. `userIds` lists those who are waiting, and is
@@ -71,7 +79,7 @@ interface StateSnapshot {
   readonly state?: unknown
 }
 
-export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, ClockReading {
+export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, LogSnapshot, ClockReading {
   readonly match_id: string
   readonly version: number
   readonly status: 'lobby' | 'placing' | 'running' | 'ended'
@@ -80,6 +88,10 @@ export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, ClockReadin
   readonly settings_version?: number
   readonly left: readonly string[]
   readonly away: readonly string[]
+  readonly turn?: readonly string[]
+  readonly summary?: unknown
+  readonly log_truncated?: boolean
+  readonly applied_update_ids?: readonly string[]
   readonly removed?: boolean
   readonly code?: string
   readonly host?: string
@@ -124,6 +136,7 @@ const FREQUENT_REPORTS = 15
 const MAX_REPORT_INTERVAL_MS = 30_000
 /** A move is retried for longer than other requests, because the player's turn outlasts an outage. */
 const MOVE_TIMEOUT_MS = 120_000
+const NOBODY: readonly string[] = []
 
 /** A player who left a lobby is in neither `left` nor `teams`. */
 export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
@@ -132,9 +145,9 @@ export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, 
 
 /**
  * A match that the player is a member of. Get one from `play()`, `createLobby()`, `joinLobby()` or `match` on a
- * `GameSession`. With rules, `State` is the type of a player's view.
+ * `GameSession`.
  */
-export class Match<State = unknown, Move = unknown, Server = unknown> {
+export class Match<Game extends GameTypes = GameTypes> {
   readonly id: string
   readonly queue: string
   /** The code with which friends join a private match, such as `K7Q2-9XMA`. A rematch has none. */
@@ -142,8 +155,9 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   /** In a rematch, the ID of the previous match. */
   readonly rematchOf: string | undefined
   readonly #deps: MatchDeps
-  readonly #events = new Emitter<MatchEvents<State, Server>>([
+  readonly #events = new Emitter<MatchEvents<Game>>([
     'change',
+    'log',
     'roster',
     'started',
     'server',
@@ -152,13 +166,17 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     'rematch',
   ])
   /** The current value of each event. */
-  readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<State, Server>[K] | undefined } = {}
+  readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<Game>[K] | undefined } = {}
   #snapshot: MatchSnapshot
   /**
    * The shared state is tracked separately from the snapshot, because a version conflict response contains only the
    * state.
    */
   #state: StateSnapshot = {}
+  readonly #log: MatchLog<LogDataOf<Game>>
+  readonly #pendingMoves = new PendingMoves<MoveOf<Game>>()
+  /** What the last `change` event stood for. */
+  #lastChange: readonly unknown[] = []
   /** Identifies the last `roster` event. */
   #rosterKey = ''
   #lastWrite: Promise<unknown> = Promise.resolve()
@@ -178,6 +196,12 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     this.rematchOf = snapshot.rematch_of
     this.#deps = deps
     this.#snapshot = snapshot
+    this.#log = new MatchLog(snapshot, {
+      stopped: deps.stopped,
+      requestPage: (after, options) => this.#requestLog(after, options),
+      hasListener: () => this.#events.hasListener('log'),
+      emit: (entry) => this.#events.emit('log', entry),
+    })
     this.#apply(snapshot)
     this.#emitRematch(snapshot)
     deps.subscribe((next) => {
@@ -226,8 +250,31 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /** The shared state, or this player's view of the rules' state. It is null at first, and always null in game-server mode. */
-  get state(): State | null {
-    return (this.#state.state ?? null) as State | null
+  get state(): StateOf<Game> | null {
+    return (this.#state.state ?? null) as StateOf<Game> | null
+  }
+
+  /**
+   * This client's moves that `state` does not include yet, in order. To show them at once, draw
+   * `pendingMoves.reduce(predict, state)`. The array is replaced only when its content changes, and is empty after the end.
+   */
+  get pendingMoves(): readonly MoveOf<Game>[] {
+    return this.#pendingMoves.moves
+  }
+
+  /** The user IDs of the members who must act, as the rules last returned them. It is empty after the end. */
+  get turn(): readonly string[] {
+    return this.#snapshot.turn ?? NOBODY
+  }
+
+  /** The `summary` that the rules last returned, or null. */
+  get summary(): SummaryOf<Game> | null {
+    return (this.#snapshot.summary ?? null) as SummaryOf<Game> | null
+  }
+
+  /** True once the log has reached its size limit. The match continues, but logs nothing more. */
+  get isLogTruncated(): boolean {
+    return !!this.#snapshot.log_truncated
   }
 
   /**
@@ -245,13 +292,10 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /** Adds an event listener and returns a function that removes it. */
-  on<K extends keyof MatchEvents>(
-    kind: K,
-    listener: (event: MatchEvents<State, Server>[K]) => unknown,
-  ): () => void {
+  on<K extends keyof MatchEvents>(kind: K, listener: (event: MatchEvents<Game>[K]) => unknown): () => void {
     check(typeof listener === 'function', 'listener', 'be a function')
     if (kind === 'ended' && this.#current.ended) queueMicrotask(this.#deps.release)
-    const trackJoin = async (event: MatchEvents<State, Server>[K]) => {
+    const trackJoin = async (event: MatchEvents<Game>[K]) => {
       const join = { epoch: (event as MatchEvents['server']).epoch }
       this.#joins.add(join)
       try {
@@ -264,13 +308,21 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /**
+   * Reads this player's entries up to the point where the `log` event continues. If you also add a `log` listener in the
+   * same tick, you get every entry exactly once. This method also works after the end.
+   */
+  readLog(options: ReadLogOptions = {}): AsyncIterable<LogEntry<LogDataOf<Game>>> {
+    return this.#log.read(options)
+  }
+
+  /**
    * Replaces the shared state with the result of `updater`. Return undefined from `updater` to skip the write. If
    * another member writes first, `updater` runs again with the newer state, so it must have no side effects.
    *
    * An update is applied at most once. If no server confirms the update within 30 s, the promise rejects with the code
    * `outcome_unknown`.
    */
-  async update(updater: (state: State | null) => State | undefined): Promise<void> {
+  async update(updater: (state: StateOf<Game> | null) => StateOf<Game> | undefined): Promise<void> {
     check(typeof updater === 'function', 'updater', 'be a function')
     await this.#enqueue(async () => {
       const deadlineMs = Date.now() + RETRY_TIMEOUT_MS
@@ -288,19 +340,27 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /**
-   * Sends a move to the queue's rules, and resolves once `state` includes it. If the rules reject the move, the promise
-   * rejects with the code `illegal_move` and the rules' message.
+   * Sends a move to the queue's rules, and resolves once `state` includes it. Until then, the move is in `pendingMoves`.
+   * If the rules reject the move, the promise rejects with the code `illegal_move` and the rules' message.
    *
    * A move is applied at most once. If no server confirms the move within two minutes, the promise rejects with the
    * code `outcome_unknown`.
    */
-  async move(move: Move): Promise<void> {
-    const checked = checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH)
-    await this.#enqueue(async () => {
+  async move(move: MoveOf<Game>): Promise<void> {
+    const pending = { move: checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH) as MoveOf<Game> }
+    const sent = this.#enqueue(async () => {
       // A conflict means only that this client's state was very old. The response has updated it.
-      if (!(await this.#sendMove(checked))) return
-      const conflict = await this.#sendMove(checked)
+      if (!(await this.#sendMove(pending))) return
+      const conflict = await this.#sendMove(pending)
       if (conflict) throw conflict
+    })
+    if (this.#current.ended) return sent
+
+    this.#pendingMoves.add(pending)
+    this.#emitChange()
+    await sent.finally(() => {
+      this.#pendingMoves.remove(pending)
+      this.#emitChange()
     })
   }
 
@@ -341,10 +401,10 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
   }
 
   /** Ends the match for all members. The first call sets the result, and every call resolves to that result. */
-  async end(result: unknown = null): Promise<unknown> {
+  async end(result: ResultOf<Game> | null = null): Promise<ResultOf<Game> | null> {
     const body = { result: checkJson(result, 'result', MAX_STATE_LENGTH, MAX_STATE_DEPTH) }
     await this.#enqueue(() => this.#send('POST', 'end', { body }))
-    return this.#snapshot.result
+    return this.#snapshot.result as ResultOf<Game> | null
   }
 
   /** Leaves the match or the lobby. The match ends when its last member leaves. */
@@ -360,11 +420,11 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
    * Rejects with the code `ticket_open` if the player is in another match, `not_enough_players` if too many left, and
    * `lobby_closed` 30 minutes after the end.
    */
-  rematch(): Promise<Match<State, Move, Server>> {
+  rematch(): Promise<Match<Game>> {
     // After a reload, a player who withdraws has only the lobby, so it stands in for the ended match.
     const matchId = this.#snapshot.started_at ? this.id : (this.rematchOf ?? this.id)
     this.#pendingRematch ??= this.#deps.rematch(matchId).finally(() => (this.#pendingRematch = undefined))
-    return this.#pendingRematch as Promise<Match<State, Move, Server>>
+    return this.#pendingRematch as Promise<Match<Game>>
   }
 
   /**
@@ -441,9 +501,11 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     return this.#writeOnce(write, () => RETRY_TIMEOUT_MS)
   }
 
-  #sendMove(move: unknown): Promise<GamemeshError | undefined> {
+  #sendMove(pending: PendingMove<unknown>): Promise<GamemeshError | undefined> {
     const { userId, sendMove, stopped } = this.#deps
-    const fields = { move, state_version: this.#state.state_version ?? 0, update_id: newIdempotencyKey() }
+    const { state_version = 0 } = this.#state
+    pending.updateId = newMoveId()
+    const fields = { move: pending.move, state_version, update_id: pending.updateId }
     const write = new PendingWrite(
       (options) => this.#send('POST', 'moves', { ...options, body: { ...fields, user_id: userId } }),
       (server) => sendMove(server, { ...fields, match_id: this.id }),
@@ -479,20 +541,24 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
     this.#apply(snapshot)
   }
 
+  #requestLog(after: number, options: RequestOptions): Promise<LogPage> {
+    const query = `after=${after}&user_id=${encodeURIComponent(this.#deps.userId)}`
+    return this.#deps.request('GET', `/game/matches/${this.id}/log?${query}`, options)
+  }
+
   /**
    * Merges an HTTP response or a feed message. Responses and messages can arrive in any order, so older data is
    * ignored.
    */
   #apply(next: MatchSnapshot, state: StateSnapshot = next): void {
     const current = this.#current
-    const isNewState = (state.state_version ?? -1) > (this.#state.state_version ?? -1)
-    if (isNewState) this.#state = state
+    if ((state.state_version ?? -1) > (this.#state.state_version ?? -1)) this.#state = state
     const { version, profiles, ready, settings } = this.#snapshot
     if (next.version >= version) this.#snapshot = { profiles, ready, settings, ...next }
+    this.#log.apply(next)
     if (current.ended) return
     const {
       status,
-      left,
       removed,
       region,
       started_at,
@@ -501,20 +567,31 @@ export class Match<State = unknown, Move = unknown, Server = unknown> {
       join_token: joinToken,
       waiting_for: waitingFor,
       end_reason,
-      result = null,
     } = this.#snapshot
+    const result = (this.#snapshot.result ?? null) as ResultOf<Game> | null
+    const reason = removed ? 'removed' : hasLeft(this.#snapshot, this.#deps.userId) ? 'left' : end_reason
+    if (reason) this.#pendingMoves.clear()
+    else this.#pendingMoves.removeApplied(next.applied_update_ids)
+
     this.#emitRoster()
     if (started_at && !current.started) this.#events.emit('started', (current.started = { region }))
-    if (isNewState || String(left) !== String(current.change?.left))
-      this.#events.emit('change', (current.change = { state: this.state, left }))
-    const reason = removed ? 'removed' : hasLeft(this.#snapshot, this.#deps.userId) ? 'left' : end_reason
+    this.#emitChange()
     if (reason) this.#deps.clock.stop()
     if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
     if (reason || waitingFor !== current.placing?.waitingFor) current.placing = undefined
     if (reason) this.#events.emit('ended', (current.ended = { reason, result }))
     else if (waitingFor && !current.placing) this.#events.emit('placing', (current.placing = { waitingFor }))
     else if (joinToken && !current.server)
-      this.#events.emit('server', (current.server = { server: server as Server, joinToken, epoch }))
+      this.#events.emit('server', (current.server = { server: server as ServerOf<Game>, joinToken, epoch }))
+  }
+
+  #emitChange(): void {
+    const { state, left, turn, pendingMoves } = this
+    const change = [this.#state, pendingMoves, String(left), String(turn)]
+    if (this.#current.ended || change.every((part, index) => part === this.#lastChange[index])) return
+
+    this.#lastChange = change
+    this.#events.emit('change', (this.#current.change = { state, left }))
   }
 
   #emitRematch({ rematch_accepted: userIds = [] }: MatchSnapshot): void {

@@ -2,6 +2,7 @@ import { checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
+import type { GameTypes } from './game-types.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match, MatchSnapshot } from './match.ts'
 import type { ClockReading } from './match-clock.ts'
@@ -21,7 +22,7 @@ export interface PlayerScore {
 }
 
 /** The events that you can listen for with `GameSession.on()`, and their payloads. */
-export interface SessionEvents<State = unknown, Move = unknown, Server = unknown> {
+export interface SessionEvents<Game extends GameTypes = GameTypes> {
   /**
    * A watched player's score changed. When you start watching, this event also fires once for each player's current
    * score.
@@ -34,7 +35,7 @@ export interface SessionEvents<State = unknown, Move = unknown, Server = unknown
    * device or by an operator. If `GameSession.match` is set, a new listener receives that match first.
    * After a reload, a rematch offer also fires this event, with the match that has ended.
    */
-  match: Match<State, Move, Server>
+  match: Match<Game>
   /**
    * The server rejected a score, for example because only game servers can write scores. The client does not resend the
    * score.
@@ -113,9 +114,9 @@ const END_REASONS: Readonly<Record<number, SessionEvents['ended']['reason']>> = 
 
 /**
  * A player's live session. It reconnects automatically, including when the session relocates to another region. Create
- * one with `Gamemesh.start()`. The type parameters are those of its matches.
+ * one with `Gamemesh.start()`. The type parameter is that of its matches.
  */
-export class GameSession<State = unknown, Move = unknown, Server = unknown> {
+export class GameSession<Game extends GameTypes = GameTypes> {
   readonly id: string
   readonly userId: string
   readonly #servers: Servers
@@ -201,8 +202,8 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
    * resolves. If the match ended during the reload, it stays available until an `ended` listener receives the result.
    * In a new tab or process, this property is not set until the `match` event fires.
    */
-  get match(): Match<State, Move, Server> | undefined {
-    return this.#tickets.currentMatch as Match<State, Move, Server> | undefined
+  get match(): Match<Game> | undefined {
+    return this.#tickets.currentMatch as Match<Game> | undefined
   }
 
   /**
@@ -210,45 +211,40 @@ export class GameSession<State = unknown, Move = unknown, Server = unknown> {
    * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
    */
-  play<QueueState = State, QueueMove = Move, QueueServer = Server>(
+  play<QueueGame extends GameTypes = Game>(
     queue: string,
     options: PlayOptions = {},
-  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
-    return this.#tickets.play({ queue }, options) as Promise<Match<QueueState, QueueMove, QueueServer>>
+  ): Promise<Match<QueueGame>> {
+    return this.#tickets.play({ queue }, options) as Promise<Match<QueueGame>>
   }
 
   /**
    * Creates a private match that friends can join with its `code`. This player is its host. If the player is already
    * in a private match in this queue, for example after a reload, the method returns that match.
    */
-  createLobby<QueueState = State, QueueMove = Move, QueueServer = Server>(
+  createLobby<QueueGame extends GameTypes = Game>(
     queue: string,
     options: LobbyOptions = {},
-  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
-    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<
-      Match<QueueState, QueueMove, QueueServer>
-    >
+  ): Promise<Match<QueueGame>> {
+    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<Match<QueueGame>>
   }
 
   /**
    * Joins the private match that has this code, or returns it if the player is already in it. Case and hyphens are
    * ignored. Rejects with the code `lobby_not_found`, `lobby_full`, `lobby_closed` or `cooldown`.
    */
-  joinLobby<QueueState = State, QueueMove = Move, QueueServer = Server>(
+  joinLobby<QueueGame extends GameTypes = Game>(
     code: string,
     options: LobbyOptions = {},
-  ): Promise<Match<QueueState, QueueMove, QueueServer>> {
-    return this.#tickets.play({ code }, options) as Promise<Match<QueueState, QueueMove, QueueServer>>
+  ): Promise<Match<QueueGame>> {
+    return this.#tickets.play({ code }, options) as Promise<Match<QueueGame>>
   }
 
   /**
    * Adds an event listener and returns a function that removes it. A `player` listener receives events for the top 100
    * players, unless you select other players with `watch()`.
    */
-  on<K extends keyof SessionEvents>(
-    kind: K,
-    listener: (event: SessionEvents<State, Move, Server>[K]) => void,
-  ): () => void {
+  on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents<Game>[K]) => void): () => void {
     const current: { [Kind in keyof SessionEvents]?: SessionEvents[Kind] | undefined } = {
       match: this.#tickets.currentMatch,
       connection: this.#isStopped ? undefined : this.#connectionEvent,

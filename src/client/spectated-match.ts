@@ -1,5 +1,6 @@
 import { Emitter } from './emitter.ts'
 import type { GamemeshError } from './errors.ts'
+import type { GameTypes, ResultOf, SpectatedStateOf } from './game-types.ts'
 import { retryDelayMs, sleep } from './http.ts'
 import { type LobbySnapshot, type MatchPlayer, toPlayers } from './lobby.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
@@ -8,11 +9,14 @@ import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 
 /** The events that you can listen for with `SpectatedMatch.on()`. A new listener first receives the current value. */
-export interface SpectatedMatchEvents<View = unknown> {
+export interface SpectatedMatchEvents<Game extends GameTypes = GameTypes> {
   /** The state, the status, the players or the settings may have changed. It also fires on recovery from an `error`. */
-  change: { readonly state: View | null }
+  change: { readonly state: SpectatedStateOf<Game> | null }
   /** The match is over, and polling has stopped. `abandoned` means that every player left. */
-  ended: { readonly reason: 'finished' | 'abandoned' | 'expired' | 'rules_failed'; readonly result: unknown }
+  ended: {
+    readonly reason: 'finished' | 'abandoned' | 'expired' | 'rules_failed'
+    readonly result: ResultOf<Game> | null
+  }
   /** The match cannot be shown for now, for example because `spectate` failed. Polling continues. */
   error: GamemeshError
 }
@@ -32,11 +36,11 @@ const POLL_INTERVAL_MS = 1_200
 export const spectatePath = (matchId: string) => `/game/matches/${matchId}/public`
 
 /** A match that this client watches. Get one from `Gamemesh.spectate()`. */
-export class SpectatedMatch<View = unknown> {
+export class SpectatedMatch<Game extends GameTypes = GameTypes> {
   readonly id: string
   readonly queue: string
-  readonly #events = new Emitter<SpectatedMatchEvents<View>>(['change', 'ended', 'error'])
-  readonly #current: { [K in keyof SpectatedMatchEvents]?: SpectatedMatchEvents<View>[K] | undefined } = {}
+  readonly #events = new Emitter<SpectatedMatchEvents<Game>>(['change', 'ended', 'error'])
+  readonly #current: { [K in keyof SpectatedMatchEvents]?: SpectatedMatchEvents<Game>[K] | undefined } = {}
   /** Every poll has a reading, so the clock never has to request one. */
   readonly #clock = new MatchClock(() => {})
   readonly #stopped = new AbortController()
@@ -57,8 +61,8 @@ export class SpectatedMatch<View = unknown> {
   }
 
   /** What the rules' `spectate` returned. It is null in a lobby. */
-  get state(): View | null {
-    return (this.#snapshot.state ?? null) as View | null
+  get state(): SpectatedStateOf<Game> | null {
+    return (this.#snapshot.state ?? null) as SpectatedStateOf<Game> | null
   }
 
   /** See `Match.players`. */
@@ -94,7 +98,7 @@ export class SpectatedMatch<View = unknown> {
   /** Adds an event listener and returns a function that removes it. */
   on<K extends keyof SpectatedMatchEvents>(
     kind: K,
-    listener: (event: SpectatedMatchEvents<View>[K]) => unknown,
+    listener: (event: SpectatedMatchEvents<Game>[K]) => unknown,
   ): () => void {
     return this.#events.on(kind, listener, this.#current[kind])
   }
@@ -146,7 +150,7 @@ export class SpectatedMatch<View = unknown> {
     if (!reason) return
 
     this.stop()
-    this.#events.emit('ended', (current.ended = { reason, result }))
+    this.#events.emit('ended', (current.ended = { reason, result: result as ResultOf<Game> | null }))
   }
 
   #fail(error: GamemeshError): void {

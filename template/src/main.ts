@@ -1,11 +1,5 @@
-import {
-  connect,
-  type GamemeshError,
-  type GameSession,
-  loginAsGuest,
-  type SessionEvents,
-} from '@gamemesh/client'
-import type { View } from '../rules.ts'
+import { connect, GamemeshError, type GameSession, loginAsGuest, type SessionEvents } from '@gamemesh/client'
+import type * as rules from '../rules.ts'
 import { showMatch } from './match.ts'
 import { element, showConnection, showError, showScreen } from './screen.ts'
 
@@ -17,7 +11,7 @@ const seat = Number(query.get('seat')) || 1
 async function start() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
   const client = await connect(location.origin, { token: guest.token })
-  const session = await client.start<View>(guest.userId)
+  const session = await client.start<typeof rules>(guest.userId)
 
   session.on('connection', ({ status }) => showConnection(status))
   session.on('ended', ({ reason }) => handleSessionEnd(reason))
@@ -35,7 +29,7 @@ async function findMatch(session: GameSession) {
   try {
     await session.play('duel')
   } catch (error) {
-    if ((error as GamemeshError).code === 'ticket_timed_out') await findMatch(session)
+    if (error instanceof GamemeshError && error.code === 'ticket_timed_out') await findMatch(session)
     else if (!session.match) throw error
   }
 }

@@ -1,10 +1,10 @@
 import type { GamemeshError, Match } from '@gamemesh/client'
-import type { Result, View } from '../rules.ts'
+import type * as rules from '../rules.ts'
 import { clearBoard, disableBoard, drawBoard } from './board.ts'
 import { element, showScreen } from './screen.ts'
 
 /** Keeps the page up to date until the match ends. */
-export function showMatch(match: Match<View>, me: string) {
+export function showMatch(match: Match<typeof rules>, me: string) {
   const countdown = setInterval(() => showCountdown(match), 100)
   clearBoard()
   element('resign').onclick = () => match.leave().catch(showRejection)
@@ -15,7 +15,9 @@ export function showMatch(match: Match<View>, me: string) {
     element('me').dataset.seat = String(view.mySeat)
     element('opponent').dataset.seat = String(1 - view.mySeat)
     drawBoard(view, (column) => match.move(column).catch(showRejection))
-    showScreen('playing', view.isMyTurn ? 'Your turn' : 'Opponent’s turn', 'Line up four discs to win.')
+
+    const status = match.turn.includes(me) ? 'Your turn' : 'Opponent’s turn'
+    showScreen('playing', status, 'Line up four discs to win.')
   })
 
   match.on('roster', ({ away }) => {
@@ -26,13 +28,13 @@ export function showMatch(match: Match<View>, me: string) {
     clearInterval(countdown)
     disableBoard()
 
-    if (result) showResult(result as Result, me)
+    if (result) showResult(result, me)
     else if (reason === 'left') showScreen('result', 'You lose', 'You resigned.')
     else showScreen('result', 'Game over', 'The match ended without a result.')
   })
 }
 
-function showCountdown(match: Match<View>) {
+function showCountdown(match: Match<typeof rules>) {
   // Match time stands still during an outage, and does not depend on this device's clock.
   const nowMs = match.nowMs()
   if (!match.state || nowMs === undefined) return
@@ -42,7 +44,7 @@ function showCountdown(match: Match<View>) {
   element('timer').classList.toggle('urgent', seconds <= 10)
 }
 
-function showResult({ winner, reason }: Result, me: string) {
+function showResult({ winner, reason }: rules.Result, me: string) {
   const loser = winner === me ? 'Your opponent' : 'You'
   const details = {
     line: 'Four in a row.',

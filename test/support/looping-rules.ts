@@ -8,11 +8,7 @@ interface State {
   readonly loopsIn?: Step
 }
 
-export function reduce(
-  state: State | null,
-  event: RulesEvent<Step | 'count'>,
-  { nowMs }: RulesContext,
-): RulesOutcome<State> {
+export function reduce(state: State | null, event: RulesEvent, { nowMs }: RulesContext): RulesOutcome<State> {
   // These early returns also check that `RulesEvent` narrows.
   if (event.type === 'start' || state === null) return { state: { count: 0 } }
   if (event.type === 'timer') return loop()
@@ -21,7 +17,10 @@ export function reduce(
 
   if (event.move === 'count') return { state: { ...state, count: state.count + 1 } }
   if (event.move === 'move') return loop()
-  return { state: { ...state, loopsIn: event.move }, timerAtMs: event.move === 'timer' ? nowMs : null }
+  return {
+    state: { ...state, loopsIn: event.move as Step },
+    timerAtMs: event.move === 'timer' ? nowMs : null,
+  }
 }
 
 export function view({ count, loopsIn }: State): number {

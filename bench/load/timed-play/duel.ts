@@ -8,7 +8,7 @@ const MAX_THINKING_MS = 7_000
 /** How long a player takes to repeat a move after the game has shown an error. */
 const REPEAT_AFTER_MS = 1_000
 
-type TimedMatch = Match<State, Move>
+type TimedMatch = Match<{ state: State; move: Move }>
 
 /** A turn as its player experienced it. A time is Infinity until the event happens. */
 export interface Turn {
@@ -52,7 +52,7 @@ export class Duel implements Disposable {
   }
 
   async #join(session: GameSession, seat: number): Promise<void> {
-    const match: TimedMatch = await session.play<State>('timed', { pool: this.sessions[0].userId })
+    const match: TimedMatch = await session.play('timed', { pool: this.sessions[0].userId })
     this.matchId = match.id
     if (this.hasIdlePlayer && seat === 1) return
 

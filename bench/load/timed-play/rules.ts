@@ -19,7 +19,7 @@ export interface Move {
 
 export function reduce(
   state: State | null,
-  event: RulesEvent<Move>,
+  event: RulesEvent,
   { players, nowMs }: RulesContext,
 ): RulesOutcome<State> {
   if (!state) {
@@ -30,7 +30,7 @@ export function reduce(
   if (event.type === 'leave') return { state, result: { loser: event.userId } }
   if (event.type !== 'move') return { state }
 
-  const { id, turn } = event.move
+  const { id, turn } = event.move as Move
   if (state.players[turn % 2] !== event.userId) return { error: 'That turn is not yours.' }
 
   // A move for a finished turn is recorded too. Rejecting it would hide a move that is applied twice.

@@ -1,8 +1,7 @@
 import { connect, loginAsGuest } from '@gamemesh/client'
 import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
-import type { View } from '../rules.ts'
-import type { Game, Move } from '../shared/game.ts'
+import type * as rules from '../rules.ts'
 import { describeError } from './errors.ts'
 import { seat, watchedId } from './links.ts'
 import { PlayerApp } from './player-app.tsx'
@@ -14,8 +13,8 @@ async function connectApp() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
   const client = await connect(location.origin, { token: guest.token })
 
-  if (watchedId) return <SpectatorApp match={await client.spectate<Game>(watchedId)} />
-  return <PlayerApp session={await client.start<View, Move>(guest.userId)} />
+  if (watchedId) return <SpectatorApp match={await client.spectate<typeof rules>(watchedId)} />
+  return <PlayerApp session={await client.start<typeof rules>(guest.userId)} />
 }
 
 const root = createRoot(document.body)

@@ -1,10 +1,10 @@
 import type { SpectatedMatch } from '@gamemesh/client'
 import { useEffect, useState } from 'react'
-import type { Game } from '../shared/game.ts'
+import type * as rules from '../rules.ts'
 import { Table } from './game/table.tsx'
 import { Page } from './ui/page.tsx'
 
-export function SpectatorApp({ match }: { match: SpectatedMatch<Game> }) {
+export function SpectatorApp({ match }: { match: SpectatedMatch<typeof rules> }) {
   const { game, isLive, hasEnded } = useSpectatedGame(match)
 
   return (
@@ -22,7 +22,7 @@ export function SpectatorApp({ match }: { match: SpectatedMatch<Game> }) {
   )
 }
 
-function useSpectatedGame(match: SpectatedMatch<Game>) {
+function useSpectatedGame(match: SpectatedMatch<typeof rules>) {
   const [game, setGame] = useState(match.state)
   const [isLive, setIsLive] = useState(true)
   const [hasEnded, setHasEnded] = useState(false)

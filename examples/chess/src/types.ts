@@ -1,6 +1,5 @@
 import type { GameSession, Match } from '@gamemesh/client'
-import type { View } from '../rules.ts'
-import type { Move } from '../shared/game.ts'
+import type * as rules from '../rules.ts'
 
-export type ChessSession = GameSession<View, Move>
-export type ChessMatch = Match<View, Move>
+export type ChessSession = GameSession<typeof rules>
+export type ChessMatch = Match<typeof rules>

@@ -51,7 +51,7 @@ async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'due
   const session = await cluster.startOpponent(cleanup)
   const [match, opponent] = await Promise.all([
     player.call('play', { queue, pool }),
-    session.play<unknown[]>(queue, { pool }),
+    session.play<{ state: unknown[] }>(queue, { pool }),
   ])
   expect(match).toMatchObject({ match_id: opponent.id, teams: opponent.teams })
   const append = (item: string) => opponent.update((items) => [...(items ?? []), item])
@@ -88,7 +88,7 @@ function expectHttpRetry({ moves: [first, ...retries] }: FaultyProxy) {
   return { delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
 }
 
-async function expectOneMove(userId: string, opponent: Match<unknown[]>): Promise<void> {
+async function expectOneMove(userId: string, opponent: Match<{ state: unknown[] }>): Promise<void> {
   await opponent.move('theirs')
   const { events } = opponent.state as unknown as View
   expect(events.filter((event) => event === `move ${userId}`)).toHaveLength(1)

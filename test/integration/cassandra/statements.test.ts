@@ -39,7 +39,7 @@ it('[LOAD-10] a start, an exit, a score, a match move and a relocated player eac
   const sessions = population.players.map(({ session }) => session)
   expect(await count(async (n) => (sessions[0]?.setScore(n), sessions[0]?.waitForSave()))).toBe(3)
 
-  const [match] = await Promise.all(sessions.map((session) => session.play<number>('duel')))
+  const [match] = await Promise.all(sessions.map((session) => session.play<{ state: number }>('duel')))
   // Until the row names both players' servers, each of them also reads it.
   expect(await count(async (n) => match?.update(() => n))).toBeLessThanOrEqual(3)
 

@@ -72,9 +72,9 @@ const snapshot = (version: number, fields: object) => ({
 const hosted = (epoch: number) => snapshot(epoch, { epoch, server: `server-${epoch}`, join_token: 'token' })
 const ticket = (match: object) => ({ number: 1, version: 2, status: 'matched', queue: 'duel', match })
 
-function feed(match: object): Match<number> {
+function feed(match: object): Match<{ state: number }> {
   FakeSocket.newest.receive({ type: 'ticket', ...ticket(match) })
-  return session.match as Match<number>
+  return session.match as Match<{ state: number }>
 }
 
 const sent = (action: string) =>

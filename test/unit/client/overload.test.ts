@@ -77,13 +77,13 @@ const sendBusy = () => Date.now() % 1_000 === 0 && home.receive({ type: 'busy' }
 /** A browser reports a handshake that was rejected with 503 like any other failure. */
 const rejectSockets = () => FakeSocket.newest !== home && FakeSocket.newest.closeWith(1006)
 
-function joinMatch(): Match<number> {
+function joinMatch(): Match<{ state: number }> {
   home.receive({ type: 'ticket', number: 1, version: 1, status: 'matched', match: MATCH })
-  return session.match as Match<number>
+  return session.match as Match<{ state: number }>
 }
 
 /** Starts the next update as soon as the previous update settles. */
-async function keepUpdating(match: Match<number>, count: number): Promise<void> {
+async function keepUpdating(match: Match<{ state: number }>, count: number): Promise<void> {
   for (let move = 0; move < count; move++) await match.update(() => move).catch(() => {})
 }
 

@@ -10,6 +10,7 @@ export type Reply = readonly [status: number, body: object, retryAfter?: string]
 
 interface SentRequest {
   readonly action: string | undefined
+  readonly query: string
   readonly host: string
   readonly transport: 'http' | 'socket'
   readonly atMs: number
@@ -43,7 +44,7 @@ export class VirtualMatch {
   downHosts: readonly string[] = []
   rejectsSockets = false
   /** Responds to the requests that need the store. For a poll or a move on the socket, the reply is converted. */
-  respond: (host: string) => Reply | Promise<Reply> = () => [200, MATCH]
+  respond: (host: string, request: SentRequest) => Reply | Promise<Reply> = () => [200, MATCH]
   /** The socket that a server accepted last. */
   socket: FakeSocket
   /** The device's monotonic clock. */
@@ -98,6 +99,12 @@ export class VirtualMatch {
     mock.timers.reset()
   }
 
+  #record(fields: Omit<SentRequest, 'atMs'>): SentRequest {
+    const request = { ...fields, atMs: this.elapsedMs }
+    this.#requests.push(request)
+    return request
+  }
+
   #handleSockets(): void {
     for (const socket of FakeSocket.all.slice(this.#handledSockets)) {
       this.#handledSockets += 1
@@ -117,9 +124,9 @@ export class VirtualMatch {
 
   async #respondToMove(socket: FakeSocket, updateId: string): Promise<void> {
     const { host } = new URL(socket.url)
-    this.#requests.push({ action: 'moves', host, transport: 'socket', atMs: this.elapsedMs, updateId })
+    const request = this.#record({ action: 'moves', query: '', host, transport: 'socket', updateId })
 
-    const [status, json, retryAfter] = await this.respond(host)
+    const [status, json, retryAfter] = await this.respond(host, request)
     const response =
       status < 300
         ? { type: 'move_applied', match: json }
@@ -127,13 +134,13 @@ export class VirtualMatch {
     socket.receive({ ...response, update_id: updateId })
   }
 
-  async #fetch({ host, pathname }: URL, body = '{}'): Promise<Response> {
+  async #fetch({ host, pathname, search: query }: URL, body = '{}'): Promise<Response> {
     const action = pathname.split('/').at(-1)
     const updateId = JSON.parse(body).update_id
-    this.#requests.push({ action, host, transport: 'http', atMs: this.elapsedMs, updateId })
+    const request = this.#record({ action, query, host, transport: 'http', updateId })
     if (this.downHosts.includes(host)) throw new TypeError('refused')
 
-    const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host)
+    const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host, request)
     const headers = new Headers(retryAfter ? { 'retry-after': retryAfter } : {})
     const payload = action === 'ticket' && status === 200 ? ticketWith(json) : json
     return { ok: status < 300, status, headers, text: async () => JSON.stringify(payload) } as Response

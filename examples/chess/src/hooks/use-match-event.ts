@@ -1,14 +1,14 @@
 import type { MatchEvents } from '@gamemesh/client'
 import { useEffect, useState } from 'react'
-import type { View } from '../../rules.ts'
+import type * as rules from '../../rules.ts'
 import type { ChessMatch } from '../types.ts'
 
 /** Returns the latest event of a kind. None is missed, because a new listener first receives the current value. */
 export function useMatchEvent<Kind extends keyof MatchEvents>(
   match: ChessMatch,
   kind: Kind,
-): MatchEvents<View>[Kind] | undefined {
-  const [event, setEvent] = useState<MatchEvents<View>[Kind]>()
+): MatchEvents<typeof rules>[Kind] | undefined {
+  const [event, setEvent] = useState<MatchEvents<typeof rules>[Kind]>()
   useEffect(() => match.on(kind, setEvent), [match, kind])
 
   return event

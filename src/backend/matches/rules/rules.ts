@@ -4,24 +4,24 @@
  */
 export interface Rules<State = unknown, Move = unknown, View = unknown> {
   /** Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`. */
-  reduce(state: State | null, event: RulesEvent<Move>, context: RulesContext): RulesOutcome<State>
+  reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State>
   /** Returns the part of the state that a player may see. Players receive nothing else. */
   view(state: State, userId: string): View
   /** Returns what anyone who knows the match ID may see, including the players. Without it, spectating is off. */
   spectate?(state: State): unknown
-  /** Lists the moves that a player can make now, for `gamemesh playtest`. Servers never call it. */
+  /** Lists the moves that a player can make now, for `gamemesh playtest`. Servers never call it. The client takes the type of a move from here. */
   moves?(view: View, userId: string): readonly Move[]
 }
 
 /** A player can send any JSON value as a `move`, so validate it. `away` and `back` occur only if the queue sets `away_seconds`. */
-export type RulesEvent<Move = unknown> =
+export type RulesEvent =
   | { readonly type: 'start' }
   | { readonly type: 'timer' }
   | { readonly type: 'join'; readonly userId: string }
   | { readonly type: 'leave'; readonly userId: string }
   | { readonly type: 'away'; readonly userId: string }
   | { readonly type: 'back'; readonly userId: string }
-  | { readonly type: 'move'; readonly userId: string; readonly move: Move }
+  | { readonly type: 'move'; readonly userId: string; readonly move: unknown }
 
 export interface RulesContext {
   /** The current members, in the order in which they joined. */
@@ -52,7 +52,8 @@ export interface RulesLogEntry<Data = unknown> {
   readonly to?: readonly string[] | undefined
 }
 
-export type RulesOutcome<State = unknown> =
+/** What `reduce` returns. The client infers the types of the result, the log entries and the summary from it. */
+export type RulesOutcome<State = unknown, Result = unknown, LogData = unknown, Summary = unknown> =
   | {
       /** Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`. */
       readonly error: string
@@ -65,15 +66,15 @@ export type RulesOutcome<State = unknown> =
       /** When the next `timer` event is due, in match time. Omit it to keep a pending timer, or return `null` to cancel the timer. */
       readonly timerAtMs?: number | null | undefined
       /** Ends the match, unless it is `null`. Every member receives the result. */
-      readonly result?: unknown
+      readonly result?: Result | null | undefined
       /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */
       readonly remove?: readonly string[] | undefined
       /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */
-      readonly log?: readonly RulesLogEntry[] | undefined
+      readonly log?: readonly RulesLogEntry<LogData>[] | undefined
       /** The user IDs of the members who must act. Omit it to keep its value. */
       readonly turn?: readonly string[] | undefined
       /** Up to 256 bytes of JSON that every member may see, such as the score. Omit it to keep its value. */
-      readonly summary?: unknown
+      readonly summary?: Summary | undefined
       /** Whether new players can take the free seats. */
       readonly backfill?: boolean | undefined
     }

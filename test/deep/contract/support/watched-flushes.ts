@@ -142,7 +142,7 @@ export function moveVisibilityDelayMs(): Promise<number> {
 async function timeFirstSighting(url: string): Promise<number> {
   using sessions = new DisposableStack()
   const play = async (userId: string) => {
-    const session = await (await connect(url)).start<View>(userId)
+    const session = await (await connect(url)).start<{ state: View }>(userId)
     sessions.defer(() => session.disconnect())
     return session.play('secrets')
   }

@@ -38,9 +38,9 @@ it('[MATCH-90] fifty matches resume from their last save after 30 s without capa
   const play = async (index: number) => {
     const session = await (await connect([eu.url, main.url])).start(`player-${index}`, { region: 'eu' })
     stack.defer(() => session.disconnect())
-    return session.play<never, never, { resumedFrom: unknown }>('arena')
+    return session.play<{ server: { resumedFrom: unknown } }>('arena')
   }
-  const matches: Match<never, never, { resumedFrom: unknown }>[] = []
+  const matches: Match<{ server: { resumedFrom: unknown } }>[] = []
   const indexes = [...Array(2 * MATCHES).keys()]
   await inParallel(indexes, async (index) => matches.push(await play(index)), 10)
   for (const { match_id: id, server_token: token } of allocations.values()) {

@@ -91,7 +91,7 @@ describe('the computer opponent', () => {
     expect(lobby.state).toEqual({ sticks: 21, turn: 'player' })
     await lobby.leave()
 
-    const match = await session.play<{ sticks: number }>('solo')
+    const match = await session.play<{ state: { sticks: number } }>('solo')
     await match.move(2)
     await eventually('the computer has replied', () => match.state?.sticks === 16)
   })

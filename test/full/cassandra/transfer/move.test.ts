@@ -23,7 +23,7 @@ const SESSION_TTL_MS = 20_000
 const DOWNTIME_MS = 4 * TURN_MS
 const SUCCESS = expect.objectContaining({ status: 0 })
 
-type TimedMatch = Match<State, Move>
+type TimedMatch = Match<{ state: State; move: Move }>
 
 let cleanup: AsyncDisposableStack
 let keyspace: TestKeyspace
@@ -79,7 +79,8 @@ describe('a move from one server to Cassandra', () => {
     const waiter = await arrive('waiter')
     const lobby = await host.createLobby('duel')
     const waiting = waiter.play('duel')
-    const startMatch = () => Promise.all(rivals.map((session) => session.play<State, Move>('timed')))
+    const startMatch = () =>
+      Promise.all(rivals.map((session) => session.play<{ state: State; move: Move }>('timed')))
     const undelivered = await startMatch()
     await playTurns(undelivered, 0, TURNS)
     await eventually('both see the end', () => undelivered.every(({ status }) => status === 'ended'))

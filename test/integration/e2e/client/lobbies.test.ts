@@ -27,11 +27,11 @@ async function start(): Promise<GameSession> {
 }
 
 function next<K extends keyof MatchEvents, State>(
-  match: Match<State>,
+  match: Match<{ state: State }>,
   kind: K,
-  isAwaited = (_event: MatchEvents<State>[K]) => true,
+  isAwaited = (_event: MatchEvents<{ state: State }>[K]) => true,
 ) {
-  return new Promise<MatchEvents<State>[K]>((resolve) =>
+  return new Promise<MatchEvents<{ state: State }>[K]>((resolve) =>
     match.on(kind, (event) => isAwaited(event) && resolve(event)),
   )
 }

@@ -105,7 +105,7 @@ describe('reloading the page', () => {
     expect([await resumed, session.match]).toEqual(['session_ended', undefined])
     expect(await readTicket(ann)).toEqual(ticket)
 
-    const opponent = await (await start(bob)).play<string[]>('duel', { pool })
+    const opponent = await (await start(bob)).play<{ state: string[] }>('duel', { pool })
     session = await reload(session)
     expect(session.match?.id).toBe(opponent.id)
     expect(await session.play('duel', { pool })).toBe(session.match)

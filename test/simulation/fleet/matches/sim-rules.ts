@@ -11,7 +11,7 @@ export interface GameState {
   /** One entry per event. Two entries are equal only if the same event was applied twice. */
   readonly log: readonly string[]
   /** Each event with its time and a random number, so that the checker can replay it. */
-  readonly events: readonly { event: RulesEvent<GameMove>; nowMs: number; roll: number }[]
+  readonly events: readonly { event: RulesEvent; nowMs: number; roll: number }[]
   /** Each current player has a secret that only their own view contains. */
   readonly secrets: Readonly<Record<string, string>>
   /** The event that set the most recent timer. */
@@ -34,7 +34,7 @@ const INITIAL: GameState = { log: [], events: [], secrets: {}, timerSetBy: '', h
 /** A game whose state is the list of its events, so that the checker can read the sequence from any stored state. */
 export const SIM_RULES: Rules<GameState | null, GameMove, GameView> = {
   reduce(previous, event, { players, nowMs, random }) {
-    if (event.type === 'move' && event.move.isIllegal) return { error: 'The move is illegal.' }
+    if (event.type === 'move' && (event.move as GameMove).isIllegal) return { error: 'The move is illegal.' }
     const reject = players.filter(({ data }) => data === BANNED_DATA).map(({ userId }) => userId)
     if (reject.length > 0) return { error: 'The ticket is banned.', reject }
 
@@ -65,8 +65,8 @@ export function findSecretOwners(message: string): string[] {
 }
 
 /** A player can join and leave repeatedly, so those entries include their position. */
-function toEntry(event: RulesEvent<GameMove>, { log, timerSetBy }: GameState): string {
-  if (event.type === 'move') return event.move.id
+function toEntry(event: RulesEvent, { log, timerSetBy }: GameState): string {
+  if (event.type === 'move') return (event.move as GameMove).id
   if ('userId' in event) return `${event.type} ${event.userId} ${log.length}`
   return event.type === 'timer' ? `timer of ${timerSetBy}` : 'start'
 }

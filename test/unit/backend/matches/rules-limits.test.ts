@@ -34,9 +34,9 @@ function setUp(queue: Partial<Queue> = {}) {
     cpu.neededMs = looping.has(call) ? ENDLESS_MS : cpuMs
   }
 
-  const rules: Rules<string[], Move> = {
+  const rules: Rules<string[]> = {
     reduce(state, event, { nowMs, random }) {
-      const { cpuMs, timerInMs, isPeek }: Move = event.type === 'move' ? event.move : {}
+      const { cpuMs, timerInMs, isPeek }: Move = event.type === 'move' ? (event.move as Move) : {}
       enter(event.type, cpuMs)
       if (isPeek) return { error: `You cannot move ${random()} squares.` }
       return { state: [...(state ?? []), event.type], timerAtMs: timerInMs && nowMs + timerInMs }

@@ -17,12 +17,14 @@ interface Plan {
 }
 type State = Plan & { readonly firedAtMs: number[] }
 
-const RULES: Rules<State, Plan> = {
+const RULES: Rules<State> = {
   reduce(state, event, { nowMs }) {
     const after = (delayMs: number | undefined) => (delayMs === undefined ? undefined : nowMs + delayMs)
     if (!state) return { state: { firedAtMs: [] } }
-    if (event.type === 'move')
-      return { state: { ...state, ...event.move }, timerAtMs: after(event.move.delayMs) }
+    if (event.type === 'move') {
+      const plan = event.move as Plan
+      return { state: { ...state, ...plan }, timerAtMs: after(plan.delayMs) }
+    }
     if (event.type === 'away') return { state, timerAtMs: after(state.forfeitMs) }
     if (event.type !== 'timer') return { state }
 
