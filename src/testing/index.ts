@@ -4,13 +4,13 @@ import { type MatchOptions, TestMatch } from './test-match.ts'
 
 export type { EndReason } from '../backend/matches/match.ts'
 export { RulesBugError } from './rules-bug.ts'
-export type { MatchOptions, TestMatch, TestPlayer } from './test-match.ts'
+export type { MatchOptions, TestLogEntry, TestMatch, TestPlayer } from './test-match.ts'
 
 /** Loads a rules module as a server does, and starts a match. A relative path starts at the working directory. */
-export async function startMatch<State = unknown, Move = unknown, View = unknown>(
+export async function startMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown>(
   rules: string | URL,
   options: MatchOptions,
-): Promise<TestMatch<State, Move, View>> {
+): Promise<TestMatch<State, Move, View, LogData>> {
   // oxlint-disable-next-line no-console -- test runners show console output next to its test
   return new TestMatch(loadTestRules(rules), options, (line) => console.log(line))
 }

@@ -1,5 +1,6 @@
 import { MatchRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
+import { filterForPlayer, MAX_LOG_BYTES, readTail } from '../backend/matches/log/match-log.ts'
 import { type MatchConfig, MAX_MATCH_PLAYERS } from '../backend/matches/match-config.ts'
 import { matchEnded } from '../backend/matches/match-state.ts'
 import {
@@ -11,7 +12,13 @@ import {
   acceptsBackfill,
 } from '../backend/matches/match.ts'
 import { awayUserIds, changePresence, type PresenceChange } from '../backend/matches/presence/presence.ts'
-import { currentMembers, findMember, findTeam, isCurrentMember } from '../backend/matches/roster.ts'
+import {
+  currentMembers,
+  currentTurn,
+  findMember,
+  findTeam,
+  isCurrentMember,
+} from '../backend/matches/roster.ts'
 import { MatchClock } from '../backend/matches/rules/match-clock.ts'
 import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rules-engine.ts'
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
@@ -49,6 +56,14 @@ const QUEUE = {
 /** A user ID, or a player with a team, a skill, ticket data or a profile. A player is ready by default. */
 export type TestPlayer = string | (Partial<RulesPlayer> & { readonly userId: string })
 
+export interface TestLogEntry<Data = unknown> {
+  readonly data: Data
+  /** The version of the state that the entry's event produced. */
+  readonly stateVersion: number
+  /** The match time of the event. */
+  readonly nowMs: number
+}
+
 export interface MatchOptions {
   /** By default, each player is on a separate team. */
   readonly players: readonly TestPlayer[]
@@ -66,7 +81,7 @@ export interface MatchOptions {
  * A match on the production rules engine, in virtual time. A rejected action throws an error with the message and
  * `code` that a player would get. Any failure that a server would log throws a `RulesBugError`.
  */
-export class TestMatch<State = unknown, Move = unknown, View = unknown> {
+export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown> {
   readonly #rules: TestRules
   readonly #runner: TestRunner
   readonly #queue: MatchConfig
@@ -139,6 +154,16 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
     }))
   }
 
+  /** The members who must act. As in a client, it omits those who have left, and is empty after the end. */
+  get turn(): string[] {
+    return currentTurn(this.#match) ?? []
+  }
+
+  /** Null until the rules have returned a summary. */
+  get summary(): unknown {
+    return parseWithEscapedKeys(this.#match.summaryJson ?? 'null')
+  }
+
   get backfill(): boolean {
     return acceptsBackfill(this.#match)
   }
@@ -153,6 +178,19 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
 
   view(userId: string): View {
     return parseWithEscapedKeys(this.#viewJson(userId)) as View
+  }
+
+  /** Returns all of the entries that the player can read, oldest first. A player who has left gets no later entries. */
+  log(userId: string): TestLogEntry<LogData>[] {
+    if (!findMember(this.#match, userId)) throw notInMatch(userId)
+
+    // Only a write to a store shortens the tail, so here it is the whole log.
+    const { entries } = filterForPlayer(this.#match, readTail(this.#match, 0), userId)
+    return entries.map(({ dataJson, stateVersion, nowMs }) => ({
+      data: parseWithEscapedKeys(dataJson) as LogData,
+      stateVersion,
+      nowMs,
+    }))
   }
 
   /** Returns what spectators see. */
@@ -276,8 +314,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
   }
 
   #checkMember(userId: string): void {
-    if (!isCurrentMember(this.#match, userId))
-      throw new MatchRejectedError('forbidden', `${userId} is not in the match.`)
+    if (!isCurrentMember(this.#match, userId)) throw notInMatch(userId)
   }
 
   #act(change: Change): void {
@@ -294,6 +331,11 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown> {
     const engine = new RulesEngine(this.#engineDeps())
 
     const next = change(engine, this.#match)
+    if (next.log?.isTruncated)
+      throw new RulesBugError(
+        `the log outgrew its limit of ${MAX_LOG_BYTES} bytes per match, so a server would drop the later entries; log less data per event`,
+      )
+
     this.#views = new Map(currentMembers(next).map(({ userId }) => [userId, engine.view(next, userId)]))
     if (this.#rules.hasSpectate) this.#spectateJson(next)
     this.#match = next
@@ -324,6 +366,10 @@ export function catchRejection(action: () => void): MatchRejectedError | undefin
     if (error instanceof MatchRejectedError) return error
     throw error
   }
+}
+
+function notInMatch(userId: string): MatchRejectedError {
+  return new MatchRejectedError('forbidden', `${userId} is not in the match.`)
 }
 
 function throwFailure(_message: string, { step, error, stack }: LogFields = {}): never {

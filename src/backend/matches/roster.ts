@@ -39,6 +39,11 @@ export function currentMembers({ members }: Match): Member[] {
   return members.filter(({ departure }) => !departure)
 }
 
+/** Returns who must act, if the rules report that. Nobody must act once they have left, or after the end. */
+export function currentTurn(match: Match): string[] | undefined {
+  return match.turn?.filter((userId) => isActive(match) && isCurrentMember(match, userId))
+}
+
 /** The host of a private match is its longest-standing member who is not away, unless all of them are. */
 export function findHost(match: Match): Member | undefined {
   const members = currentMembers(match)

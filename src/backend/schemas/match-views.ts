@@ -6,7 +6,6 @@ import { acceptedUserIds } from '../matches/lobbies/rematch.ts'
 import {
   currentEpoch,
   currentRegion,
-  isActive,
   isRunningOnGameServer,
   isRunningWithRules,
   type Match,
@@ -16,6 +15,7 @@ import {
 import { awayUserIds } from '../matches/presence/presence.ts'
 import {
   currentMembers,
+  currentTurn,
   departedUserIds,
   findHost,
   findMember,
@@ -139,11 +139,10 @@ export function listedMatchView(match: Match) {
   return { ...matchSummary(match), ...turnView(match) }
 }
 
-/** Nobody must act once they have left, or after the end. */
 function turnView(match: Match) {
-  const { turn, summaryJson } = match
+  const { summaryJson } = match
   return {
-    turn: turn?.filter((userId) => isActive(match) && isCurrentMember(match, userId)),
+    turn: currentTurn(match),
     summary: summaryJson === undefined ? undefined : new SerializedJson(summaryJson),
   }
 }

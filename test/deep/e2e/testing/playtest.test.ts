@@ -75,6 +75,20 @@ describe('gamemesh playtest', () => {
       games: 1,
     },
     {
+      kind: 'an event that logs too much',
+      source: race(`if (type === 'move') return { state, log: [{ data: 'x'.repeat(5_000) }] }`),
+      message: /move event failed: the log of one event .* limit is 4096 bytes/,
+      maxSteps: 1,
+      games: 1,
+    },
+    {
+      kind: 'a log that outgrows a match',
+      source: race(`return { state: {}, timerAtMs: nowMs + 9_000, log: [{ data: 'x'.repeat(4_000) }] }`),
+      message: /log outgrew its limit of 1048576 bytes/,
+      maxSteps: 1,
+      games: 1,
+    },
+    {
       kind: 'state that the next match inherits',
       source: race(`if (!state) hidden.count++`),
       message: /hidden state: the start/,

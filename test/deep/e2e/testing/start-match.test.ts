@@ -59,6 +59,50 @@ describe('gamemesh/testing', () => {
     expect(match.spectate()).toBe(2)
   })
 
+  it('[RULES-850] returns the entries that each player can read', async () => {
+    const match = await start({ players: ['ann', 'bob', 'cat'] })
+    expect(match.log('ann')).toEqual([])
+
+    match.advance(500)
+    match.move('ann', { log: [{ data: 'drew' }, { data: { card: 7 }, to: ['ann'] }] })
+    match.leave('cat')
+    match.move('bob', { log: [{ data: 'won' }], result: 'bob' })
+
+    const { nowMs } = match
+    expect(match.log('ann')).toEqual([
+      { data: 'drew', stateVersion: 2, nowMs },
+      { data: { card: 7 }, stateVersion: 2, nowMs },
+      { data: 'won', stateVersion: 4, nowMs },
+    ])
+    expect(match.log('bob').map(({ data }) => data)).toEqual(['drew', 'won'])
+    expect(match.log('cat').map(({ data }) => data)).toEqual(['drew'])
+    expect(() => match.log('eve')).toThrow('eve is not in the match')
+  })
+
+  it('[RULES-850] returns the turn and the summary as a client has them', async () => {
+    const match = await start()
+    expect([match.turn, match.summary]).toEqual([[], null])
+
+    match.move('ann', { turn: ['ann', 'bob'], summary: { round: 1 } })
+    match.leave('bob')
+    expect([match.turn, match.summary]).toEqual([['ann'], { round: 1 }])
+
+    match.move('ann', { result: 'ann' })
+    expect([match.turn, match.summary]).toEqual([[], { round: 1 }])
+  })
+
+  it('[RULES-850] keeps the longest log, and throws when it is full', async () => {
+    const match = await start()
+    // With its quotes and its overhead, an entry has 1 KiB.
+    const texts = Array.from({ length: 1_024 }, (_, index) => String(index).padEnd(982))
+    const log = (entries: string[]) =>
+      match.move('ann', { state: [], log: entries.map((data) => ({ data })) })
+
+    for (let index = 0; index < texts.length; index += 2) log(texts.slice(index, index + 2))
+    expect(() => log(['more'])).toThrow(/log outgrew its limit/)
+    expect(match.log('bob').map(({ data }) => data)).toEqual(texts)
+  })
+
   it('[RULES-680] fires each timer at its own time', async () => {
     const match = await start()
     const startMs = match.nowMs
