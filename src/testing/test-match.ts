@@ -262,6 +262,21 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#runner.assertNoModuleState()
   }
 
+  /**
+   * Throws if the pending timer is too long to fire in a queue with this `max_minutes`. A shorter timer passes even if it is
+   * due after the limit, because every timer is if the game lasts long enough.
+   */
+  assertTimerFits(maxMinutes: number): void {
+    const { timerAtMs = 0 } = this
+    const maxDurationMs = maxMinutes * 60_000
+    const delayMs = timerAtMs - this.#nowMs
+    if (delayMs < maxDurationMs || timerAtMs <= START_MS + maxDurationMs) return
+
+    throw new RulesBugError(
+      `a timer of ${Math.ceil(delayMs / 60_000)} minutes can never fire, because a match expires without a result after ${maxMinutes} minutes; raise the queue's max_minutes, or shorten the timer`,
+    )
+  }
+
   /** Throws if waiting neither ends the match nor lets anyone join or make one of their `moves`. Leaves the match unchanged. */
   assertNotStuck(): void {
     const saved = { match: this.#match, views: this.#views, nowMs: this.#nowMs }

@@ -3,7 +3,7 @@ import { chooseTeam } from '../../backend/matches/roster.ts'
 import { integerBelow, type RandomStream } from '../../base/rng.ts'
 import type { TestMatch } from '../test-match.ts'
 import { corrupt, inRandomOrder, pick } from './choices.ts'
-import type { Act } from './recording.ts'
+import type { Act, Action } from './recording.ts'
 
 const MAX_TURNS = 1_000
 /** Applies if the module does not export `moves`. */
@@ -49,7 +49,7 @@ export function playerName(seat: number): string {
 /** Plays all seats of one match. */
 export class RandomGame {
   readonly #match: TestMatch
-  readonly #act: Act
+  readonly #record: Act
   readonly #settings: GameSettings
   readonly #playedMoves: unknown[] = []
   #firstRejection: string | undefined
@@ -57,7 +57,7 @@ export class RandomGame {
 
   constructor(match: TestMatch, act: Act, settings: GameSettings) {
     this.#match = match
-    this.#act = act
+    this.#record = act
     this.#settings = settings
   }
 
@@ -68,6 +68,7 @@ export class RandomGame {
     const playerCount = this.#match.players.length
     let wasIdle = false
 
+    this.#checkTimer()
     for (let turn = 0; turn < maxTurns && this.#match.nowMs < expiresAtMs; turn++) {
       this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
       if (isHostile) this.#disturb()
@@ -95,6 +96,23 @@ export class RandomGame {
 
   get #isFinished(): boolean {
     return this.#match.endReason !== undefined && this.#match.endReason !== 'expired'
+  }
+
+  #act(...action: Action): Error | undefined {
+    const rejection = this.#record(...action)
+    this.#checkTimer()
+    return rejection
+  }
+
+  #checkTimer(): void {
+    const maxMinutes = this.#settings.queue.maxDurationMs / 60_000
+    try {
+      this.#match.assertTimerFits(maxMinutes)
+    } catch (error) {
+      // Only a call that fails belongs in the recording.
+      this.#record('assertTimerFits', maxMinutes)
+      throw error
+    }
   }
 
   #advance(ms: number): void {

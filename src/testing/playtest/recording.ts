@@ -8,6 +8,7 @@ export type Action =
   | readonly [method: 'leave' | 'away' | 'back' | 'moves', userId: string]
   | readonly [method: 'join', player: TestPlayer]
   | readonly [method: 'advance', ms: number]
+  | readonly [method: 'assertTimerFits', maxMinutes: number]
   | readonly [method: 'assertNotStuck' | 'assertNoModuleState']
 
 export interface Step {

@@ -25,6 +25,11 @@ export function matchTimeMs({ clock }: RulesMatch): number {
   return clock.settledAtMs - clock.pausedMs
 }
 
+/** Returns the match time at which the match reaches its maximum duration. */
+export function expiryTimeMs({ expiresAtMs, clock }: RulesMatch): number {
+  return expiresAtMs - clock.pausedMs
+}
+
 /** Converts wall time to match time, which stands still during this server's outages and the members' failovers. */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }

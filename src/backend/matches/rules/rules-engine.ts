@@ -7,7 +7,7 @@ import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch 
 import type { MatchMetrics } from '../ports.ts'
 import { addMember, closeIfEmpty, findMember, isCurrentMember, leaveMatch } from '../roster.ts'
 import { FailureLog } from './failure-log.ts'
-import { type MatchClock, matchTimeMs } from './match-clock.ts'
+import { expiryTimeMs, type MatchClock, matchTimeMs } from './match-clock.ts'
 import { PlayerViews } from './player-views.ts'
 import { QueueRules } from './queue-rules.ts'
 import { callerOf, reduce } from './reduce.ts'
@@ -15,6 +15,7 @@ import type { RulesEvent } from './rules.ts'
 
 const TIMER_RETRY_MS = 10_000
 const MAX_FAILED_TIMERS = 3
+const TIMER_WARNING_INTERVAL_MS = 10 * 60_000
 const TIMER: RulesEvent = { type: 'timer' }
 const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
 
@@ -38,12 +39,18 @@ export class RulesEngine {
   readonly #rulesByQueue = new Map<string, QueueRules>()
   readonly #queues: MatchConfigs
   readonly #clock: MatchClock
+  readonly #runtime: Pick<Runtime, 'monotonicNowMs'>
+  readonly #log: Logger
   readonly #failures: FailureLog
+  /** The keys are the names of the queues, and the values are monotonic times. */
+  readonly #timerWarnedAtMs = new Map<string, number>()
   #views: PlayerViews
 
   constructor({ queues, clock, metrics, runtime, log }: RulesEngineDeps) {
     this.#queues = queues
     this.#clock = clock
+    this.#runtime = runtime
+    this.#log = log
     this.#failures = new FailureLog(log, metrics)
     this.#views = new PlayerViews(this.#failures)
 
@@ -56,6 +63,7 @@ export class RulesEngine {
       rules.onReplaced?.(() => {
         load()
         this.#failures.clear()
+        this.#timerWarnedAtMs.delete(queue)
         this.#views = new PlayerViews(this.#failures)
       })
     }
@@ -73,6 +81,7 @@ export class RulesEngine {
 
     const settled = this.#clock.settle(match, nowMs)
     const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs))
+    this.#warnOfUnreachableTimer(next)
     return closeIfEmpty(next, nowMs)
   }
 
@@ -106,8 +115,8 @@ export class RulesEngine {
   isTimerDue(match: Match, nowMs: number): boolean {
     if (!isRunningWithRules(match) || !this.#canFireTimer(match)) return false
     const settled = this.#clock.settle(match, nowMs)
-    const { timerAtMs = Infinity, expiresAtMs, clock } = settled
-    return timerAtMs <= Math.min(matchTimeMs(settled), expiresAtMs - clock.pausedMs)
+    const { timerAtMs = Infinity } = settled
+    return timerAtMs <= Math.min(matchTimeMs(settled), expiryTimeMs(settled))
   }
 
   /** A timer that has to wait stays due, and does not count as failed. */
@@ -132,6 +141,22 @@ export class RulesEngine {
     if (rules) return this.#views.get(rules, match, userId, viewTimeMs(match))
     this.#failures.record(match, 'view', NO_RULES)
     return undefined
+  }
+
+  /** A player who is losing can stall until such a match expires without a result. */
+  #warnOfUnreachableTimer(match: Match): void {
+    if (!isRunningWithRules(match) || (match.timerAtMs ?? 0) <= expiryTimeMs(match)) return
+
+    const { matchId, queue } = match
+    const nowMs = this.#runtime.monotonicNowMs()
+    if (nowMs - (this.#timerWarnedAtMs.get(queue) ?? -Infinity) < TIMER_WARNING_INTERVAL_MS) return
+
+    this.#timerWarnedAtMs.set(queue, nowMs)
+    this.#log.warn('a timer cannot fire, because its match expires first', {
+      match_id: matchId,
+      queue,
+      remedy: "raise the queue's max_minutes above the longest possible game, or shorten the timer",
+    })
   }
 
   /** While the budget rejects ordinary moves, a timer would take the turn of a player who cannot move. */

@@ -127,6 +127,20 @@ describe('gamemesh playtest', () => {
       maxSteps: 3,
     },
     {
+      kind: 'a timer beyond max_minutes',
+      source: race('').replace('30_000', '86_400_000'),
+      message: /timer of 1440 minutes can never fire.* after 120 minutes; raise the queue's max_minutes/,
+      maxSteps: 1,
+      games: 1,
+    },
+    {
+      kind: 'a turn that is as long as max_minutes',
+      source: race(`if (type === 'move') return { state, timerAtMs: nowMs + 7_200_000 }`),
+      message: /timer of 120 minutes can never fire/,
+      maxSteps: 3,
+      games: 1,
+    },
+    {
       kind: 'a timer that never ends the game',
       source: race(`if (type !== 'move') return { state: {}, timerAtMs: nowMs + 9_000 }`),
       message: /stuck/,
@@ -176,6 +190,16 @@ describe('gamemesh playtest', () => {
   ])('[RULES-681] does not report $kind as stuck', async ({ planted, seats = 2 }) => {
     const match = await startMatch(writeProject(race(planted)), { players: ['p1', 'p2'], seats })
     expect(() => match.assertNotStuck()).not.toThrow()
+  })
+
+  it.each([
+    { kind: 'a turn timer of a game that runs into max_minutes', timerAtMs: 'nowMs + 45_000' },
+    { kind: 'a timer that is due exactly at max_minutes', timerAtMs: 'state ? undefined : nowMs + 60_000' },
+  ])('[RULES-851] does not report $kind', async ({ timerAtMs }) => {
+    const source = race(`return { state: { turn: 'p1' }, timerAtMs: ${timerAtMs} }`)
+    const { status, stdout } = await playtest(writeProject(source, { max_minutes: 1 }), '--games', '1')
+    expect(stdout).toMatch(/unfinished: 100%.*Found 0 bugs/s)
+    expect(status).toBe(0)
   })
 
   it('[RULES-681] fails if the rules accept no listed move', async () => {

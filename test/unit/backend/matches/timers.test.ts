@@ -1,6 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { OverloadedError } from '../../../../src/base/errors.ts'
-import { connectedMatch, TURN_MS } from './presence-fixture.ts'
+import { directRules } from '../../../support/direct-rules.ts'
+import { createCluster } from './cluster.ts'
+import { connectedMatch, RULES, TURN_MS } from './presence-fixture.ts'
 import { codesOf, slowStore, times } from './writes/slow-store.ts'
 
 /** Ann's socket is on the main server and bob's on the regional server. The turn ends in `remainingMs`. */
@@ -79,6 +81,42 @@ describe('a timer', () => {
 
     await advance(8_000)
     expect(seen()).toEqual([])
+  })
+})
+
+describe('a timer beyond max_minutes', () => {
+  const WARNING = 'a timer cannot fire, because its match expires first'
+
+  it('[RULES-852] causes a warning, unlike a timer that is due at the limit', async () => {
+    const { play, advance, runtime, warnings } = createCluster({
+      rules: directRules(RULES),
+      maxDurationMs: 2 * TURN_MS,
+    })
+    const match = await play('ann', 'bob')
+    const { expiresAtMs } = await match.get()
+
+    await advance(expiresAtMs - TURN_MS - runtime.wallNowMs())
+    await match.move('ann', 1)
+    expect(warnings).toEqual([])
+
+    await advance(1)
+    await match.move('bob', 1)
+    expect(warnings).toEqual([WARNING])
+  })
+
+  it('[RULES-852] causes one warning per queue in ten minutes', async () => {
+    const { play, advance, warnings } = createCluster({
+      rules: directRules(RULES),
+      maxDurationMs: TURN_MS / 2,
+    })
+    await (await play('ann', 'bob')).move('ann', 1)
+    await advance(9 * 60_000)
+    await (await play('cat', 'dan')).move('cat', 1)
+    expect(warnings).toEqual([WARNING])
+
+    await advance(60_000)
+    await (await play('eve', 'fay')).move('eve', 1)
+    expect(warnings).toEqual([WARNING, WARNING])
   })
 })
 
