@@ -109,13 +109,13 @@ export function matchesRouter(
     .get(allowStrictly('player', 'game-server', 'operator'), middleware.shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const { after, user_id: userId } = validate(logQuery, req.query)
-      const readsAll = actsForAnyUser(caller) && userId === undefined
-      const actor: Actor = readsAll
+      const actor: Actor = actsForAnyUser(caller)
         ? toActor(req, caller)
         : { kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) }
 
       middleware.charge(caller, LOG_PAGE_COST)
-      sendJson(res, logPageView(await matches.readLog(matchId(req, res), actor, after, context), readsAll))
+      const page = await matches.readLog(matchId(req, res), actor, { after, userId }, context)
+      sendJson(res, logPageView(page, actor.kind !== 'player' && userId === undefined))
     })
     .all(methodNotAllowed)
 

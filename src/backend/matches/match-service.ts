@@ -46,6 +46,12 @@ export interface Leave {
   readonly ticketVersion?: number | undefined
 }
 
+export interface LogQuery {
+  readonly after: number
+  /** Limits the page to the entries that this member may read. A player always gets only their own. */
+  readonly userId?: string | undefined
+}
+
 export interface LogPage {
   readonly entries: readonly LogEntry[]
   /** The cursor for the next page. */
@@ -85,12 +91,14 @@ export class MatchService {
     return match
   }
 
-  /** Returns the next page of the log above `after`. A player gets only their own entries, and any other actor gets all. */
-  async readLog(matchId: string, actor: Actor, after: number, context: RequestContext): Promise<LogPage> {
+  /** Returns the next page of the log above `after`. */
+  async readLog(matchId: string, actor: Actor, query: LogQuery, context: RequestContext): Promise<LogPage> {
+    const { after } = query
+    const userId = playerId(actor) ?? query.userId
     const match = await this.get(matchId, actor, context)
+    if (userId !== undefined) checkReader(match, matchId, { kind: 'player', userId })
     checkVersionExists(match, after)
 
-    const userId = playerId(actor)
     const lastVersion = userId === undefined ? match.stateVersion : lastReadableVersion(match, userId)
     if (after >= lastVersion) return { entries: [], through: after, hasMore: false }
 

@@ -24,6 +24,31 @@ const member = z.object({
 
 const settings = z.unknown().meta({ description: 'What the host of the lobby chose, or `null`.' })
 
+const logEntry = z.strictObject({
+  state_version: z.int().min(1).meta({ description: 'The state version that the entry’s event produced.' }),
+  now_ms: z.int().meta({ format: 'int64', description: 'The match time of the event.' }),
+  data: z.unknown().meta({ description: 'Any JSON value that the rules logged.' }),
+})
+
+export const logPageResponse = z
+  .strictObject({
+    entries: z
+      .array(
+        logEntry.extend({
+          to: z.array(userId).optional().meta({
+            description:
+              'The recipients of a private entry. Sent only to game servers and operators that omit `user_id`.',
+          }),
+        }),
+      )
+      .meta({ description: 'Oldest first. A page never splits a state version, and can be empty.' }),
+    through: z.int().min(0).meta({ description: 'The last state version that this page covers.' }),
+    has_more: z
+      .boolean()
+      .meta({ description: 'True if another page follows. Request it with `through` as `after`.' }),
+  })
+  .meta({ id: 'MatchLogPage' })
+
 export const matchResponse = z
   .strictObject({
     match_id: z.string().meta({ format: 'uuid' }),
@@ -93,6 +118,27 @@ export const matchResponse = z
     }),
     state_version: stateFields.state_version.optional(),
     state: stateFields.state.optional(),
+    applied_update_ids: z.array(z.string()).optional().meta({
+      description:
+        'The `update_id`s of up to 12 characters among this player’s last five moves, oldest first. Sent only with `state`, which includes those moves. The live feed can omit the IDs that it has already sent.',
+    }),
+    turn: z.array(userId).optional().meta({
+      description:
+        'The current members who must act. Present once the rules have set it, and empty after the end.',
+    }),
+    summary: z.unknown().optional().meta({
+      description: 'What the rules show every member, such as the score. Present once they have set it.',
+    }),
+    log: z
+      .strictObject({ after: z.int().min(0), through: z.int().min(0), entries: z.array(logEntry) })
+      .optional()
+      .meta({
+        description:
+          'All of this player’s log entries whose `state_version` is above `after` and at most `through`. Sent only to players, once the rules have logged anything.',
+      }),
+    log_truncated: z.literal(true).optional().meta({
+      description: 'Present if the log has reached 1 MiB, and therefore lacks the later entries.',
+    }),
     view: z.strictObject({ user_id: z.string(), state: z.unknown().optional() }).optional().meta({
       description:
         'What the player in the `view` parameter receives. It has no `state` if that player receives none.',
@@ -142,7 +188,7 @@ export const matchListResponse = z
   .strictObject({
     matches: z
       .array(matchResponse)
-      .meta({ description: 'Newest first, without states, profiles, settings or tokens.' }),
+      .meta({ description: 'Newest first, without states, logs, profiles, settings or tokens.' }),
   })
   .meta({ id: 'MatchList' })
 

@@ -15,6 +15,7 @@ import {
   endRequest,
   leaveRequest,
   lobbyRequest,
+  logQuery,
   matchParams,
   matchQuery,
   moveRequest,
@@ -26,6 +27,7 @@ import {
 } from '../../schemas/match-requests.ts'
 import {
   allocationRequest,
+  logPageResponse,
   matchEndedEvent,
   matchListResponse,
   matchResponse,
@@ -174,6 +176,22 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       ...MATCH_RESPONSES,
       400: problemResponse('The match ID or the query is invalid.'),
       409: SUPERSEDED,
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'get',
+    path: '/game/matches/{match_id}/log',
+    roles: ['player', 'game-server', 'operator'],
+    operationId: 'getMatchLog',
+    summary: 'Get a page of a match’s log',
+    description:
+      'A player gets the public entries and their own private ones, up to their departure if they have left. A game server or an operator that omits `user_id` gets every entry. A page counts as five requests against the rate limit.',
+    requestParams: { path: matchParams, query: logQuery },
+    responses: {
+      ...MATCH_RESPONSES,
+      200: jsonResponse('The entries that follow `after`.', logPageResponse),
+      400: problemResponse('The match ID or the query is invalid, or `after` is a future state version.'),
     },
   },
   {

@@ -38,6 +38,7 @@ describe('GET /openapi.json', () => {
       '/game/matches/{match_id}/heartbeat',
       '/game/matches/{match_id}/leave',
       '/game/matches/{match_id}/lobby',
+      '/game/matches/{match_id}/log',
       '/game/matches/{match_id}/moves',
       '/game/matches/{match_id}/public',
       '/game/matches/{match_id}/ready',

@@ -15,6 +15,7 @@ const ROUTES: [method: 'get' | 'put' | 'post' | 'delete', path: string, body?: o
   ['put', '/game/players/ann/ticket', { queue: 'duel' }],
   ['delete', '/game/players/ann/ticket'],
   ['get', `/game/matches/${ID}`],
+  ['get', `/game/matches/${ID}/log`],
   ['put', `/game/matches/${ID}/state`, { state_version: 0, state: {} }],
   ['post', `/game/matches/${ID}/end`, {}],
   ['post', `/game/matches/${ID}/leave`, { user_id: 'ann' }],

@@ -5,7 +5,7 @@ import { SESSION_CQL } from '../sessions/session-columns.ts'
  * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
  * is tagged, edit the one step below and raise this number instead of adding a step.
  */
-export const FORMAT = 10
+export const FORMAT = 11
 
 /**
  * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
