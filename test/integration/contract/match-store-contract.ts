@@ -147,5 +147,12 @@ export function matchStoreContract(name: string, open: () => Promise<MatchStores
       expect(await b.list(partition, '30')).toEqual([])
       expect(await b.list(partition, '', 100, 'match_heartbeats')).toEqual(['25'])
     })
+
+    it('[RULES-830] stores a large chunk of a log, and lets another server overwrite it', async () => {
+      const [matchId, chunk] = [randomUUID(), '"7♣"'.repeat(5_000)]
+      await a.put(matchId, '0000', 'lost', 'match_log')
+      await b.put(matchId, '0000', chunk, 'match_log')
+      expect(await a.list(matchId, '', 16, 'match_log')).toEqual([`0000${chunk}`])
+    })
   })
 }

@@ -117,6 +117,16 @@ describe('expiry in the embedded match store', () => {
     expect(tablesContaining(rows, ['new-match'])).toEqual(['match-expiry', 'match-rows'])
   })
 
+  it('[RULES-830] keeps a chunk of a log for 21 days', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.put('match', '0000', '', 'match_log')
+    clock.nowMs += 21 * 86_400_000 - 1
+    expect(await client.list('match', '', 1, 'match_log')).toEqual(['0000'])
+    clock.nowMs += 1
+    expect(await client.list('match', '', 1, 'match_log')).toEqual([])
+  })
+
   it('[MATCH-8] stops growing under a steady flow of matches', async () => {
     await using folder = await openFolder()
     const { client, clock, dataDir } = folder

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import type { moveMessage, ticketRequest } from '../../../src/backend/schemas/match-requests.ts'
-import { matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
+import { logPageResponse, matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
@@ -89,6 +89,17 @@ type Server = Awaited<ReturnType<typeof startServer>>
 
 const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
 
+/** Returns a match whose second state has a turn, a summary, and one log entry for everyone and for each player. */
+async function newLoggedMatch(server: Server, userId: string): Promise<UnusedMatch> {
+  const match = await server.newMatch(userId, 'secrets')
+  const log = [{ data: 'public' }, ...match.view.teams.map((to: string[]) => ({ data: to[0], to }))]
+  const move = { outcome: { log, turn: [userId], summary: { scores: [1, 0] } } }
+  bodyOf(
+    await server.request(`POST ${match.path}/moves`, toJson({ move, state_version: 1, user_id: userId })),
+  )
+  return match
+}
+
 /** Sends a body to an unused match in the queue, or to a full lobby. `verify` checks an accepted body, and a rejected body must change nothing. */
 function matchWrite(
   [method, action]: [string, string],
@@ -173,6 +184,20 @@ const targets: Record<string, Target<Server>> = {
   async 'GET /game/matches/:match_id'(server, mutate, id) {
     const { userId, path } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
     return isAccepted(await server.request(`GET ${path}?${toQuery(mutate({ view: userId }))}`))
+  },
+  async 'GET /game/matches/:match_id/log'(server, mutate, id) {
+    const { userId, path } = (server.unusedMatch ??= await newLoggedMatch(server, id))
+    const query = toQuery(mutate({ after: 1, user_id: userId }))
+    const response = await server.request(`GET ${path}/log?${query}`)
+    if (!isAccepted(response)) return false
+
+    const sent = new URLSearchParams(query)
+    const readers = sent.has('user_id') ? sent.getAll('user_id') : [userId, `${userId}-opponent`]
+    assert.deepEqual(
+      new Set(logPageResponse.parse(bodyOf(response)).entries.map(({ data }) => data)),
+      new Set(Number(sent.get('after')) < 2 ? ['public', ...readers] : []),
+    )
+    return true
   },
   async 'GET /game/matches/:match_id/public'(server, mutate, id) {
     const { view } = (server.unusedMatch ??= await server.newMatch(id, 'secrets'))
@@ -343,7 +368,7 @@ const targets: Record<string, Target<Server>> = {
   },
   async 'a match row from another server'(server, mutate, id) {
     const { request, store, advance, meshEvents } = server
-    const { path, view } = await server.newMatch(id, 'secrets')
+    const { path, view } = await newLoggedMatch(server, id)
     const readStored = () =>
       withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
         readRow(store, 'matches', view.match_id, 'serial', deadline),
@@ -355,6 +380,7 @@ const targets: Record<string, Target<Server>> = {
     await advance(FOLLOW_TICK_MS)
 
     assert.deepEqual(await readStored(), row)
+    assert.equal(bodyOf(await request(`GET ${path}/log`)).entries.length, 3)
     assert.ok(isAccepted(await request(`POST ${path}/end`, toJson({ result: null }))))
     return parseMatchMessage(json).rows.length > 0
   },

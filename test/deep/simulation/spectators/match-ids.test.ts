@@ -18,6 +18,7 @@ describe('a player who knows only the match ID', () => {
 
   it.each([
     ['GET', '', undefined],
+    ['GET', '/log', undefined],
     ['POST', '/moves', { move: 1, state_version: 1 }],
     ['POST', '/start', {}],
     ['POST', '/leave', {}],
@@ -33,6 +34,7 @@ describe('a player who knows only the match ID', () => {
 
   it.each<[string, (id: string) => [line: string, body?: object]]>([
     ['a read', (id) => [`GET /game/matches/${id.toUpperCase()}`]],
+    ['a read of the log', (id) => [`GET /game/matches/${id}/log`]],
     ['a move', (id) => [`POST /game/matches/${id}/moves`, { move: 1, state_version: 1 }]],
     ['a report', (id) => [`POST /game/matches/${id}/unreachable`, { epoch: 1 }]],
     ['a rematch', (id) => ['PUT /game/players/eve/ticket', { rematch_of: id }]],

@@ -59,6 +59,13 @@ describe('the Cassandra match store', () => {
     }
   })
 
+  it('[RULES-830] writes a chunk of a log with a 21-day TTL', async () => {
+    const key = randomUUID()
+    await openClient().put(key, '0000', '[]', 'match_log')
+    const [stored] = await keyspace.cql('SELECT TTL(value) AS ttl FROM KS.match_log WHERE bucket = ?', [key])
+    expect(stored?.['ttl'] / 86_400).toBeCloseTo(21)
+  })
+
   it('[MATCH-30] reports an unknown outcome if the response is lost, and does not resend the write', async () => {
     const [sent, key] = [[] as cassandra.QueryOptions[], randomUUID()]
     const client = openClient(async (send, _query, options) => {
