@@ -4,6 +4,7 @@ import type { moveMessage, ticketRequest } from '../../../src/backend/schemas/ma
 import { logPageResponse, matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
+import type { Match } from '../../../src/backend/matches/match.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
 import { readRow } from '../../../src/backend/matches/versioned-rows.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
@@ -60,6 +61,10 @@ async function startServer() {
     request,
     enter,
     readTicket,
+    readStored: (matchId: string) =>
+      withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
+        readRow<Match>(server.store, 'matches', matchId, 'serial', deadline),
+      ),
     /** The match that the next input uses. It is replaced once an input has changed it. */
     unusedMatch: undefined as UnusedMatch | undefined,
     async newMatch(userId: string, queue: string): Promise<UnusedMatch> {
@@ -367,21 +372,25 @@ const targets: Record<string, Target<Server>> = {
     return (await readTicket(`${id}-opponent`)).status === 'matched'
   },
   async 'a match row from another server'(server, mutate, id) {
-    const { request, store, advance, meshEvents } = server
-    const { path, view } = await newLoggedMatch(server, id)
-    const readStored = () =>
-      withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
-        readRow(store, 'matches', view.match_id, 'serial', deadline),
-      )
-    const row = await readStored()
+    const { request, readStored, advance, meshEvents } = server
+    const { path, view } = await server.newMatch(id, 'secrets')
+    const row = await readStored(view.match_id)
 
     const json = toJson(mutate({ rows: [row], versions: [[id, [1, 1]]] }))
     meshEvents().onMessage('matches', json)
     await advance(FOLLOW_TICK_MS)
 
-    assert.deepEqual(await readStored(), row)
-    assert.equal(bodyOf(await request(`GET ${path}/log`)).entries.length, 3)
+    assert.deepEqual(await readStored(view.match_id), row)
     assert.ok(isAccepted(await request(`POST ${path}/end`, toJson({ result: null }))))
+    return parseMatchMessage(json).rows.length > 0
+  },
+  async 'the log in a row from another server'(server, mutate, id) {
+    const { path, view } = (server.unusedMatch ??= await newLoggedMatch(server, id))
+    const { log, turn, summaryJson, ...row } = (await server.readStored(view.match_id)) ?? assert.fail()
+
+    const json = toJson({ rows: [{ ...row, ...Object(mutate({ log, turn, summaryJson })) }], versions: [] })
+    server.meshEvents().onMessage('matches', json)
+    assert.equal(bodyOf(await server.request(`GET ${path}/log`)).entries.length, 3)
     return parseMatchMessage(json).rows.length > 0
   },
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
