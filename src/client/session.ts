@@ -203,7 +203,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    * In a new tab or process, this property is not set until the `match` event fires.
    */
   get match(): Match<Game> | undefined {
-    return this.#tickets.currentMatch as Match<Game> | undefined
+    return this.#tickets.currentMatch
   }
 
   /**
@@ -215,7 +215,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     queue: string,
     options: PlayOptions = {},
   ): Promise<Match<QueueGame>> {
-    return this.#tickets.play({ queue }, options) as Promise<Match<QueueGame>>
+    return this.#tickets.play({ queue }, options)
   }
 
   /**
@@ -226,7 +226,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     queue: string,
     options: LobbyOptions = {},
   ): Promise<Match<QueueGame>> {
-    return this.#tickets.play({ queue, lobby: 'new' }, options) as Promise<Match<QueueGame>>
+    return this.#tickets.play({ queue, lobby: 'new' }, options)
   }
 
   /**
@@ -237,7 +237,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     code: string,
     options: LobbyOptions = {},
   ): Promise<Match<QueueGame>> {
-    return this.#tickets.play({ code }, options) as Promise<Match<QueueGame>>
+    return this.#tickets.play({ code }, options)
   }
 
   /**
@@ -249,7 +249,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       match: this.#tickets.currentMatch,
       connection: this.#isStopped ? undefined : this.#connectionEvent,
     }
-    const remove = this.#events.on(kind, listener as (event: SessionEvents[K]) => void, current[kind])
+    const remove = this.#events.on(kind, listener, current[kind])
     if (kind === 'player' && !this.#watch) this.watch('top')
     return remove
   }

@@ -10,11 +10,12 @@ import type {
   SpectatedMatchEvents,
 } from '../../../src/client/index.ts'
 
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- this form compares types exactly
 type Equals<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 type Fits<A, B> = [A] extends [B] ? true : false
 
 /** Compiles only if every check is `true`. */
-const passes = <_Checks extends true[]>() => true
+type AllPass<Checks extends true[]> = Checks[number]
 
 /** The types that a game gets from the client's API. */
 type Api<Game extends GameTypes> = [
@@ -49,36 +50,35 @@ const unannotated = {
 }
 
 it('[CLIENT-805] the types come from a rules module', () => {
-  expect(
-    passes<
-      [
-        Equals<Api<Cards>, [View | null, Move, Result | null, Summary | null, LogData]>,
-        Equals<Match<Cards>['pendingMoves'], readonly Move[]>,
-        Equals<SpectatedMatch<Cards>['state'], number | null>,
-        Equals<SpectatedMatchEvents<Cards>['ended']['result'], Result | null>,
-        Equals<Api<typeof unannotated>, [number[] | null, unknown, Result | null, string | null, number]>,
-        Equals<Api<typeof unannotated & { move: Move }>[1], Move>,
-        Equals<Extract<RulesEvent, { type: 'move' }>['move'], unknown>,
-      ]
-    >(),
-  ).toBe(true)
+  const passes: AllPass<
+    [
+      Equals<Api<Cards>, [View | null, Move, Result | null, Summary | null, LogData]>,
+      Equals<Match<Cards>['pendingMoves'], readonly Move[]>,
+      Equals<SpectatedMatch<Cards>['state'], number | null>,
+      Equals<SpectatedMatchEvents<Cards>['ended']['result'], Result | null>,
+      Equals<Api<typeof unannotated>, [number[] | null, unknown, Result | null, string | null, number]>,
+      Equals<Api<typeof unannotated & { move: Move }>[1], Move>,
+      Equals<Extract<RulesEvent, { type: 'move' }>['move'], unknown>,
+    ]
+  > = true
+  expect(passes).toBe(true)
 })
 
 it('[CLIENT-805] a game without rules declares the types that it needs', () => {
-  expect(
-    passes<
-      [
-        Equals<Api<{ state: View; result: Result }>, [View | null, unknown, Result | null, unknown, unknown]>,
-        Equals<MatchEvents<{ server: URL }>['server']['server'], URL>,
-        Equals<Api<GameTypes>, [unknown, unknown, unknown, unknown, unknown]>,
-      ]
-    >(),
-  ).toBe(true)
+  const passes: AllPass<
+    [
+      Equals<Api<{ state: View; result: Result }>, [View | null, unknown, Result | null, unknown, unknown]>,
+      Equals<MatchEvents<{ server: URL }>['server']['server'], URL>,
+      Equals<Api<GameTypes>, [unknown, unknown, unknown, unknown, unknown]>,
+    ]
+  > = true
+  expect(passes).toBe(true)
 
   // @ts-expect-error -- A bare state would silently make every type unknown.
   type _Mistake = Match<View>
 })
 
 it('[CLIENT-805] a function that needs no types accepts any session or match', () => {
-  expect(passes<[Fits<GameSession<Cards>, GameSession>, Fits<Match<Cards>, Match>]>()).toBe(true)
+  const passes: AllPass<[Fits<GameSession<Cards>, GameSession>, Fits<Match<Cards>, Match>]> = true
+  expect(passes).toBe(true)
 })
