@@ -291,9 +291,9 @@ export class Tickets {
     }
   }
 
-  /** Ignores permanent errors. A 404 means that the player has no ticket yet, and the PUT reports any other error. */
+  /** Avoids a 404 for a new player, which a browser would log as an error. The PUT reports any permanent error. */
   #fetchLastTicket(): Promise<Ticket | void> {
-    return this.#request('GET').catch((error: GamemeshError) => {
+    return this.#request('GET', '?allow_missing=true').catch((error: GamemeshError) => {
       if (isTemporary(error)) throw error
     })
   }
@@ -307,9 +307,9 @@ export class Tickets {
     this.#remember(number)
 
     try {
-      const { status } = await this.#request('PUT', '', body, signal)
+      const ticket = await this.#request('PUT', '', body, signal)
       // If a server crashed while it was seating the player, the ticket has been canceled.
-      return isLobby(target) && status === 'canceled' && canRetry ? 'retry' : number
+      return isLobby(target) && ticket?.status === 'canceled' && canRetry ? 'retry' : number
     } catch (thrown) {
       const error = thrown as GamemeshError
       if (signal.aborted) return number
@@ -341,11 +341,19 @@ export class Tickets {
     })
   }
 
-  async #request(method: string, query = '', body?: object, signal = this.#deps.stopped): Promise<Ticket> {
+  /** Returns undefined if the player has no ticket. */
+  async #request(
+    method: string,
+    query = '',
+    body?: object,
+    signal = this.#deps.stopped,
+  ): Promise<Ticket | undefined> {
     const requestedAtMs = performance.now()
     try {
       signal.throwIfAborted()
       const ticket = await this.#deps.request<Ticket>(method, this.#path + query, { body, signal })
+      if (ticket.number === 0) return undefined
+
       this.apply(ticket, requestedAtMs)
       return this.#ticket ?? ticket
     } catch (error) {

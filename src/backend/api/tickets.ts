@@ -84,15 +84,15 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
     .get(logQuietly, allow, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
-      const { keep_alive: keepAlive } = validate(ticketQuery, req.query)
+      const { keep_alive: keepAlive, allow_missing: allowMissing } = validate(ticketQuery, req.query)
       // A poll by a read-only operator must not keep the ticket alive or reveal the player's join token.
       const isReadOnly = keepAlive === 'false' || (caller.kind === 'operator' && caller.readOnly)
       const isFromBackend = actsForAnyUser(caller)
       const state = await (isReadOnly
         ? tickets.find(userId, context.deadline, isFromBackend)
         : tickets.get(userId, context, isFromBackend))
-      if (!state) throw ticketNotFound(userId)
-      sendJson(res, ticketView(state, viewer, { hasSecrets: !isReadOnly }))
+      if (!state && allowMissing !== 'true') throw ticketNotFound(userId)
+      sendJson(res, state ? ticketView(state, viewer, { hasSecrets: !isReadOnly }) : { number: 0 })
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)

@@ -108,10 +108,14 @@ export class TicketService {
     }
   }
 
-  async get(userId: string, { deadline }: RequestContext, isFromBackend = false): Promise<TicketState> {
+  /** Like `find`, but also keeps a waiting ticket in the queue. */
+  async get(
+    userId: string,
+    { deadline }: RequestContext,
+    isFromBackend = false,
+  ): Promise<TicketState | undefined> {
     const state = await this.find(userId, deadline, isFromBackend)
-    if (!state) throw ticketNotFound(userId)
-    this.#deps.leases.renew(state)
+    if (state) this.#deps.leases.renew(state)
     return state
   }
 

@@ -115,6 +115,10 @@ export const ticketQuery = z.strictObject({
     description:
       'Set it to `false` to inspect a ticket without keeping it in the queue. The response then has no join token.',
   }),
+  allow_missing: z.enum(['true', 'false'], 'must be true or false').optional().meta({
+    description:
+      'Set it to `true` to get `{"number": 0}` instead of a 404 if the player has no ticket. Browsers log every 404 as an error.',
+  }),
 })
 
 export const matchQuery = z.strictObject({

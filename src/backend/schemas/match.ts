@@ -255,6 +255,10 @@ export const ticketResponse = z
   })
   .meta({ id: 'Ticket' })
 
+export const noTicketResponse = z
+  .strictObject({ number: z.literal(0) })
+  .meta({ id: 'NoTicket', description: 'The player has no ticket, and `allow_missing` is `true`.' })
+
 export const ticketProblem = problemDocument
   .extend({ ticket: ticketResponse.optional().meta({ description: 'The player’s current ticket.' }) })
   .meta({ id: 'TicketProblem', description: 'An error that can include the current ticket.' })

@@ -382,7 +382,7 @@ scenario('[CLIENT-4] Restart while waiting: a party member keeps the ticket', as
     ])
   }
   const playing = restarted.call('play', request)
-  const ticketRequests = () => network.requests().filter(({ path }) => path.endsWith('/ticket'))
+  const ticketRequests = () => network.requests().filter(({ path }) => path.includes('/ticket'))
   await eventually('the GET and the repeated PUT', () => ticketRequests()[1])
   await Promise.all([playing, othersJoin()])
   expect(await readTicket(before.userId)).toMatchObject({ number: 1 })

@@ -12,6 +12,8 @@ type Reply = readonly [status: number, body: object]
 
 const realFetch = fetch
 const SHARED = { state_version: 0, state: null }
+const FIRST_READ = 'GET ticket?allow_missing=true'
+const NO_TICKET: Reply = [200, { number: 0 }]
 let servers: Servers
 let session: GameSession
 let requests: { readonly action: string; readonly body: Body }[]
@@ -104,7 +106,7 @@ describe('tickets', () => {
   it('[MATCH-51] are canceled by number if the game aborts before the PUT response arrives', async () => {
     const controller = new AbortController()
     respond = (action) => {
-      if (action === 'GET ticket') return [404, { code: 'ticket_not_found' }]
+      if (action === FIRST_READ) return NO_TICKET
       if (action !== 'PUT ticket') return [200, { number: 1, version: 1, status: 'canceled' }]
       controller.abort(new Error('stop'))
       throw new TypeError('aborted')
@@ -127,11 +129,19 @@ describe('tickets', () => {
 })
 
 describe('play', () => {
-  const NO_TICKET: Reply = [404, { code: 'ticket_not_found' }]
+  it("[MATCH-806] creates a new player's first ticket without a failed request", async () => {
+    respond = (action) => (action === FIRST_READ ? NO_TICKET : [201, ticket(snapshot(1, SHARED))])
+
+    expect((await session.play('duel')).id).toBe('m')
+    expect(requests.filter(({ action }) => action.includes('ticket'))).toMatchObject([
+      { action: FIRST_READ },
+      { action: 'PUT ticket', body: { number: 1 } },
+    ])
+  })
 
   it('[MATCH-99] measures a latency that came from one slow sample again', async () => {
     respond = (action) =>
-      action === 'GET ticket' ? NO_TICKET : [200, { number: 1, version: 1, status: 'waiting' }]
+      action === FIRST_READ ? NO_TICKET : [200, { number: 1, version: 1, status: 'waiting' }]
     servers.add('http://game.example').latencyMs = 60_000
     session.play('duel').catch(() => {})
     await advance()
@@ -175,7 +185,7 @@ describe('play', () => {
     respond = (action) => (action.includes('ticket') && replies.shift()) || [200, {}]
     expect((await session.play('duel')).id).toBe('m')
     expect(requests.filter(({ action }) => action.includes('ticket'))).toMatchObject([
-      { action: 'GET ticket' },
+      { action: FIRST_READ },
       { action: 'PUT ticket', body: { number: 5 } },
       { action: 'DELETE ticket?number=4' },
       { action: 'PUT ticket', body: { number: 5 } },

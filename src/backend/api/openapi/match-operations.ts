@@ -31,6 +31,7 @@ import {
   matchEndedEvent,
   matchListResponse,
   matchResponse,
+  noTicketResponse,
   stateProblem,
   ticketProblem,
   ticketResponse,
@@ -107,7 +108,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       'Keeps a waiting ticket in the queue for 10 s, unless the token is read-only or `keep_alive` is `false`.',
     requestParams: { path: playerParams, query: ticketQuery },
     responses: {
-      200: jsonResponse('The player’s most recent ticket.', ticketResponse),
+      200: jsonResponse('The player’s most recent ticket.', ticketResponse.or(noTicketResponse)),
       400: problemResponse('The player ID is invalid.'),
       404: NO_TICKET,
       503: UNAVAILABLE,

@@ -33,6 +33,15 @@ describe('PUT /game/players/{player_id}/ticket', () => {
     expect((await send(ALICE, `GET ${TICKET}`).expect(404)).body.code).toBe('ticket_not_found')
   })
 
+  it('[MATCH-806] gives a missing ticket the number 0 on request', async () => {
+    const { send } = matchServer()
+    const read = () => send(ALICE, `GET ${TICKET}?allow_missing=true`).expect(200)
+    expect((await read()).body).toEqual({ number: 0 })
+
+    await send(ALICE, `PUT ${TICKET}`, { queue: 'trios' }).expect(201)
+    expect((await read()).body).toMatchObject({ number: 1, status: 'waiting' })
+  })
+
   it('[MATCH-40] accepts the largest values', async () => {
     const request = { queue: 'trios', skill: 1_000_000, pool: 'x'.repeat(64), party: ['bob', 'alice', 'eve'] }
     const { body } = await matchServer().send(ALICE, `PUT ${TICKET}`, request).expect(201)

@@ -173,7 +173,11 @@ export function createCluster(
     const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: { eu: 10, us: 50 }, ...fields }
     return tickets.create({ userId, number, request, isFromBackend }, context())
   }
-  const get = (userId: string) => tickets.get(userId, context())
+  const get = async (userId: string) => {
+    const state = await tickets.get(userId, context())
+    if (!state) throw new Error(`${userId} has no ticket`)
+    return state
+  }
   const matchOf = (matchId: string) => ({
     matchId,
     /** Without an actor, it reads any match as an operator does, but also fires a due timer. */

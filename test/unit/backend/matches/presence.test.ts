@@ -43,8 +43,8 @@ describe('presence', () => {
     await tickets.get('ann', context())
     await tickets.create({ userId: 'bob', request }, context())
     await advance(26_000)
-    const { ticket } = await tickets.get('bob', context())
-    expect(awayUserIds(await matchOf(ticket.matchId ?? '').get())).toEqual(['ann'])
+    const state = await tickets.get('bob', context())
+    expect(awayUserIds(await matchOf(state?.ticket.matchId ?? '').get())).toEqual(['ann'])
   })
 
   it('[MATCH-420] does not count an outage toward away_seconds', async () => {
