@@ -15,9 +15,20 @@ export function JsonBlock({ value, label }: { readonly value: unknown; readonly 
   )
 }
 
-/** Puts a board's row on one line, and escapes the characters that would reorder the text. */
+/** Shows such JSON without line breaks, as in a table cell. */
+export function InlineJson({ value }: { readonly value: unknown }) {
+  return <code>{escapeBidiControls(JSON.stringify(value))}</code>
+}
+
+/** Puts a board's row on one line. */
 function formatJson(value: unknown): string {
-  return JSON.stringify(value, null, isDeeperThan(value, MAX_INDENTED_DEPTH) ? 0 : 2)
-    .replace(FLAT_ARRAY, (_array, items: string) => `[${items.trim().replace(/\n */g, ' ')}]`)
-    .replace(BIDI_CONTROL, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const json = JSON.stringify(value, null, isDeeperThan(value, MAX_INDENTED_DEPTH) ? 0 : 2)
+  return escapeBidiControls(
+    json.replace(FLAT_ARRAY, (_array, items: string) => `[${items.trim().replace(/\n */g, ' ')}]`),
+  )
+}
+
+/** These characters would reorder the text. */
+function escapeBidiControls(json: string): string {
+  return json.replace(BIDI_CONTROL, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }

@@ -5,6 +5,7 @@ import { Action } from '../components/controls.tsx'
 import { callApi, isReadOnly, requireToken, token } from './connection.ts'
 import { JsonBlock } from './json-block.tsx'
 import { formatDateTime, formatTime, strings } from './language.ts'
+import { MatchLog } from './match-log.tsx'
 import { MatchState } from './match-state.tsx'
 import { DEFAULT_INTERVAL_MS, usePolling } from './polling.ts'
 import { playerUrl } from './route.ts'
@@ -49,6 +50,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
     host,
     start_error: startError,
     settings = null,
+    summary = null,
     profiles = [],
   } = match
   const hasEnded = status === 'ended'
@@ -76,6 +78,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
                 </a>{' '}
                 {left.includes(userId) && <span class="quiet">{labels.left}</span>}
                 {userId === host && <span class="quiet">{labels.host}</span>}{' '}
+                {match.turn?.includes(userId) && <span class="good">{labels.turn}</span>}
                 {status === 'lobby' && match.ready?.includes(userId) && (
                   <span class="good">{labels.ready}</span>
                 )}
@@ -102,7 +105,9 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
           )}
         </div>
       )}
+      {summary !== null && <JsonField name={labels.summary} value={summary} />}
       {status !== 'lobby' && status !== 'void' && <MatchState match={match} viewerId={viewerId} />}
+      {match.log_bytes !== undefined && <MatchLog path={path} match={match} />}
       {settings !== null && <JsonField name={labels.settings} value={settings} />}
       {profiles.length > 0 && <JsonField name={labels.profiles} value={profiles} />}
       {isActive && !isReadOnly.value && <Actions path={path} match={match} />}

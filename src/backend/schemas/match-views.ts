@@ -113,7 +113,11 @@ export function serverMatchView(match: Match, viewer: MatchViewer) {
 
 /** Returns the view for the studio's backend and for operators. The view has the state and the epochs, but no tokens. */
 export function fullMatchView(match: Match, viewer: MatchViewer) {
-  return { ...publicMatchView(match, { ...viewer, state: () => match.stateJson }), webhook: match.webhook }
+  return {
+    ...publicMatchView(match, { ...viewer, state: () => match.stateJson }),
+    log_bytes: match.log?.totalBytes,
+    webhook: match.webhook,
+  }
 }
 
 /** Returns the view for operators, and the state as one player receives it. */

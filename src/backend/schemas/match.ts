@@ -174,6 +174,10 @@ export const matchResponse = z
         description:
           'The allocation attempts that had a game server, and the most recent others, oldest first. Not sent to callers with a player token.',
       }),
+    log_bytes: z.int().min(1).optional().meta({
+      description:
+        'The size of the log, once the rules have logged something. Sent only to game servers and operators.',
+    }),
     webhook: z.enum(['pending', 'delivered']).optional().meta({
       description: 'The state of the `match.ended` webhook. Sent only to game servers and operators.',
     }),

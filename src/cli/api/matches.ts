@@ -1,10 +1,11 @@
 import { z } from 'zod'
 import { lobbyCodeResponse } from '../../backend/schemas/lobby-code.ts'
-import { matchResponse } from '../../backend/schemas/match.ts'
+import { logPageResponse, matchResponse } from '../../backend/schemas/match.ts'
 import { queueList } from '../../backend/schemas/queue.ts'
 import { parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
-import { type Command, UsageError } from '../flags.ts'
+import { formatElapsed } from '../../status-text/format.ts'
+import { type Command, count, UsageError } from '../flags.ts'
 import { alignColumns, formatTime } from '../table.ts'
 import { CommandError, EXIT_OK, EXIT_UNAUTHORIZED, printable, printNotice } from '../terminal.ts'
 import { callApi, type Target, TOKEN_HINT } from './http.ts'
@@ -15,6 +16,12 @@ import { findTarget } from './target.ts'
 
 const matchView = matchResponse.loose()
 type Match = z.infer<typeof matchView>
+
+const logPage = logPageResponse.loose()
+type LogEntry = z.infer<typeof logPage>['entries'][number]
+
+/** The longest log has fewer than 20 pages. */
+const MAX_LOG_PAGES = 100
 
 const LIST = {
   name: 'matches list',
@@ -67,18 +74,23 @@ function matchCommand(
 ) {
   const command = { name, description, args: 'MATCH_ID|CODE', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
   return subcommand(command, async ({ flags, args: [input = ''] }) => {
-    const code = parseCode(input)
-    if (code === undefined && !z.guid().safeParse(input).success)
-      throw new UsageError(
-        `${quote(input)} is not a match ID or a lobby code; to find a player's matches, run "matches list --user USER_ID"`,
-      )
-
-    const target = await findTarget(flags)
-    const id = code === undefined ? input : await resolveCode(target, code)
-    const match = await run(target, `/game/matches/${id}`)
+    const { target, path } = await locateMatch(input, flags)
+    const match = await run(target, path)
     printResult(flags.json, match, describeMatch(match))
     return EXIT_OK
   })
+}
+
+async function locateMatch(input: string, flags: Parameters<typeof findTarget>[0]) {
+  const code = parseCode(input)
+  if (code === undefined && !z.guid().safeParse(input).success)
+    throw new UsageError(
+      `${quote(input)} is not a match ID or a lobby code; to find a player's matches, run "matches list --user USER_ID"`,
+    )
+
+  const target = await findTarget(flags)
+  const id = code === undefined ? input : await resolveCode(target, code)
+  return { target, path: `/game/matches/${id}` }
 }
 
 async function resolveCode(target: Target, code: string): Promise<string> {
@@ -101,6 +113,9 @@ function describeMatch(match: Match): string[] {
     ...optional('Backfill:', match.backfill && match.status !== 'ended' ? 'open' : undefined),
     ...match.teams.flatMap((team, index) => team.map((userId) => [`Team ${index + 1}:`, userId])),
     ...match.left.map((userId) => ['Left:', userId]),
+    ...(match.turn ?? []).map((userId) => ['Turn:', userId]),
+    ...optional('Summary:', JSON.stringify(match.summary)),
+    ...optional('Log:', describeLog(match)),
     ...optional('Started:', match.started_at && formatTime(match.started_at)),
     ...(match.epochs ?? []).map(({ epoch, region, began_at, allocated }) => [
       `Epoch ${epoch}:`,
@@ -112,9 +127,61 @@ function describeMatch(match: Match): string[] {
   ])
 }
 
-const show = matchCommand('matches show', "Shows a match's members, epochs and result.", (target, path) =>
-  callApi(target, { path }, matchView),
+function describeLog({ log_bytes: bytes, log_truncated: isTruncated }: Match): string | undefined {
+  if (bytes === undefined) return undefined
+  return isTruncated ? `${bytes} bytes (truncated)` : `${bytes} bytes`
+}
+
+const show = matchCommand(
+  'matches show',
+  "Shows a match's members, turn, summary, epochs and result.",
+  (target, path) => callApi(target, { path }, matchView),
 )
+
+const LOG = {
+  name: 'matches log',
+  description: "Prints a match's log, including the private entries and their recipients.",
+  args: 'MATCH_ID|CODE',
+  flags: {
+    after: { ...count('print only the entries above this state version'), default: '0' },
+    ...COMMON_FLAGS,
+  },
+  notes: EXIT_STATUS_HELP,
+} satisfies Command
+
+const log = subcommand(LOG, async ({ flags, args: [input = ''] }) => {
+  const { target, path } = await locateMatch(input, flags)
+  // Without a token, the server would treat the request as a player's.
+  if (!target.token) throw new CommandError(`the log requires a token; ${TOKEN_HINT}`, EXIT_UNAUTHORIZED)
+
+  const { entries, through } = await readLog(target, path, flags.after)
+  const match = await callApi(target, { path }, matchView)
+  const startedAtMs = Date.parse(match.started_at ?? '')
+  const rows = entries.map(({ state_version, now_ms, to, data }) => [
+    String(state_version),
+    formatElapsed(now_ms - startedAtMs),
+    to ? JSON.stringify(to) : 'everyone',
+    JSON.stringify(data),
+  ])
+  const table = alignColumns([['VERSION', 'TIME', 'TO', 'DATA'], ...rows])
+
+  printResult(flags.json, { entries, through }, rows.length === 0 ? [] : table)
+  if (rows.length === 0 && !flags.json) printNotice('no entries found')
+  if (match.log_truncated) printNotice('the log is full, so it lacks the later events')
+  return EXIT_OK
+})
+
+async function readLog(target: Target, path: string, after: number) {
+  const entries: LogEntry[] = []
+  let through = after
+  for (let pages = 0; pages < MAX_LOG_PAGES; pages++) {
+    const page = await callApi(target, { path: `${path}/log?after=${through}` }, logPage)
+    entries.push(...page.entries)
+    through = page.through
+    if (!page.has_more) return { entries, through }
+  }
+  throw new CommandError(`${target.url} returned more than ${MAX_LOG_PAGES} pages of the log`)
+}
 
 const end = matchCommand(
   'matches end',
@@ -138,5 +205,5 @@ const failover = matchCommand(
 )
 
 export function matches(argv: readonly string[]): Promise<number> {
-  return runSubcommand('matches', { list, show, end, failover }, argv)
+  return runSubcommand('matches', { list, show, log, end, failover }, argv)
 }

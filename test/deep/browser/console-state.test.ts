@@ -3,8 +3,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { connect } from '../../../src/client/index.ts'
+import { expectAccessible } from '../../integration/browser/accessibility.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
+import { FILLER_COUNT, startLoggedMatch } from '../../support/logged-match.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
 const RULES = `
@@ -58,4 +60,38 @@ it('[CON-646, CON-647, CON-648] shows the connected players, and shows an operat
   await page.locator('.stats div', { hasText: /^Connected players2\s*$/ }).waitFor()
   await Promise.all([ann.exit(), bob.exit()])
   await page.locator('.stats div', { hasText: /^Connected players0\s*$/ }).waitFor()
+})
+
+it('[CON-850] shows the turn and the summary, and shows an operator the log in pages', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const own = cleanup.adopt(new InProcessCluster(), (started) => started.close())
+  const match = cleanup.use(await startLoggedMatch(own))
+  await match.log({ data: `${MARKUP}\u202e`, to: ['ann', 'cat'] })
+
+  const page = cleanup.use(await browser.newPage({ locale: 'en-US', viewport: { width: 375, height: 800 } }))
+  const log = page.getByRole('region', { name: 'Log' })
+  const versions = () => log.locator('td:first-child').allTextContents()
+  await page.goto(`${match.url}/#matches/${match.id}`)
+  await page.getByText('bob (to move)').waitFor()
+  expect(await page.getByRole('group', { name: 'Summary' }).textContent()).toContain('"round": 1')
+  expect(await log.count()).toBe(0)
+
+  await page.getByRole('button', { name: 'Show state' }).click()
+  await page.getByLabel('Operator token').fill((await own.run(['token', 'support', '--read'])).stdout.trim())
+  await page.keyboard.press('Enter')
+  await log.getByRole('row', { name: '1 0:00.0 everyone "dealt"' }).waitFor()
+  await log.getByRole('row', { name: `ann cat "${MARKUP}\\u202e"` }).waitFor()
+
+  await match.fillPage()
+  await log.getByText('Page 1').waitFor()
+  const firstPage = await versions()
+  await expectAccessible(page)
+  await log.getByRole('button', { name: 'Next' }).click()
+  await log.getByRole('cell', { name: String(FILLER_COUNT + 2), exact: true }).waitFor()
+  expect([...firstPage, ...(await versions())]).toEqual(
+    Array.from({ length: FILLER_COUNT + 2 }, (_, index) => String(index + 1)),
+  )
+
+  await log.getByRole('button', { name: 'Previous' }).click()
+  await log.getByText('"dealt"').waitFor()
 })

@@ -1,13 +1,14 @@
 import { expect, it } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
-import { startProject, untilExited } from '../../support/vite-project.ts'
+import { FILES, startProject, untilExited } from '../../support/vite-project.ts'
 
 const scoreModule = (unit: string, add: string) =>
   `export const unit = '${unit}'\n\nexport const add = (score: number) => ${add}\n`
 
-it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644] a match on /seats continues through good and broken saves', async () => {
-  await using project = await startProject()
+it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644, RULES-852] a match on /seats continues through good and broken saves', async () => {
+  const rules = FILES['rules.ts'].replace('({ state:', '({ timerAtMs: Date.now() + 86_400_000, state:')
+  await using project = await startProject({ 'rules.ts': rules })
   await using browser = await openBrowser()
   const page = await browser.newPage()
   page.setDefaultTimeout(120_000)
@@ -18,6 +19,7 @@ it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644] a match on /seats continues th
   expect(await page.locator('iframe').count()).toBe(3)
   await seat(1).getByText('0 points').click()
   await seat(3).getByText('1 points').waitFor()
+  await project.printed('[gamemesh] a timer cannot fire')
   const pid = project.serverPid()
 
   // A syntax error leaves the old rules in use.

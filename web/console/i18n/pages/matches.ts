@@ -44,6 +44,16 @@ export interface MatchesMessages {
   readonly view: string
   readonly choosePlayer: string
   readonly noView: string
+  readonly turn: string
+  readonly summary: string
+  readonly log: string
+  readonly logTruncated: string
+  readonly logVersion: string
+  readonly logTime: string
+  readonly logRecipients: string
+  readonly logData: string
+  readonly everyone: string
+  readonly nobody: string
   readonly result: string
   readonly noResult: string
   readonly webhook: string
@@ -134,6 +144,16 @@ export const MATCHES_EN: MatchesMessages = {
   view: 'Player’s view',
   choosePlayer: 'Choose a player',
   noView: 'This player receives no state. The player has left, or the view function failed or was throttled.',
+  turn: '(to move)',
+  summary: 'Summary',
+  log: 'Log',
+  logTruncated: 'The log is full, so it lacks the later events.',
+  logVersion: 'Version',
+  logTime: 'Time',
+  logRecipients: 'Recipients',
+  logData: 'Data',
+  everyone: 'everyone',
+  nobody: 'nobody',
   result: 'Result',
   noResult: 'This match has no result.',
   webhook: 'Webhook',
@@ -225,6 +245,16 @@ export const MATCHES_RU: MatchesMessages = {
   choosePlayer: 'Выберите игрока',
   noView:
     'Игрок не получает состояние: он вышел, либо функция view завершилась с ошибкой или исчерпала лимит времени.',
+  turn: '(ходит)',
+  summary: 'Сводка',
+  log: 'Журнал',
+  logTruncated: 'Журнал заполнен, поэтому в нём нет более поздних событий.',
+  logVersion: 'Версия',
+  logTime: 'Время',
+  logRecipients: 'Получатели',
+  logData: 'Данные',
+  everyone: 'все',
+  nobody: 'никто',
   result: 'Результат',
   noResult: 'У этого матча нет результата.',
   webhook: 'Вебхук',
