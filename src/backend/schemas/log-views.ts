@@ -8,18 +8,19 @@ export function recentLogView(match: Match, userId: string | undefined, after: n
   if (!match.log || userId === undefined) return undefined
 
   const range = filterForPlayer(match, readTail(match, after), userId)
-  return { log: { ...range, entries: range.entries.map(entryView) } }
+  return { log: { ...range, entries: entriesView(range.entries, false) } }
 }
 
 /** The recipients of an entry are secret, so only a reader of the whole log gets them. */
 export function logPageView({ entries, through, hasMore }: LogPage, hasRecipients: boolean) {
-  return {
-    entries: entries.map((entry) => ({ ...entryView(entry), ...(hasRecipients && { to: entry.to }) })),
-    through,
-    has_more: hasMore,
-  }
+  return { entries: entriesView(entries, hasRecipients), through, has_more: hasMore }
 }
 
-function entryView({ stateVersion, nowMs, dataJson }: LogEntry) {
-  return { state_version: stateVersion, now_ms: nowMs, data: new SerializedJson(dataJson) }
+/** A page can have thousands of entries, so this avoids the cost of `stringifyJson` for each. */
+function entriesView(entries: readonly LogEntry[], hasRecipients: boolean): SerializedJson {
+  const items = entries.map(({ stateVersion, nowMs, dataJson, to }) => {
+    const recipients = hasRecipients && to ? `,"to":${JSON.stringify(to)}` : ''
+    return `{"state_version":${stateVersion},"now_ms":${nowMs},"data":${dataJson}${recipients}}`
+  })
+  return new SerializedJson(`[${items.join(',')}]`)
 }
