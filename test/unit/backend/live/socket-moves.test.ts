@@ -54,7 +54,10 @@ describe('a move on the socket', () => {
       now_ms: expect.any(Number),
       resumes_in_ms: 0,
     }
-    expect(await alice.move()).toEqual([stateMessage, { type: 'move_applied', update_id: 'one' }])
+    expect(await alice.move()).toEqual([
+      { ...stateMessage, applied_update_ids: ['one'] },
+      { type: 'move_applied', update_id: 'one' },
+    ])
     expect(bob.rawMessages).toEqual([stateMessage])
   })
 

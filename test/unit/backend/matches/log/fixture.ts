@@ -68,7 +68,7 @@ export async function startLoggedMatch(queue: Partial<Queue> = {}, guestIds = ['
     readLabels: async (after = 0, actor = OPERATOR) => (await readPages(after, actor)).flatMap(labelsOf),
     storedChunks: () => memory.listEntries('match_log', match.matchId, '', Infinity, context().deadline),
     /** Logs two entries that the next write moves to a chunk. */
-    async fillTail(first: string, second: string) {
+    fillTail: async (first: string, second: string) => {
       for (const label of [first, second]) await move('ann', { log: [entryOf(label, 3_000)] })
     },
   }
