@@ -1,23 +1,33 @@
 /**
  * Makes a context's array methods reject huge arrays. V8 cannot interrupt these methods while they skip holes, so
- * `cells[move] = 1` followed by `cells.every(…)` could keep a thread busy for minutes.
+ * `cells[move] = 1` followed by `cells.every(…)` could keep a thread busy for minutes. Returns a function that turns the
+ * limit on.
  *
  * The context evaluates the source of this function, so it must not refer to anything outside itself.
  */
-export function limitArrays(): void {
-  const MAX_LENGTH = 250_000
+export function limitArrays(): () => void {
+  // A dictionary fits, and skipping this many holes takes a fraction of a call's time limit.
+  const MAX_LENGTH = 1_000_000
   const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'values']
+  let isOn = false
 
   function checkLength(length: number): void {
-    if (length > MAX_LENGTH)
+    if (isOn && length > MAX_LENGTH)
       throw new RangeError(`an array has ${length} elements, but the limit is ${MAX_LENGTH}`)
   }
 
-  function check<T>(value: T, depth = 0): T {
-    if (!Array.isArray(value)) return value
+  /** Nested arrays count together, because one call of `flat` or `concat` skips the holes of all of them. */
+  function countElements(value: unknown, depth: number): number {
+    if (!Array.isArray(value)) return 0
     checkLength(value.length)
 
-    if (depth > 0) for (const item of value) check(item, depth - 1)
+    let count = value.length
+    if (depth > 0) for (const item of value) count += countElements(item, depth - 1)
+    return count
+  }
+
+  function check<T>(value: T, depth = 0): T {
+    checkLength(countElements(value, depth))
     return value
   }
 
@@ -44,4 +54,6 @@ export function limitArrays(): void {
       return method.apply(this, values)
     })
   }
+
+  return () => void (isOn = true)
 }

@@ -18,6 +18,7 @@ export class VmContext implements Realm {
   readonly #global: Context = createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' })
   /** Saved, because the rules may replace `Math.random` with their own generator. */
   readonly #mathRandom: () => number
+  readonly #enableArrayLimit: () => void
   #nowMs = 0
   #random = fixedRandom()
   #findChangedBuiltIn: (() => string | undefined) | undefined
@@ -28,7 +29,7 @@ export class VmContext implements Realm {
       random: () => this.#random(),
       print,
     } satisfies GlobalsHost)
-    LIMIT_ARRAYS.runInContext(this.#global)
+    this.#enableArrayLimit = LIMIT_ARRAYS.runInContext(this.#global)
     this.#mathRandom = this.#global['Math'].random
   }
 
@@ -41,6 +42,8 @@ export class VmContext implements Realm {
     const builtIns = findBuiltIns(this.#global)
     script.runInContext(this.#global, { displayErrors: false })
     checkExports(this.rules)
+    // Top-level code has no input from players, so it can prepare a list of any length.
+    this.#enableArrayLimit()
     this.#findChangedBuiltIn = lockBuiltIns(builtIns)
   }
 

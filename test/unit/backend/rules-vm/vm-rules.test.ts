@@ -128,6 +128,25 @@ describe('rules in a worker', () => {
     expect([reduce(8), reduce(3_000_000)]).toMatchObject(['ok', failure('an array has 3000001 elements')])
   })
 
+  it.each(['rows.flat()', '[].concat(...rows)'])(
+    '[MATCH-223] cannot call %s on many arrays that are huge together',
+    (call) => {
+      const { reduce } = load(
+        `const rows = [[], [], []]; for (const row of rows) row[input] = 1; ${call}; return 'ok'`,
+      )
+      expect([reduce(8), reduce(900_000)]).toMatchObject(['ok', failure('an array has 2700006 elements')])
+    },
+  )
+
+  it('[MATCH-223] can search a dictionary, and prepare a longer list in top-level code', () => {
+    const { reduce } = load(
+      `return [words.includes(input), words.filter((word) => word.startsWith(input)).length, numbers.length]`,
+      `const words = Array.from({ length: 275_000 }, (_, index) => 'w' + index)
+      const numbers = Array(1_100_000).fill(0)`,
+    )
+    expect(reduce('w27499')).toEqual([true, 11, 1_100_000])
+  })
+
   it.each([
     'Array.from({ length: input })',
     'Array.from(Array(input).keys())',
