@@ -4,13 +4,14 @@ import type { AddressInfo } from 'node:net'
 import { styleText } from 'node:util'
 import type { Plugin, ViteDevServer } from 'vite'
 import { isLoopback } from '../platform/config/parsers.ts'
+import { denyExportFiles, denyExportModules } from './deny-exports.ts'
 import { DevServer } from './dev-server.ts'
 import { hideDisconnects, proxyTo } from './proxy.ts'
 import { seatsPage } from './seats-page.ts'
 
 /** The embedded store is in the project's folder, and contains the cluster secret. */
 const STORE_FILES = '**/*.mdb*'
-/** An export contains the secret too, even if it is unfinished or compressed. */
+/** An export contains the secret too. Once it is compressed, only its name identifies it. */
 const EXPORT_FILES = '*.{export,export.*}'
 /** Setting `server.fs.deny` replaces these defaults. */
 const DENIED_BY_VITE = [
@@ -53,6 +54,7 @@ export function gamemesh(): Plugin {
         server = new DevServer(vite, serverHost(httpServer.address() as AddressInfo))
       })
 
+      middlewares.use(denyExportFiles(config.logger))
       middlewares.use((req, res, next) => {
         const [path, query] = (req.url ?? '').split('?')
         if (path === '/seats' && server) sendSeatsPage(server, new URLSearchParams(query), res).catch(next)
@@ -62,6 +64,8 @@ export function gamemesh(): Plugin {
       hideDisconnects(config.logger)
       addPrintedUrls(vite)
     },
+
+    load: { order: 'pre', handler: denyExportModules },
 
     closeBundle: () => server?.close(),
   }

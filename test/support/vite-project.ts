@@ -73,6 +73,7 @@ export async function startProject(overrides: Record<string, string> = {}) {
 
   return {
     url,
+    folder,
     vite,
     save,
     get: async (path: string) => (await fetch(url + path)).text(),

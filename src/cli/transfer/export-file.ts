@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { closeSync, createReadStream, openSync, readSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { FORMAT as CASSANDRA_FORMAT } from '../../backend/storage/cassandra/schema/schema-steps.ts'
 import { FORMAT as EMBEDDED_FORMAT } from '../../backend/storage/embedded/data-file.ts'
@@ -61,6 +61,21 @@ async function* serialize(records: AsyncIterable<StoreRecord>): AsyncGenerator<s
   }
 
   yield `${chunk}${JSON.stringify(summarizer.finish())}\n`
+}
+
+/** Recognizes an export of any version by its first bytes. Returns false if the path cannot be read. */
+export function isExportFile(path: string): boolean {
+  const start = Buffer.alloc(HEADER_PREFIX.length)
+  let file: number | undefined
+  try {
+    file = openSync(path, 'r')
+    readSync(file, start)
+    return start.toString() === HEADER_PREFIX
+  } catch {
+    return false
+  } finally {
+    if (file !== undefined) closeSync(file)
+  }
 }
 
 /** Reads the whole file, and rejects if it is damaged. */

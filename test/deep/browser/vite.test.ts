@@ -54,10 +54,14 @@ it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644, RULES-852] a match on /seats c
   await untilExited(pid)
 })
 
-it("[DEV-640] serves the project's files under the server's paths, but no exports", async () => {
+it("[DEV-640, DEV-870] serves the project's files under the server's paths, but no exports", async () => {
+  const dump = '{"gamemesh_export":"1.1.1"}\n{"kind":"value","value":"cluster-secret"}\n'
   const exports = { 'game.export': 'secret', 'game/old.export.unfinished': 'secret' }
   await using project = await startProject({
     ...exports,
+    'dump.json': dump,
+    'public/dump.txt': dump,
+    'level.json': '{"size":7}',
     'game/board.ts': 'export const size: number = 7',
     'public/docs/how to.txt': 'Click.',
   })
@@ -66,4 +70,17 @@ it("[DEV-640] serves the project's files under the server's paths, but no export
   expect(await project.get('/docs/how%20to.txt')).toBe('Click.')
   expect((await fetch(`${project.url}/game/players`)).status).toBe(401)
   for (const path of Object.keys(exports)) expect((await fetch(`${project.url}/${path}`)).status).toBe(403)
+
+  expect(await project.get('/level.json')).toBe('{"size":7}')
+  for (const path of ['/dump.json', '/d%75mp.json', '/dump.txt', `/@fs/${project.folder}/dump.json`])
+    await expect(fetch(project.url + path, { headers: { range: 'bytes=30-' } })).rejects.toThrow(
+      'fetch failed',
+    )
+  for (const path of [
+    '/dump.json?import',
+    '/dump.json?import&raw',
+    '/dump.json?import&inline',
+    '/dump?import&raw',
+  ])
+    expect(await project.get(path)).toContain('is a Gamemesh export')
 })
