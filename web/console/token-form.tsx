@@ -6,7 +6,6 @@ import { saveToken } from './connection.ts'
 import { strings } from './language.ts'
 
 const labels = strings.token
-const TOKEN_COMMAND = 'gamemesh token admin'
 /** Printable ASCII only, because `fetch` throws if a header contains other characters. */
 const TOKEN_PATTERN = String.raw`\s*[!-~]+\s*`
 
@@ -27,8 +26,9 @@ export function TokenForm({ problem }: { readonly problem: TokenProblem }) {
         <h1 aria-live="polite">{labels.problems[problem]}</h1>
         <p class="quiet">{labels.hint}</p>
       </div>
-      <Copyable title={labels.withCompose} text={`docker-compose exec main ${TOKEN_COMMAND}`} />
-      <Copyable title={labels.withoutCompose} text={TOKEN_COMMAND} />
+      <Copyable title={labels.inFolder} text="npx gamemesh token admin" />
+      <Copyable title={labels.withGameCompose} text="docker compose exec game gamemesh token admin" />
+      <Copyable title={labels.withCloneCompose} text="docker-compose exec main gamemesh token admin" />
       <div class="fields">
         <input
           ref={input}

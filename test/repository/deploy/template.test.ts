@@ -64,6 +64,13 @@ describe("a generated project's deployment", () => {
     expect(ignored).toEqual(expect.arrayContaining(['.env*', 'data', 'backups']))
   })
 
+  it("[CON-4] has the service that the console's login page names", () => {
+    const [, service = ''] =
+      /docker compose exec (\w+)/.exec(readProjectFile('web/console/token-form.tsx')) ?? []
+
+    expect(compose.services[service]).toBe(game)
+  })
+
   it("runs on the same version of Node as Gamemesh's own image", () => {
     const images = (path: string) => new Set(readProjectFile(path).match(/node:\d+-slim/g))
 

@@ -30,8 +30,9 @@ export interface Messages {
   readonly token: {
     readonly problems: Readonly<Record<TokenProblem, string>>
     readonly hint: string
-    readonly withCompose: string
-    readonly withoutCompose: string
+    readonly inFolder: string
+    readonly withGameCompose: string
+    readonly withCloneCompose: string
     readonly field: string
     readonly submit: string
   }
@@ -78,8 +79,9 @@ export const ENGLISH: Messages = {
       readOnly: 'This token is read-only.',
     },
     hint: 'Create a token with one of these commands and paste it below. It is stored only in this tab.',
-    withCompose: 'With Docker Compose',
-    withoutCompose: 'On the main server',
+    inFolder: 'In the folder where you started the server',
+    withGameCompose: 'If your game runs in Docker Compose',
+    withCloneCompose: 'If a clone of Gamemesh runs in Docker Compose',
     field: 'Operator token',
     submit: 'Use token',
   },
