@@ -6,11 +6,11 @@ import { oneServerVariables } from './up/local-servers.ts'
 import { UP, runLocalServers } from './up/up.ts'
 
 const START = {
-  ...UP,
   name: 'start',
   description:
     'Runs main, eu and us on this machine. If IS_MAIN, REGION, MAIN_SERVER_URL or CASSANDRA_HOSTS is set in the\n' +
     'environment or .env, runs a single server instead, like "serve".',
+  flags: UP.flags,
 } satisfies Command
 
 /** `npm start` runs this command. */

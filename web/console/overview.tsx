@@ -94,6 +94,7 @@ export function Overview() {
 function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
   const regions = cluster.value?.regions ?? []
   const isPlaying = demoState.players.length > 0
+  const hasPlayers = isPlaying || (cluster.value?.connectedPlayers ?? 0) > 0
   return (
     <>
       {demoState.down.map((region) => (
@@ -106,7 +107,7 @@ function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
           {labels.addPlayers(PLAYERS)}
         </Action>
       )}
-      {isPlaying &&
+      {hasPlayers &&
         regions
           .filter(
             ({ region, status, isMain }) =>

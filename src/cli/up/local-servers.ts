@@ -18,6 +18,7 @@ export interface LocalServers {
   readonly host: string
   readonly dataDir: string
   readonly logFolder: string
+  readonly program: string | undefined
 }
 
 const MAIN = 'main'
@@ -53,6 +54,8 @@ const CLEARED_VARIABLES = [
 export interface LocalServerOptions {
   readonly port?: number | undefined
   readonly dataDir?: string | undefined
+  /** A program that calls `serve()`. Each server runs it instead of `gamemesh serve`. */
+  readonly program?: string | undefined
 }
 
 /**
@@ -63,6 +66,7 @@ export function localServers(environment: Environment, options: LocalServerOptio
   const host = getOrDefault(environment, 'HOST', DEFAULT_HOST)
   const firstPort = options.port ?? Number(getOrDefault(environment, 'PORT', String(DEFAULT_PORT)))
   const dataDir = resolve(options.dataDir ?? getOrDefault(environment, 'DATA_DIR', './data'))
+  const { program } = options
   const common: Environment = {
     ...environment,
     ...Object.fromEntries(CLEARED_VARIABLES.map((name) => [name, ''])),
@@ -72,7 +76,8 @@ export function localServers(environment: Environment, options: LocalServerOptio
       REGISTER_INTERVAL_SECONDS,
     ),
     PLACEMENT_POLICY: getOrDefault(environment, 'PLACEMENT_POLICY', 'balanced'),
-    MATCH_QUEUES: getOrDefault(environment, 'MATCH_QUEUES', DEFAULT_QUEUES),
+    // The sample queues would override the program's own.
+    ...(program === undefined && { MATCH_QUEUES: getOrDefault(environment, 'MATCH_QUEUES', DEFAULT_QUEUES) }),
     HOST: host,
     STORAGE: 'embedded',
     DATA_DIR: dataDir,
@@ -92,7 +97,7 @@ export function localServers(environment: Environment, options: LocalServerOptio
       environment: { ...common, ...role, REGION: name, PORT: String(port), PUBLIC_URL: url, PLAYER_URL: url },
     }
   })
-  return { servers, host, dataDir, logFolder: join(dataDir, 'logs') }
+  return { servers, host, dataDir, logFolder: join(dataDir, 'logs'), program }
 }
 
 const SINGLE_SERVER_VARIABLES = ['IS_MAIN', 'REGION', 'MAIN_SERVER_URL', 'CASSANDRA_HOSTS']

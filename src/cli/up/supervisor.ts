@@ -5,7 +5,7 @@ import { makeFolder } from '../../backend/storage/embedded/make-folder.ts'
 import { SupervisedDemo } from './demo.ts'
 import type { LocalServers } from './local-servers.ts'
 import { onStopSignals } from '../signals.ts'
-import { EXIT_FAILED, EXIT_OK, printServerLine, printNotice } from '../terminal.ts'
+import { ENTRY, EXIT_FAILED, EXIT_OK, printServerLine, printNotice } from '../terminal.ts'
 import { LogFile, readableLine } from './server-output.ts'
 import { SupervisedServer, launchServer } from './server-process.ts'
 
@@ -21,11 +21,6 @@ export function openLogs({ servers, logFolder }: LocalServers): LogFile[] {
   return servers.map(({ name, port }) => new LogFile(join(logFolder, `${name}-${port}.log`)))
 }
 
-export interface Script {
-  readonly path: string
-  readonly args: readonly string[]
-}
-
 /**
  * Runs the servers until a stop signal arrives, and then stops them in reverse order. Crashed servers are restarted.
  * The other servers start only after the first server is ready, so that they can register with it on their first
@@ -34,10 +29,10 @@ export interface Script {
 export async function superviseServers(
   local: LocalServers,
   shutdownTimeoutMs: number,
-  script: Script,
   whenReady: () => void,
 ): Promise<number> {
-  const { servers, dataDir } = local
+  const { servers, dataDir, program } = local
+  const [script, args] = program === undefined ? [ENTRY, ['serve']] : [program, []]
   const logs = openLogs(local)
   /** The most recent server message that was printed to the terminal. */
   let last = { name: '', text: '' }
@@ -57,8 +52,7 @@ export async function superviseServers(
       url,
       stopTimeoutMs: shutdownTimeoutMs + STOP_MARGIN_MS,
       launch() {
-        const { path, args } = script
-        const launched = launchServer(path, args, environment, onLine, (command) => demo?.execute(command))
+        const launched = launchServer(script, args, environment, onLine, (command) => demo?.execute(command))
         // A restarted main server needs the demo's state, including which regions were killed.
         if (demo && index === 0) launched.send({ demo: demo.state })
         return launched
@@ -70,7 +64,7 @@ export async function superviseServers(
   const demo =
     main &&
     new SupervisedDemo({
-      script: script.path,
+      script: ENTRY,
       mainUrl: servers[0]?.url ?? '',
       environment: servers[0]?.environment ?? {},
       setStopped(region, isStopped) {

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { relative } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { isSet, type LoadedEnvironment, readEnvironment } from '../../platform/config/env.ts'
 import { sortByVariable, tryLoadConfig } from '../../backend/config/server-config.ts'
@@ -15,9 +17,9 @@ import {
   attributeToHost,
 } from './local-servers.ts'
 import { announceCluster } from './running-cluster.ts'
-import { openLogs, type Script, superviseServers } from './supervisor.ts'
+import { downFile, openLogs, superviseServers } from './supervisor.ts'
 import {
-  ENTRY,
+  CommandError,
   EXIT_FAILED,
   EXIT_USAGE,
   SHELL_COMMAND,
@@ -26,11 +28,11 @@ import {
   printNotice,
 } from '../terminal.ts'
 
-const SERVE: Script = { path: ENTRY, args: ['serve'] }
-
 export const UP = {
   name: 'up',
   description: 'Runs main, eu and us on this machine until Ctrl-C, with sessions in an embedded store.',
+  args: '[PROGRAM]',
+  notes: 'PROGRAM is your own server, such as server.ts, which must call serve(). See docs/extending.md.',
   flags: {
     port: {
       placeholder: 'PORT',
@@ -48,7 +50,15 @@ export const UP = {
 } satisfies Command
 
 export function up(argv: readonly string[]): Promise<number> {
-  return runCommand(UP, argv, ({ flags }) => runLocalServers(readEnvironment(), flags, `${SHELL_COMMAND} up`))
+  return runCommand(UP, argv, ({ flags, args: [program] }) => {
+    if (program !== undefined && !existsSync(program))
+      throw new CommandError(`${program} does not exist; pass a program that calls serve()`, EXIT_USAGE)
+
+    const command = [`${SHELL_COMMAND} up`]
+    if (program !== undefined) command.push(shellQuote(program))
+    if (flags.dataDir !== undefined) command.push('--data-dir', shellQuote(flags.dataDir))
+    return runLocalServers(readEnvironment(), { ...flags, program }, command.join(' '))
+  })
 }
 
 /**
@@ -64,7 +74,8 @@ export async function runLocalServers(
   // Replace an invalid port with the default, so that the other problems are reported too.
   const local = localServers(badPort.length > 0 ? { ...environment, PORT: '' } : environment, options)
   const loaded = local.servers.map((server) => tryLoadConfig(server.environment))
-  const invalid = loaded.find((result) => !result.ok)
+  // A program can have defaults that complete the configuration, so it reports its own problems.
+  const invalid = local.program === undefined ? loaded.find((result) => !result.ok) : undefined
   if (invalid || badPort.length > 0 || invalidLines.length > 0) {
     const problems = [...badPort, ...attributeToHost(invalid?.problems ?? [], local.host)]
     reportProblems(sortByVariable(problems), invalidLines)
@@ -81,7 +92,7 @@ export async function runLocalServers(
   const startedAtMs = performance.now()
   const withdraw = announceCluster(local.servers[0]?.environment ?? {})
   try {
-    return await superviseServers(local, Math.max(...stopTimeoutsMs), SERVE, () =>
+    return await superviseServers(local, Math.max(...stopTimeoutsMs), () =>
       process.stdout.write(formatBanner(local, performance.now() - startedAtMs)),
     )
   } finally {
@@ -112,30 +123,43 @@ function checkDataFolder(local: LocalServers): string | undefined {
   }
 }
 
-export function formatBanner({ servers, dataDir, logFolder }: LocalServers, elapsedMs: number): string {
-  const [main, ...regions] = servers
+export function formatBanner(local: LocalServers, elapsedMs: number): string {
+  const [main, ...regions] = local.servers
   const url = withLocalhost(main?.url ?? '')
+  const isDemo = local.program === undefined
+  return `
+Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
+
+  Open     ${url}      ${isDemo ? 'add players' : 'start a match'}, then kill a region
+
+  Regions  ${regions.map(({ name, port }) => `${name} :${port}`).join(', ')}
+  API      ${url}/docs
+  Data     ${local.dataDir}
+  Logs     ${local.logFolder}
+
+${isDemo ? formatSampleRequest(local, url) : formatFailoverSteps(local, url)}
+
+Ctrl-C stops the servers. Your data is kept.
+`
+}
+
+function formatSampleRequest({ servers: [main], dataDir }: LocalServers, url: string): string {
   const needsToken = isSet(main?.environment ?? {}, 'PLAYER_KEY')
   const gamemesh = shellQuote(SHELL_COMMAND)
   const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir)} ${gamemesh} token me`
   const token = needsToken ? ` -H "Authorization: Bearer $(${makeToken})"` : ''
-  return `
-Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
-
-  Open     ${url}      add players, then kill a region
-
-  Regions  ${regions.map(({ name, port }) => `${name} :${port}`).join(', ')}
-  API      ${url}/docs
-  Data     ${dataDir}
-  Logs     ${logFolder}
-
-Without a browser:
+  return `Without a browser:
 
   curl -X POST ${url}/game/start -H 'Content-Type: application/json'${token} -d '{"user_id":"alice","region":"eu"}'
-  ${gamemesh} sessions list
+  ${gamemesh} sessions list`
+}
 
-Ctrl-C stops the servers. Your data is kept.
-`
+function formatFailoverSteps({ dataDir }: LocalServers, url: string): string {
+  const file = shellQuote(relative('.', downFile(dataDir, 'eu')))
+  return `To kill eu and restart it, use the console at ${url}/console, or run:
+
+  touch ${file}
+  rm ${file}`
 }
 
 function withLocalhost(url: string): string {

@@ -85,6 +85,38 @@ it('[GAME-620] npm run dev lets both seats play', async () => {
   expect(await discs(second).count()).toBe(2)
 })
 
+it('[CLI-871] npm run cluster keeps a match running while the console kills a region', async () => {
+  const port = await freePorts(3)
+  const url = `http://localhost:${port}`
+  await using cleanup = new AsyncDisposableStack()
+  cleanup.use(await startServing(`npm run cluster -- --port ${port}`, game, url))
+  await eventually('both regions have joined', async () => {
+    const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
+    return regions.length === 2
+  })
+
+  const [first, second] = await openTwoTabs(await newPage(), url)
+  await drop(first, 1)
+  const [region] = /\b(eu|us)\b/.exec(await shell('npx gamemesh sessions list', game)) ?? []
+
+  const consolePage = await newPage()
+  await consolePage.goto(`${url}/console`)
+  const command = await consolePage.getByText(/^npx /).innerText()
+  await consolePage.getByLabel('Operator token').fill(await shell(command, game))
+  await consolePage.keyboard.press('Enter')
+  await button(consolePage, `Kill ${region}`).click()
+  await eventually('the region is down', async () => {
+    const response = await fetch(`http://127.0.0.1:${port + (region === 'eu' ? 1 : 2)}/health`).catch(
+      () => {},
+    )
+    return !response
+  })
+
+  await drop(second, 2)
+  await drop(first, 3)
+  expect(await discs(first).count()).toBe(3)
+})
+
 it('[GAME-1] a lone visitor queues again when the ticket times out', async () => {
   const { duel } = JSON.parse(readFileSync(join(game, 'queues.json'), 'utf8'))
   writeFileSync(join(game, 'short.json'), JSON.stringify({ duel: { ...duel, timeout_seconds: 1 } }))

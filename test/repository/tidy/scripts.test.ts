@@ -22,9 +22,10 @@ it('documents and sources mention only npm scripts that exist', () => {
   const files = readProject(
     '{*.md,Dockerfile,.ci/*,{bench,docs,examples,packages,scripts,src,test,web}/**/*.{md,js,ts,tsx}}',
   )
+  const { scripts: projectScripts } = JSON.parse(readProjectFile('template/package.json'))
   const unknown = [...files].flatMap(([path, content]) =>
     [...content.matchAll(/npm run (?:-s )?([a-z]+(?:[:-][a-z]+)*)/g)]
-      .filter(([, name = '']) => !(name in scripts))
+      .filter(([, name = '']) => !(name in scripts || name in projectScripts))
       .map(([command]) => `${path}: ${command}`),
   )
   expect(unknown).toEqual([])

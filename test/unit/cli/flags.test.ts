@@ -123,7 +123,7 @@ describe('gamemesh up', () => {
   })
 
   it.each([
-    ['now', 'unexpected argument: now'],
+    ['server.ts now', 'expected [PROGRAM]'],
     ['--prot 1', '--prot: unknown flag; did you mean --port?'],
     ['--port 65534', 'from 1 to 65533'],
     ['--port http', 'from 1 to 65533'],

@@ -36,6 +36,12 @@ describe('the servers of "gamemesh up"', () => {
     expect(servers.map(({ environment }) => environment['MATCH_QUEUES'])).toEqual(Array(3).fill('mine.json'))
   })
 
+  it('[CLI-871] leave the queues to a program, and print how to kill a region', () => {
+    const local = localServers({}, { program: 'server.ts', dataDir: 'data.cluster' })
+    for (const { environment } of local.servers) expect(environment).not.toHaveProperty('MATCH_QUEUES')
+    expect(formatBanner(local, 0)).toMatch(/^ {2}touch '?data\.cluster.eu\.down/m)
+  })
+
   it('[CLI-2] take the port and folder from flags first, and then from PORT and DATA_DIR', () => {
     const ports = (...args: Parameters<typeof loadConfigs>) => loadConfigs(...args).map(({ port }) => port)
     expect(ports({ PORT: '9000' })).toEqual([9000, 9001, 9002])
