@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from '@jest/globals'
 import { connect } from '../../../../src/client/index.ts'
 import { startMatch } from '../../../../src/testing/index.ts'
@@ -18,7 +19,7 @@ function codeBlocks(language: string): string[] {
   )
 }
 
-const [COMPUTER = '', QUIZ = '', FIRST_DEPLOY = ''] = codeBlocks('ts')
+const [COMPUTER = '', QUIZ = '', FIRST_DEPLOY = '', PHASES = '', DECK = ''] = codeBlocks('ts')
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
@@ -145,4 +146,45 @@ describe('a change of the format', () => {
       }
     },
   )
+})
+
+describe('phases', () => {
+  it('[RULES-810] pass the turn on, and keep the ball hidden until the reveal', async () => {
+    const match = await start(PHASES, 'ann', 'bob')
+    expect(() => match.move('bob', 1)).toThrow('not your turn')
+    expect(() => match.move('ann', 4)).toThrow('Pick one')
+
+    match.move('ann', 2)
+    expect([match.turn, match.view('bob')]).toEqual([['bob'], { phase: 'guess' }])
+    match.move('bob', 2)
+    expect([match.turn, match.view('bob')]).toMatchObject([[], { phase: 'reveal', ball: 2 }])
+
+    match.advance(3_000)
+    expect(match.result).toEqual({ winner: 'bob' })
+  })
+
+  it('[RULES-810] end by their timers after a player has left', async () => {
+    const match = await start(PHASES, 'ann', 'bob')
+    match.leave('bob')
+    match.advance(43_000)
+    expect(match.endReason).toBe('finished')
+  })
+})
+
+describe('a shuffled deck', () => {
+  it('[RULES-810] has a different order for each sequence of draws', async () => {
+    const { shuffle } = await import(pathToFileURL(writeProject(DECK)).href)
+    const sequences = [0.1, 0.5, 0.9].flatMap((first) => [0.1, 0.9].map((second) => [first, second, 0]))
+    const orders = sequences.map((draws) => shuffle(['a', 'b', 'c'], () => draws.shift()).join(''))
+    expect(orders).toEqual(['abc', 'acb', 'bac', 'bca', 'cab', 'cba'])
+  })
+
+  it('[RULES-810] deals every card once, and only to its player', async () => {
+    const match = await start(DECK, 'ann', 'bob')
+    const bobsHand = Object(match.view('bob')).hand
+    while (!match.endReason) match.move('ann', 'draw')
+
+    expect(new Set([...Object(match.view('ann')).hand, ...bobsHand]).size).toBe(52)
+    expect([match.view('bob'), match.log('bob')]).toEqual([{ hand: bobsHand, deckSize: 0 }, []])
+  })
 })
