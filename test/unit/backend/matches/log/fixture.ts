@@ -30,7 +30,7 @@ export function labelsOf({ entries }: Pick<LogPage, 'entries'>): string[] {
 
 /** Starts a private match of ann and bob, which has a free seat. Its state version is 1. */
 export async function startLoggedMatch(queue: Partial<Queue> = {}, guestIds = ['bob']) {
-  const reduce = jest.fn(LOG_RULES.reduce)
+  const reduce = jest.fn<Rules['reduce']>((...args) => LOG_RULES.reduce(...args))
   const cluster = createCluster({ teams: 3, rules: directRules({ ...LOG_RULES, reduce }), ...queue })
   const { regional, memory, context, advance } = cluster
   const match = await cluster.lobby('ann', ...guestIds)
