@@ -9,9 +9,10 @@ using Gamemesh.Internal;
 namespace Gamemesh
 {
     /// <summary>
-    /// A match that the player is a member of. A new handler of any event first receives the
-    /// event's current value. Writes are sent in call order. A write that you cancel, or that fails
-    /// with <c>outcome_unknown</c>, may have been applied.
+    /// A match that the player is a member of. A new handler of any event except
+    /// <see cref="Logged"/> first receives the event's current value. Writes are sent in call
+    /// order. A write that you cancel, or that fails with <c>outcome_unknown</c>, may have been
+    /// applied.
     /// </summary>
     public sealed class GameMatch
     {
@@ -48,6 +49,14 @@ namespace Gamemesh
         private readonly Event<IReadOnlyList<string>> _rematchChanged;
         private readonly Alarm _rejoin = new();
         private readonly WriteQueue _writes;
+        private readonly MatchLog _log;
+
+        /// <summary>
+        /// The game adds moves on its own thread. Locking this list also guards the state, so that
+        /// no change has a move both in its state and among its pending moves.
+        /// </summary>
+        private readonly List<PendingMove> _pendingMoves = new();
+
         private MatchSnapshot _snapshot;
         private LobbySnapshot _lobby;
         private Task<GameMatch>? _rematch;
@@ -85,7 +94,8 @@ namespace Gamemesh
             _writes = new WriteQueue(_platform.ClientContext);
 
             var events = tickets.Joined.Dispatcher;
-            _changed = new Event<MatchChange>(events);
+            _log = new MatchLog(snapshot, userId, api, events, stopped);
+            _changed = new Event<MatchChange>(events) { BeforeLatest = _log.Deliver };
             _rosterChanged = new Event<Roster>(events);
             _started = new Event<string>(events);
             _placing = new Event<string>(events);
@@ -97,13 +107,24 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// The state changed, or a member left. A handler that falls behind receives only the
-        /// latest state.
+        /// The state, the turn or the pending moves changed, or a member left. A handler that falls
+        /// behind receives only the latest change.
         /// </summary>
         public event Action<MatchChange> Changed
         {
             add => _changed.Add(value);
             remove => _changed.Remove(value);
+        }
+
+        /// <summary>
+        /// The rules logged an entry for this player. A handler gets every new entry once and in
+        /// order, normally before <see cref="Changed"/> has its state. After a lost connection,
+        /// entries can follow their state, and even <see cref="Ended"/>.
+        /// </summary>
+        public event Action<LogEntry> Logged
+        {
+            add => _log.Add(value);
+            remove => _log.Remove(value);
         }
 
         /// <summary>
@@ -208,6 +229,21 @@ namespace Gamemesh
         /// </summary>
         public string? StateJson => _state.Text;
 
+        /// <summary>
+        /// The JSON of this client's moves that the state does not include yet, in order. The state
+        /// can change between two reads, so predict from a <see cref="MatchChange"/> instead.
+        /// </summary>
+        public IReadOnlyList<string> PendingMoves { get; private set; } = Array.Empty<string>();
+
+        /// <summary>The user IDs of the members who must act, according to the rules.</summary>
+        public IReadOnlyList<string> Turn => _snapshot.Report.Turn;
+
+        /// <summary>The rules' latest summary of the match, or null.</summary>
+        public string? SummaryJson => _snapshot.Report.SummaryJson;
+
+        /// <summary>True if the log is full, so that the match continues without one.</summary>
+        public bool IsLogTruncated => _snapshot.IsLogTruncated;
+
         /// <summary>The match's phase.</summary>
         public MatchStatus Status => _snapshot.Status;
 
@@ -244,15 +280,34 @@ namespace Gamemesh
 
         /// <summary>
         /// Sends a move to the queue's rules, and completes once the state includes it. It is
-        /// applied at most once.
+        /// applied at most once. Until then, it is one of the <see cref="PendingMoves"/>.
         /// </summary>
         /// <exception cref="GamemeshException">
         /// The code is <c>illegal_move</c> if the rules rejected the move.
         /// </exception>
         public Task MoveAsync(string moveJson, CancellationToken cancellationToken = default)
         {
-            var move = Check.Json(moveJson, nameof(moveJson), MaxMoveLength);
-            return _writes.RunAsync(() => RunMoveAsync(move, cancellationToken), cancellationToken);
+            var move = new PendingMove(Check.Json(moveJson, nameof(moveJson), MaxMoveLength));
+            return QueueMoveAsync(move, cancellationToken);
+        }
+
+        /// <summary>
+        /// Returns this player's log entries above a state version, up to the first one that
+        /// <see cref="Logged"/> has yet to raise. To get every entry exactly once, add a handler
+        /// and then call this method, in one callback on the context that runs the events. It also
+        /// works after the end.
+        /// </summary>
+        public Task<IReadOnlyList<LogEntry>> ReadLogAsync(
+            long after = 0,
+            CancellationToken cancellationToken = default)
+        {
+            Check.That(after >= 0, nameof(after), "not be negative");
+            var through = _log.DeliveredThrough;
+            return _platform.ClientContext.RunAsync(() =>
+            {
+                ThrowIfRestored();
+                return _log.ReadAsync(after, through, cancellationToken);
+            });
         }
 
         /// <summary>Changes this player's readiness or profile, or the lobby's settings.</summary>
@@ -366,30 +421,38 @@ namespace Gamemesh
         internal void Apply(MatchSnapshot snapshot, double? requestedAtMs = null)
         {
             Clock.Apply(snapshot.Clock, requestedAtMs);
+            _log.Apply(snapshot.Log);
             Apply(snapshot, snapshot.State);
         }
 
         private void Apply(MatchSnapshot snapshot, MatchState state)
         {
-            var isNewState = state.IsNewerThan(_state);
-            if (isNewState)
+            lock (_pendingMoves)
             {
-                _state = state;
-            }
+                if (snapshot.Version >= _snapshot.Version)
+                {
+                    _lobby = _lobby.Merge(snapshot.Lobby);
+                    _snapshot = snapshot;
+                }
 
-            if (snapshot.Version >= _snapshot.Version)
-            {
-                _lobby = _lobby.Merge(snapshot.Lobby);
-                _snapshot = snapshot;
-            }
+                var isNewState = state.IsNewerThan(_state);
+                if (isNewState)
+                {
+                    _state = state;
+                }
 
-            if (IsPlaying)
-            {
-                RaiseEvents(isNewState);
+                // No move can be applied once the match is over for this player.
+                var isOver = EndReason() != null;
+                var hasSettledMoves = RemoveMoves(
+                    move => isOver || state.AppliedUpdateIds.Contains(move.UpdateId));
+                if (IsPlaying)
+                {
+                    RaiseEvents(isChanged: isNewState || hasSettledMoves);
+                }
             }
         }
 
-        private void RaiseEvents(bool isNewState)
+        private void RaiseEvents(bool isChanged)
         {
             UpdateRoster();
             if (_snapshot.HasStarted && !_started.HasValue)
@@ -397,10 +460,11 @@ namespace Gamemesh
                 _started.Set(Region);
             }
 
-            var lastChange = _changed.Value;
-            if (isNewState || lastChange == null || !lastChange.Left.SequenceEqual(Left))
+            var last = _changed.Value;
+            var isSame = last?.Left.SequenceEqual(Left) == true && last.Turn.SequenceEqual(Turn);
+            if (isChanged || !isSame)
             {
-                _changed.SetLatest(new MatchChange(StateJson, Left));
+                RaiseChange();
             }
 
             var reason = EndReason();
@@ -413,6 +477,9 @@ namespace Gamemesh
                 Finish(reason.Value);
             }
         }
+
+        private void RaiseChange() =>
+            _changed.SetLatest(new MatchChange(StateJson, Left, Turn, PendingMoves));
 
         private void UpdateRoster()
         {
@@ -570,7 +637,52 @@ namespace Gamemesh
             return _writes.RunAsync(() => SendAsync(call, cancellation), cancellation);
         }
 
-        private async Task RunMoveAsync(Json move, CancellationToken cancellation)
+        private async Task QueueMoveAsync(PendingMove move, CancellationToken cancellation)
+        {
+            Task write;
+            lock (_pendingMoves)
+            {
+                write = _writes.RunAsync(() => RunMoveAsync(move, cancellation), cancellation);
+                if (IsPlaying)
+                {
+                    _pendingMoves.Add(move);
+                    PublishMoves();
+                    RaiseChange();
+                }
+            }
+
+            try
+            {
+                await write.ConfigureAwait(false);
+            }
+            finally
+            {
+                lock (_pendingMoves)
+                {
+                    if (RemoveMoves(pending => pending == move))
+                    {
+                        RaiseChange();
+                    }
+                }
+            }
+        }
+
+        /// <summary>Returns whether any move was removed.</summary>
+        private bool RemoveMoves(Predicate<PendingMove> isSettled)
+        {
+            var hasRemoved = _pendingMoves.RemoveAll(isSettled) > 0;
+            if (hasRemoved)
+            {
+                PublishMoves();
+            }
+
+            return hasRemoved;
+        }
+
+        private void PublishMoves() =>
+            PendingMoves = _pendingMoves.ConvertAll(item => item.Move.ToString()).AsReadOnly();
+
+        private async Task RunMoveAsync(PendingMove move, CancellationToken cancellation)
         {
             var conflict = await SendMoveAsync(move, cancellation);
             if (conflict != null)
@@ -586,9 +698,12 @@ namespace Gamemesh
             }
         }
 
-        private Task<GamemeshException?> SendMoveAsync(Json move, CancellationToken cancellation)
+        private Task<GamemeshException?> SendMoveAsync(
+            PendingMove pending,
+            CancellationToken cancellation)
         {
-            var body = new MoveRequest(move, _userId, _state.Version ?? 0, Guid.NewGuid());
+            var move = pending.Move;
+            var body = new MoveRequest(move, _userId, _state.Version ?? 0, pending.RenewUpdateId());
             var call = CallTo("POST", "moves", body);
             call.Move = new MoveMessage(move, Id, body.StateVersion, body.UpdateId);
             return WriteOnceAsync(call, cancellation, GetMoveTimeoutMs);

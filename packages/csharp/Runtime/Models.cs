@@ -21,9 +21,20 @@ namespace Gamemesh
 
     /// <summary>
     /// A match's state or, with rules, this player's view of it. <c>Left</c> lists who left after
-    /// the start.
+    /// the start. <c>Turn</c> lists who must act. <c>PendingMoves</c> has the JSON of this client's
+    /// moves that <c>StateJson</c> does not include.
     /// </summary>
-    public sealed record MatchChange(string? StateJson, IReadOnlyList<string> Left);
+    public sealed record MatchChange(
+        string? StateJson,
+        IReadOnlyList<string> Left,
+        IReadOnlyList<string> Turn,
+        IReadOnlyList<string> PendingMoves);
+
+    /// <summary>
+    /// Something that the rules logged. <c>StateVersion</c> identifies the state that its event
+    /// produced, and <c>NowMs</c> is that event's match time.
+    /// </summary>
+    public sealed record LogEntry(string? DataJson, long StateVersion, long NowMs);
 
     /// <summary>
     /// The user IDs of a match's current members, by team. If a lobby's start failed,

@@ -7,6 +7,12 @@ const TRANSCRIPT_COLUMNS = 200
 
 export type Fields = Readonly<Record<string, unknown>>
 
+export interface LogEntry {
+  readonly data: unknown
+  readonly state_version: number
+  readonly now_ms: number
+}
+
 interface Results {
   connect: { regions: string[] }
   start: { session_id: string; region: string }
@@ -14,6 +20,8 @@ interface Results {
   create_lobby: Results['play']
   join_lobby: Results['play']
   rematch: Results['play']
+  read_log: LogEntry[]
+  follow_log: LogEntry[]
 }
 
 type Result<Call> = Call extends keyof Results ? Results[Call] : unknown
@@ -56,6 +64,11 @@ export class DriverProcess implements AsyncDisposable {
       if (event === 'moved') return [[from, to].join(' -> ')]
       return event === 'connection' ? [status] : event === 'ended' ? [reason] : []
     })
+  }
+
+  /** The events of all kinds so far, in order. */
+  get timeline(): readonly Fields[] {
+    return this.#events
   }
 
   /** Sends a command. If the command fails, the promise rejects with an error that has the client's `code`. */

@@ -1,5 +1,6 @@
 // Tickets, matches and lobbies.
 import { afterAll, beforeAll, expect } from '@jest/globals'
+import { CHUNKS_PER_PAGE } from '../../../src/backend/matches/log/log-chunks.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
 import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
 import type { Match } from '../../../src/client/index.ts'
@@ -10,11 +11,13 @@ import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
 import { startStudioServer } from '../../support/studio-server.ts'
 import { Cluster, DUEL } from './cluster.ts'
-import type { DriverProcess, Fields } from './driver-process.ts'
+import type { DriverProcess, Fields, LogEntry } from './driver-process.ts'
 import { type Context, scenario } from './scenario.ts'
 
 /** A timer can fire slightly early. */
 const TIMER_SLACK_MS = 20
+/** Two moves with this many log entries fill a chunk of the log. */
+const ENTRIES_PER_MOVE = 80
 
 const services = new AsyncDisposableStack()
 let cluster: Cluster
@@ -69,6 +72,18 @@ const waitForState = (player: DriverProcess, expected: unknown) =>
 const latestView = (player: DriverProcess) => player.events('change').at(-1)?.['state'] as View | undefined
 const expectFailure = (outcome: Promise<unknown>, code: string) =>
   expect(outcome).rejects.toMatchObject({ code })
+
+const loggedEntries = (player: DriverProcess) => player.events('log').map(({ entry }) => entry as LogEntry)
+const dataOf = (entries: readonly LogEntry[]) => entries.map(({ data }) => data)
+const logRequests = (network: FaultyProxy) => network.requests().filter(({ path }) => path.includes('/log?'))
+const numbers = (from: number, length: number) => Array.from({ length }, (_, index) => from + index)
+/** Returns a move that makes the rules log these values for everyone. */
+const logging = (values: readonly unknown[]) => ({ outcome: { log: values.map((data) => ({ data })) } })
+const longMove = (index: number) => logging(numbers(index * ENTRIES_PER_MOVE, ENTRIES_PER_MOVE))
+
+function countMoves(state: unknown, userId: string): number {
+  return (state as View).events.filter((event) => event === `move ${userId}`).length
+}
 
 function disconnectBeforeMoveResponse(network: FaultyProxy): void {
   network.editMessages((message) => {
@@ -301,6 +316,134 @@ scenario(
     expect([network.sockets(sinceMs)[0]?.server, network.moves[0]?.server]).not.toContain(oldServer)
   },
 )
+
+scenario('[CLIENT-800] Log: own entries arrive once, in order and before their change', async (context) => {
+  const { network, player, opponent, session } = await startMatch(context, 'secret-duel')
+  expect(await player.call('follow_log')).toEqual([])
+  const log = [
+    { data: 'public' },
+    { data: 'mine', to: [player.userId] },
+    { data: 'theirs', to: [session.userId] },
+  ]
+  await opponent.move({ outcome: { log } })
+  await opponent.move({ outcome: { log } })
+  await player.waitFor('both moves', () => latestView(player)?.events.length === 3)
+
+  // The new socket starts with the entries that the player already has.
+  network.drop()
+  await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
+  await player.call('move', { move: { outcome: { log, result: 'over' } } })
+  await player.event('match_ended')
+
+  const stored = await cluster.get(`matches/${opponent.id}/log?user_id=${encodeURIComponent(player.userId)}`)
+  expect(dataOf(stored.entries)).toEqual(['public', 'mine', 'public', 'mine', 'public', 'mine'])
+  expect(loggedEntries(player)).toEqual(stored.entries)
+  expect(logRequests(network)).toEqual([])
+
+  let entryCount = 0
+  for (const { event, state } of player.timeline) {
+    if (event === 'log') entryCount += 1
+    if (event === 'change')
+      expect(entryCount).toBeGreaterThanOrEqual(
+        2 * (countMoves(state, player.userId) + countMoves(state, session.userId)),
+      )
+  }
+})
+
+scenario('[CLIENT-801] Log: fetches the entries that it missed while offline', async (context) => {
+  const { network, player, opponent } = await startMatch(context, 'secret-duel')
+  await player.call('follow_log')
+  network.isBadGateway = true
+  network.drop()
+  for (const index of [0, 1, 2]) await opponent.move(longMove(index))
+
+  network.isBadGateway = false
+  await player.waitFor('the state', () => latestView(player)?.events.length === 4)
+  await opponent.move(longMove(3))
+
+  await player.waitFor('the entries', () => loggedEntries(player).length >= 4 * ENTRIES_PER_MOVE)
+  expect(dataOf(loggedEntries(player))).toEqual(numbers(0, 4 * ENTRIES_PER_MOVE))
+  expect(logRequests(network)).not.toEqual([])
+})
+
+scenario('[CLIENT-802] Log: a read of several pages ends where the events begin', async (context) => {
+  const { cleanup, join } = context
+  const network = await cluster.openNetwork(cleanup)
+  const player = await join(network.url)
+  const { code = '' } = await player.call('create_lobby', { queue: 'secrets' })
+  // Three opponents take turns, because each can make only five moves per second.
+  const opponents = await Promise.all(
+    [1, 2, 3].map(async () => (await cluster.startOpponent(cleanup)).joinLobby(code)),
+  )
+  await player.call('start_match')
+  const play = async (indexes: number[]) => {
+    for (const index of indexes) await opponents[index % opponents.length]?.move(longMove(index))
+  }
+  const earlyMoves = 2 * (CHUNKS_PER_PAGE + 1) + 1
+  await play(numbers(0, earlyMoves))
+  await player.waitFor('the state', () => latestView(player)?.events.length === earlyMoves + 1)
+  expect(logRequests(network)).toEqual([])
+
+  const [history] = await Promise.all([player.call('follow_log'), play(numbers(earlyMoves, 3))])
+  await player.call('move', { move: { outcome: { log: [{ data: 'end' }], result: 'over' } } })
+  await player.waitFor('the last entry', () => loggedEntries(player).at(-1)?.data === 'end')
+
+  const entries = [...history, ...loggedEntries(player)]
+  expect(dataOf(entries)).toEqual([...numbers(0, (earlyMoves + 3) * ENTRIES_PER_MOVE), 'end'])
+  expect(new Set(logRequests(network).map(({ path }) => path)).size).toBeGreaterThan(1)
+  const after = entries.at(-2)?.state_version
+  expect(await player.call('read_log', { after })).toEqual(entries.slice(-1))
+  await expectFailure(player.call('read_log', { after: -1 }), 'invalid_argument')
+})
+
+scenario(
+  '[CLIENT-803] Pending moves: a move is listed until the state has it, or it fails',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel')
+    const changes = () =>
+      player
+        .events('change')
+        .map(({ state, pending_moves }) => [countMoves(state, player.userId), pending_moves])
+    // Without its response, only the state shows that the first move was applied.
+    network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
+
+    const first = player.call('move', { move: 'first' })
+    await player.waitFor('the first move', () => changes().at(-1)?.[0] === 1)
+    const illegal = player.call('move', { move: 'illegal' })
+    await player.event('change', ({ pending_moves }) => String(pending_moves) === 'illegal')
+    network.editMessages(undefined)
+    network.drop()
+    await first
+    await expectFailure(illegal, 'illegal_move')
+    await player.waitFor('the removal', () => String(changes().at(-1)?.[1]) === '')
+
+    expect(changes().filter(([count]) => count === 1)).toEqual([
+      [1, []],
+      [1, ['illegal']],
+      [1, []],
+    ])
+    expect(network.moves[0]?.updateId).toHaveLength(8)
+  },
+)
+
+scenario('[CLIENT-804] Turn and summary: follow `state` and `match` messages', async (context) => {
+  const { network, player, opponent, session } = await startMatch(context, 'secret-duel')
+  expect(await player.call('report')).toEqual({ turn: [], summary: null, log_truncated: false })
+
+  const turn = [player.userId, session.userId]
+  await opponent.move({ outcome: { turn, summary: { round: 1 } } })
+  await player.waitFor('the move', () => latestView(player)?.events.length === 2)
+  expect(await player.call('report')).toMatchObject({ turn, summary: { round: 1 } })
+
+  network.editMessages((message) =>
+    message['type'] === 'match'
+      ? { ...message, match: { ...Object(message['match']), log_truncated: true } }
+      : message,
+  )
+  await opponent.move({ outcome: { result: 'over' } })
+  await player.event('match_ended')
+  expect(await player.call('report')).toEqual({ turn: [], summary: { round: 1 }, log_truncated: true })
+})
 
 scenario('[MATCH-280, MATCH-283] Shared state: has no clock and accepts no moves', async (context) => {
   const { player } = await startMatch(context)

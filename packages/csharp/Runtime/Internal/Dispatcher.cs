@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Runtime.ExceptionServices;
 using System.Threading;
 
 namespace Gamemesh.Internal
@@ -17,6 +18,8 @@ namespace Gamemesh.Internal
             _game = game;
         }
 
+        public bool IsMuted => _isMuted;
+
         public void Mute() => _isMuted = true;
 
         public void Post(Action work)
@@ -28,6 +31,25 @@ namespace Gamemesh.Internal
                     work();
                 }
             });
+        }
+
+        /// <summary>
+        /// Runs a handler within a posted callback. Its exception reaches the game in a separate
+        /// callback, so that the remaining handlers still run.
+        /// </summary>
+        public void Run(Action handler)
+        {
+            try
+            {
+                if (!_isMuted)
+                {
+                    handler();
+                }
+            }
+            catch (Exception error)
+            {
+                _game.Post(ExceptionDispatchInfo.Capture(error).Throw);
+            }
         }
     }
 }

@@ -24,6 +24,11 @@ namespace Gamemesh.Internal
 
         public Dispatcher Dispatcher { get; }
 
+        /// <summary>
+        /// Runs before a handler gets the latest value, which can overtake other posted events.
+        /// </summary>
+        public Action? BeforeLatest { get; init; }
+
         /// <summary>The current value, which a new handler receives first.</summary>
         public T? Value { get; private set; }
 
@@ -120,6 +125,7 @@ namespace Gamemesh.Internal
                 latest = Value!;
             }
 
+            BeforeLatest?.Invoke();
             Deliver(handler, latest);
         }
 
@@ -127,7 +133,7 @@ namespace Gamemesh.Internal
         {
             lock (_handlers)
             {
-                if (!_handlers.Contains(handler))
+                if (!_handlers.Contains(handler) || Dispatcher.IsMuted)
                 {
                     return;
                 }

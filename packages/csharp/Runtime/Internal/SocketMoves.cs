@@ -28,13 +28,12 @@ namespace Gamemesh.Internal
         /// </summary>
         public async Task<Json> SendAsync(MoveMessage move, CancellationToken cancellation)
         {
-            var updateId = move.UpdateId.ToString();
             var pending = new TaskCompletionSource<MoveResponse?>();
-            _pending[updateId] = pending;
+            _pending[move.UpdateId] = pending;
             _send(move);
 
             var isDone = await Time.WaitAsync(pending.Task, Platform.AttemptTimeoutMs, cancellation);
-            _pending.Remove(updateId);
+            _pending.Remove(move.UpdateId);
 
             var response = isDone ? await pending.Task : null;
             if (response == null)

@@ -180,11 +180,16 @@ namespace Gamemesh.Internal
 
         public void ApplyStateMessage(StateMessage message)
         {
-            var (matchId, version, state, clock) = message;
-            if (_feedMatch?.Id == matchId)
+            if (_feedMatch?.Id == message.MatchId)
             {
-                ApplyMatchMessage(
-                    _feedMatch with { Version = version, State = state, Clock = clock });
+                ApplyMatchMessage(_feedMatch with
+                {
+                    Version = message.Version,
+                    State = message.State,
+                    Report = message.Report,
+                    Log = message.Log,
+                    Clock = message.Clock,
+                });
             }
         }
 

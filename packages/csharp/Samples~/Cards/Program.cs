@@ -26,6 +26,12 @@ await session.ExitAsync();
 
 async void OnChanged(MatchChange change)
 {
+    // Sending a move also raises this event.
+    if (change.PendingMoves.Count > 0)
+    {
+        return;
+    }
+
     var view = JsonSerializer.Deserialize<View>(change.StateJson ?? "null", json);
     if (view == null || view.Turn != guest.UserId || view.Hand.Length == 0)
     {

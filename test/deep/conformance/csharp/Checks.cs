@@ -35,6 +35,7 @@ internal static class Checks
         {
             "context" => Context,
             "blocked" => Blocked,
+            "log" => Log,
             "disposed" => Disposed,
             "numbers" => Numbers,
             "transport" => FaultyTransport,
@@ -134,6 +135,43 @@ internal static class Checks
 
         await last;
         return new { scores, states, sockets = Server.Sockets };
+    }
+
+    /// <summary>
+    /// Blocks the main thread while it sends a move and two states arrive. One of the handlers throws.
+    /// </summary>
+    private static async Task<object> Log()
+    {
+        var session = await Start();
+        Server.Push(Ticket);
+        var match = await Next<GameMatch>(handler => session.MatchJoined += handler);
+        var events = new List<string?>();
+        match.Changed += change => events.Add(change.StateJson);
+        await Task.Yield();
+        match.Logged += _ => throw new GameBug();
+        match.Logged += entry => events.Add(entry.DataJson);
+
+        var last = Next<MatchChange>(
+            handler => match.Changed += handler,
+            change => change.StateJson == "[3]");
+        _ = match.MoveAsync("7");
+        var pendingMoves = match.PendingMoves;
+        foreach (var version in new[] { 2, 3 })
+        {
+            Server.Push($$"""
+                {"type":"state","match_id":"m","version":{{version}},"log":{"after":{{version - 1}},
+                "through":{{version}},"entries":[{"state_version":{{version}},"data":{{version}}}]},
+                "state_version":{{version}},"state":[{{version}}]}
+                """);
+        }
+
+        // The client handles messages in order, so this one shows that both states have arrived.
+        Server.Push(Ticket.Replace("\"version\":1,", "\"version\":4,\"log_truncated\":true,"));
+        SpinWait.SpinUntil(() => match.IsLogTruncated);
+        var history = match.ReadLogAsync(after: 1);
+        await last;
+        await Task.Yield();
+        return new { events, pendingMoves, history = await history, bugs = MainThread.Bugs };
     }
 
     /// <summary>Disposes of the session while an event is waiting for the main thread.</summary>
@@ -333,10 +371,15 @@ internal static class Checks
     }
 }
 
+internal sealed class GameBug : Exception { }
+
 /// <summary>Runs posted callbacks on one thread, as a game engine does.</summary>
 internal sealed class MainThread : SynchronizationContext
 {
     private readonly BlockingCollection<Action> _queue = new();
+
+    /// <summary>How many callbacks have thrown a <see cref="GameBug"/>.</summary>
+    public static int Bugs { get; private set; }
 
     public override void Post(SendOrPostCallback callback, object? state) =>
         _queue.Add(() => callback(state));
@@ -349,7 +392,14 @@ internal sealed class MainThread : SynchronizationContext
         while (!task.IsCompleted)
         {
             var callback = context._queue.Take();
-            callback();
+            try
+            {
+                callback();
+            }
+            catch (GameBug)
+            {
+                Bugs++;
+            }
         }
 
         return task.Result;

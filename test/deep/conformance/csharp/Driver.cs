@@ -48,6 +48,7 @@ internal sealed class Command
     public string MoveJson => JsonOf("move") ?? "null";
     public string? ResultJson => JsonOf("result");
     public bool IsOpen => (bool)_json["open"]!;
+    public long After => (long?)_json["after"] ?? 0;
     public long Epoch => (long)_json["epoch"]!;
 
     public PlayOptions Play => new()
@@ -84,6 +85,7 @@ internal static class Driver
     private static GamemeshClient _client = null!;
     private static GameSession _session = null!;
     private static GameMatch _match = null!;
+    private static SynchronizationContext _eventContext = null!;
     private static bool _isWatching;
 
     private static void Main()
@@ -148,6 +150,17 @@ internal static class Driver
                 return _match.NowMs;
             case "paused":
                 return _match.IsPaused;
+            case "report":
+                return new
+                {
+                    turn = _match.Turn,
+                    summary = Parse(_match.SummaryJson),
+                    log_truncated = _match.IsLogTruncated,
+                };
+            case "read_log":
+                return (await _match.ReadLogAsync(command.After, canceled)).Select(Describe);
+            case "follow_log":
+                return (await FollowLog(canceled)).Select(Describe);
             case "end":
                 return Parse(await _match.EndAsync(command.ResultJson, canceled));
             case "move":
@@ -229,6 +242,7 @@ internal static class Driver
 
     private static void Subscribe(GameSession session)
     {
+        session.ConnectionChanged += _ => _eventContext = SynchronizationContext.Current!;
         session.ConnectionChanged += status =>
             Print(new { @event = "connection", status = Name(status) });
         session.Moved += relocation => Print(new { @event = "moved", from = relocation.From, to = relocation.To });
@@ -291,6 +305,7 @@ internal static class Driver
             @event = "change",
             state = Parse(change.StateJson),
             left = change.Left,
+            pending_moves = change.PendingMoves.Select(Parse),
         });
         match.RosterChanged += roster => Print(new
         {
@@ -321,6 +336,26 @@ internal static class Driver
             Print(new { @event = "rematch", match_id = match.Id, user_ids = userIds });
         match.Ended += PrintEnd;
     }
+
+    private static Task<IReadOnlyList<LogEntry>> FollowLog(CancellationToken canceled)
+    {
+        var reading = new TaskCompletionSource<Task<IReadOnlyList<LogEntry>>>();
+        void Start(object? _)
+        {
+            _match.Logged += entry => Print(new { @event = "log", entry = Describe(entry) });
+            reading.SetResult(_match.ReadLogAsync(cancellationToken: canceled));
+        }
+
+        _eventContext.Post(Start, null);
+        return reading.Task.Unwrap();
+    }
+
+    private static object Describe(LogEntry entry) => new
+    {
+        data = Parse(entry.DataJson),
+        state_version = entry.StateVersion,
+        now_ms = entry.NowMs,
+    };
 
     private static object Spectate(SpectatedMatch watched)
     {

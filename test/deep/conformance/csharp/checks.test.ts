@@ -22,6 +22,15 @@ it('[CSHARP-1] stays connected while the main thread is blocked, and then delive
   expect(await run('blocked')).toEqual({ scores: [1000], states: ['[1]', '[1000]'], sockets: 1 })
 })
 
+it('[CSHARP-810] delivers every log entry before the latest state, although the main thread is blocked and a handler throws', async () => {
+  expect(await run('log')).toEqual({
+    events: ['[1]', '2', '3', '[3]'],
+    pendingMoves: ['7'],
+    history: [],
+    bugs: 2,
+  })
+})
+
 it('[CSHARP-1] raises no event after Dispose', async () => {
   expect(await run('disposed')).toEqual({ events: 0 })
 })

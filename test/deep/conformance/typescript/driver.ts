@@ -1,6 +1,12 @@
 // The conformance driver of the TypeScript client. ../README.md describes the commands and events.
 import { createInterface } from 'node:readline'
-import { connect, type Gamemesh, type GameSession, type Match } from '../../../../src/client/index.ts'
+import {
+  connect,
+  type Gamemesh,
+  type GameSession,
+  type Match,
+  type MatchEvents,
+} from '../../../../src/client/index.ts'
 
 /** The fields of all commands. Each command has only some of them, and the client validates their values. */
 interface Command {
@@ -25,6 +31,7 @@ interface Command {
   readonly settings: unknown
   readonly result?: unknown
   readonly epoch: number
+  readonly after?: number
 }
 
 let client: Gamemesh
@@ -41,7 +48,9 @@ function follow(next: Match) {
   match = next
   if (!knownMatches.has(match)) {
     knownMatches.add(match)
-    match.on('change', forward('change'))
+    match.on('change', ({ state, left }) =>
+      print({ event: 'change', state, left, pending_moves: next.pendingMoves }),
+    )
     match.on('started', forward('started'))
     match.on('ended', forward('match_ended'))
     match.on('rematch', ({ userIds }) => print({ event: 'rematch', match_id: next.id, user_ids: userIds }))
@@ -63,6 +72,12 @@ function follow(next: Match) {
   }
   return { match_id: match.id, code: match.code, teams: match.teams }
 }
+
+function describeEntry({ data, stateVersion, nowMs }: MatchEvents['log']) {
+  return { data, state_version: stateVersion, now_ms: nowMs }
+}
+
+const readLog = (after = 0) => Array.fromAsync(match.readLog({ after }), describeEntry)
 
 const commands: Record<string, (command: Command) => unknown> = {
   async connect({ urls, token_url: tokenUrl }) {
@@ -111,6 +126,12 @@ const commands: Record<string, (command: Command) => unknown> = {
   cancel: ({ target }) => pendingPlays.get(target)?.abort({ code: 'canceled', message: 'Canceled.' }),
   append: ({ item }) => match.update((items) => [...((items as unknown[] | null) ?? []), item]),
   move: ({ move }) => match.move(move).then(() => match.state),
+  report: () => ({ turn: match.turn, summary: match.summary, log_truncated: match.isLogTruncated }),
+  read_log: ({ after }) => readLog(after),
+  follow_log() {
+    match.on('log', (entry) => print({ event: 'log', entry: describeEntry(entry) }))
+    return readLog()
+  },
   now: () => match.nowMs(),
   paused: () => match.isPaused(),
   update_lobby: ({ ready, profile, settings }) => match.updateLobby({ ready, profile, settings }),

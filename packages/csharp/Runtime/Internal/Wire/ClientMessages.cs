@@ -36,7 +36,7 @@ namespace Gamemesh.Internal
         }
     }
 
-    internal sealed record MoveMessage(Json Move, string MatchId, long StateVersion, Guid UpdateId)
+    internal sealed record MoveMessage(Json Move, string MatchId, long StateVersion, string UpdateId)
         : IJsonWritable
     {
         public void WriteTo(JsonWriter writer)
@@ -45,7 +45,7 @@ namespace Gamemesh.Internal
             writer.Write("move", Move);
             writer.Write("match_id", MatchId);
             writer.Write("state_version", StateVersion);
-            writer.Write("update_id", UpdateId.ToString());
+            writer.Write("update_id", UpdateId);
         }
     }
 

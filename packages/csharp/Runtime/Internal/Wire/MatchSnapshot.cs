@@ -31,6 +31,9 @@ namespace Gamemesh.Internal
             Lobby = new LobbySnapshot(json);
             SettingsVersion = json["settings_version"].AsLong();
             State = new MatchState(json);
+            Report = new MatchReport(json);
+            Log = LogRange.FromMatch(json);
+            IsLogTruncated = json["log_truncated"].IsTrue;
             Clock = ClockReading.Read(json);
             Status = ParseStatus(json["status"].AsString());
             EndReason = ParseEndReason(json["end_reason"].AsString());
@@ -58,6 +61,9 @@ namespace Gamemesh.Internal
         public LobbySnapshot Lobby { get; }
         public long SettingsVersion { get; }
         public MatchState State { get; init; }
+        public MatchReport Report { get; init; }
+        public LogRange Log { get; init; }
+        public bool IsLogTruncated { get; }
         public ClockReading? Clock { get; init; }
         public MatchStatus Status { get; }
         public MatchEndReason? EndReason { get; }
@@ -94,6 +100,19 @@ namespace Gamemesh.Internal
                 : null;
     }
 
+    /// <summary>What the rules report to every member.</summary>
+    internal sealed class MatchReport
+    {
+        public MatchReport(Json json)
+        {
+            Turn = json["turn"].AsStrings().ToList().AsReadOnly();
+            SummaryJson = json["summary"].Text;
+        }
+
+        public IReadOnlyList<string> Turn { get; }
+        public string? SummaryJson { get; }
+    }
+
     /// <summary>A match's shared state, or this player's view of the rules' state.</summary>
     internal sealed class MatchState
     {
@@ -104,10 +123,14 @@ namespace Gamemesh.Internal
         {
             Version = json["state_version"].AsOptionalLong();
             Text = json["state"].Text;
+            AppliedUpdateIds = json["applied_update_ids"].AsStrings();
         }
 
         public long? Version { get; }
         public string? Text { get; }
+
+        /// <summary>Recent moves of this player that the state includes.</summary>
+        public IReadOnlyList<string> AppliedUpdateIds { get; }
 
         public bool IsNewerThan(MatchState other) => (Version ?? -1) > (other.Version ?? -1);
     }

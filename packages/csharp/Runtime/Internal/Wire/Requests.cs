@@ -89,7 +89,7 @@ namespace Gamemesh.Internal
         }
     }
 
-    internal sealed record MoveRequest(Json Move, string UserId, long StateVersion, Guid UpdateId)
+    internal sealed record MoveRequest(Json Move, string UserId, long StateVersion, string UpdateId)
         : IJsonWritable
     {
         public void WriteTo(JsonWriter writer)
@@ -97,7 +97,7 @@ namespace Gamemesh.Internal
             writer.Write("move", Move);
             writer.Write("user_id", UserId);
             writer.Write("state_version", StateVersion);
-            writer.Write("update_id", UpdateId.ToString());
+            writer.Write("update_id", UpdateId);
         }
     }
 

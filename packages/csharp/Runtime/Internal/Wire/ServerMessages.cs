@@ -26,6 +26,8 @@ namespace Gamemesh.Internal
                     json["match_id"].AsString() ?? "",
                     json["version"].AsLong(),
                     new MatchState(json),
+                    new MatchReport(json),
+                    LogRange.FromMatch(json),
                     ClockReading.Read(json)),
                 "move_applied" => ReadMoveResponse(json, error: null),
                 "move_failed" => ReadMoveResponse(json, ReadMoveError(json)),
@@ -76,6 +78,8 @@ namespace Gamemesh.Internal
         string MatchId,
         long Version,
         MatchState State,
+        MatchReport Report,
+        LogRange Log,
         ClockReading? Clock) : ServerMessage;
 
     /// <summary>
