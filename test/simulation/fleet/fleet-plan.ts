@@ -91,6 +91,8 @@ export interface FleetPlan {
   readonly serverFailure?: ServerFailure
   /** Set if this run tests moves at the last moment. These delays are then its only faults. */
   readonly delays?: readonly Delay[]
+  /** Set if this run tests a match's log. */
+  readonly testsLog?: true
 }
 
 export interface MatchPlan {

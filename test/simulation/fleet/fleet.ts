@@ -10,6 +10,7 @@ import { createServers, type FleetServer, type Sabotage } from './fleet-server.t
 import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
+import { LogFleet } from './log/log-fleet.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
 import { DeadlineFleet } from './turns/deadline-fleet.ts'
 import { PresenceFleet } from './turns/presence-fleet.ts'
@@ -89,7 +90,8 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 }
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
-  const { delays, serverFailure, totalOutages, matches } = world.plan
+  const { testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  if (testsLog) return new LogFleet(world, sabotage)
   if (delays) return new DeadlineFleet(world, delays, sabotage)
   if (serverFailure) return new PresenceFleet(world, serverFailure, sabotage)
   if (totalOutages) return new TurnFleet(world, totalOutages, sabotage)

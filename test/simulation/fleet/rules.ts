@@ -11,6 +11,7 @@ export type FleetRule =
   | TableRule
   | MatchRule
   | ClockRule
+  | LogRule
 
 type RecoveryRule =
   | 'a client request never completed'
@@ -113,6 +114,13 @@ type ClockRule =
   | 'away and back do not alternate'
   | 'away does not match the sockets'
   | 'a timer did not fire after the faults ended'
+
+type LogRule =
+  | 'a log entry was never committed'
+  | 'a log entry was leaked'
+  | 'a log entry was repeated'
+  | 'a log entry is missing'
+  | 'a log entry is out of order'
 
 type MatchRule =
   | 'a report replaced a live game server'

@@ -18,6 +18,7 @@ import { PRESENCE_BUGS } from './presence-bugs.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
+import { LOG_BUGS } from './log-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { RELOCATION_BUGS } from './relocation-bugs.ts'
 import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
@@ -469,4 +470,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PRESENCE_BUGS,
   ...MATCH_BUGS,
   ...LOBBY_BUGS,
+  ...LOG_BUGS,
 ]

@@ -90,7 +90,7 @@ function unconditional<T>(table: MatchTable, isSelected: (write: Write<T>) => bo
 }
 
 /** Changes the entries that are written to a table. If `change` returns undefined, the write is skipped. */
-function onEntry(
+export function onEntry(
   only: EntryTable,
   change: (entry: Entry, server: SabotagedServer) => Entry | undefined,
 ): Sabotage {

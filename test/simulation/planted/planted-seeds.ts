@@ -104,4 +104,11 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'every change of a running match is sent as a state message': 3,
   'the moves of a batch draw the same random numbers': 3,
   'a match forgets that it has rules when it ends': 7,
+  'the row does not store the recipients of a log entry': 3,
+  'a player who has left can read the rest of the log': 3,
+  "the log's tail is dropped without being stored": 3,
+  'a failed write of a log chunk is ignored': 11,
+  'the row stores its last log entry twice': 3,
+  "the log's chunks are read in descending order": 3,
+  'a write that conflicted sends its log entries': 3,
 }

@@ -138,6 +138,8 @@ export type StatementName =
   | 'check store'
   | 'set backfill'
   | 'reopen lobby'
+  | 'read log'
+  | 'write log chunk'
   | PlayerStatement
 
 /**

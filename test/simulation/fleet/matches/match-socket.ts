@@ -4,7 +4,7 @@ import type { SimNetwork } from '../../world/sim-network.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { SimSocket } from '../../world/sim-socket.ts'
 
-interface MatchSocketEvents<View> {
+export interface MatchSocketEvents<View> {
   opened?(): void
   /** `match` is the whole match, even if the message has only its state. */
   message(message: { readonly type: string; readonly match: View | undefined }, text: string): void
