@@ -105,7 +105,8 @@ export function parseNames<Name extends string>(
 ): readonly Name[] {
   if (list === undefined) return names
   return list.split(',').flatMap((value) => {
-    const selected = names.filter((name) => name === value || name.startsWith(`${value}-`))
+    const exact = names.filter((name) => name === value)
+    const selected = exact.length > 0 ? exact : names.filter((name) => name.startsWith(`${value}-`))
     if (selected.length === 0)
       throw new Error(`${flag}: unknown name "${value}"; choose from ${names.join(', ')}`)
     return selected

@@ -8,7 +8,7 @@ import { Cluster } from '../server-cluster.ts'
 import { meshBytesReceived } from '../server-usage.ts'
 import { countMessages } from './message-counter.ts'
 import { addGameRegion, connectPlayer, createMany, GAME_SETTINGS, startMatch } from './players.ts'
-import { inRounds, type Pace } from './table.ts'
+import { inRounds, type Pace, type Table } from './table.ts'
 
 /** Enough to fill the leaderboard and its runners-up, so that nobody watches any other score. */
 const BYSTANDERS = 120
@@ -18,6 +18,10 @@ const SETTLE_MS = 3_000
 const SHORT_TURN_MS = 1_000
 /** Covers the time after a timer in which another server could also try to fire it. */
 const AFTER_TIMER_MS = 1_500
+/** Two such moves fill a chunk exactly as 22 moves with one entry do, so the log has as many pages as in a real game. */
+const ENTRIES_PER_FILLING_MOVE = 11
+/** Each of the two players stays below five moves per second. */
+const FILLING_INTERVAL_MS = 110
 /** Omits what a server without players also sends: its lease, its store probe, its settings and its session count. */
 const PLAYER_STATEMENTS = /^(?!\w+ servers$|SELECT (cluster_values|match_cursors|settings|active_session))/
 /** Includes the polls of a match. Subtracting their idle rate would understate the cost, because moves replace polls. */
@@ -99,12 +103,13 @@ export async function startMeteredCluster(directory: string, matches: number) {
   const beyondIdle = (traffic: Traffic, key: keyof Traffic) => traffic[key] - idleRate(key) * traffic.seconds
 
   /** Returns the cost of one move. */
-  async function measureMoves(pace: Pace, activeMatches = matches) {
+  async function measureMoves(pace: Pace, activeMatches = matches, logEntries = 0) {
+    const move = (table: Table) => table.move({ logEntries })
     const traffic = await meter(
       () =>
         Promise.all([
-          inRounds(twoServerTables.slice(0, activeMatches), pace, (table) => table.move()),
-          inRounds(oneServerTables.slice(0, activeMatches), pace, (table) => table.move()),
+          inRounds(twoServerTables.slice(0, activeMatches), pace, move),
+          inRounds(oneServerTables.slice(0, activeMatches), pace, move),
         ]),
       MOVE_STATEMENTS,
     )
@@ -131,6 +136,22 @@ export async function startMeteredCluster(directory: string, matches: number) {
     return twoServerStatements / matches - 1
   }
 
+  /** Fills a new match's log with at least this many entries, and returns the time that a client needs to read it. */
+  async function measureLogRead(entries: number): Promise<number> {
+    using connections = new DisposableStack()
+    const sessions = await Promise.all([first, second].map((server) => connectPlayer(server, connections)))
+    const table = await startMatch(sessions)
+    const rounds = Math.ceil(entries / ENTRIES_PER_FILLING_MOVE)
+    await inRounds([table], { rounds, intervalMs: FILLING_INTERVAL_MS }, () =>
+      table.move({ logEntries: ENTRIES_PER_FILLING_MOVE }),
+    )
+
+    const startMs = performance.now()
+    const { length } = await Array.fromAsync(sessions[0]?.match?.readLog() ?? [])
+    if (length < entries) throw new Error(`the log has only ${length} of ${entries} entries`)
+    return performance.now() - startMs
+  }
+
   let lastScore = 0
   /** Returns the bytes that the uninvolved server receives for one score. */
   async function measureScores(pace: Pace): Promise<number> {
@@ -143,7 +164,13 @@ export async function startMeteredCluster(directory: string, matches: number) {
     twoServerStatements: idleRate('twoServerStatements') / (2 * matches),
     bystanderMessages: idleRate('bystanderMessages') / BYSTANDERS,
   }
-  return Object.assign(stack.move(), { perIdlePlayerSecond, measureMoves, measureTimers, measureScores })
+  return Object.assign(stack.move(), {
+    perIdlePlayerSecond,
+    measureMoves,
+    measureTimers,
+    measureLogRead,
+    measureScores,
+  })
 }
 
 async function scoreAndWatch(bystanders: readonly GameSession[]): Promise<void> {

@@ -3,8 +3,11 @@ import { atMost, type Check, formatChecks, meetsTargets, report } from '../load/
 import type { Part } from '../part.ts'
 import { percentile } from '../statistics.ts'
 import { startMeteredCluster } from './metered-cluster.ts'
+import { LOG_ENTRY_BYTES } from './rules.ts'
 
 const MATCHES_PER_GROUP = 50
+/** The last of these moves stores a match's second chunk. */
+const LOGGED_MOVES = 45
 
 /** Measures what the players of rules matches cost. */
 export const play: Part = async ({ directory }) => {
@@ -25,10 +28,20 @@ export async function checkTraffic(directory: string): Promise<Check[]> {
   const statementsPerTimer = await cluster.measureTimers()
   const bytesPerFirstScore = await cluster.measureScores({ rounds: 1, intervalMs: 3_000 })
   const bytesPerScore = await cluster.measureScores({ rounds: 10, intervalMs: 1_500 })
+  const loggedMove = await cluster.measureMoves(
+    { rounds: LOGGED_MOVES, intervalMs: 1_000 },
+    MATCHES_PER_GROUP,
+    1,
+  )
+  const logReadMs = await cluster.measureLogRead(5_000)
+  const withLog = `Statements per move with ${LOG_ENTRY_BYTES} bytes of log`
 
   return [
     atMost('Statements per move, on one server', move.oneServerStatements, 1.2),
     atMost('Statements per move, on two servers', move.twoServerStatements, 1.2),
+    atMost(`${withLog}, on one server`, loggedMove.oneServerStatements, 1.2),
+    atMost(`${withLog}, on two servers`, loggedMove.twoServerStatements, 1.2),
+    atMost('Time to read a log of 5,000 entries', logReadMs, 2_000, ' ms'),
     atMost('Statements per timer, on two servers', statementsPerTimer, 1.2),
     atMost(
       'Statements per second for an idle player in a match, on one server',
@@ -41,6 +54,7 @@ export async function checkTraffic(directory: string): Promise<Check[]> {
       0.3,
     ),
     report("Bytes per move to each of the match's two servers", move.involvedBytes),
+    report('The same with a log', loggedMove.involvedBytes),
     atMost('Bytes per move to an uninvolved server', move.uninvolvedBytes, 10),
     atMost('Bytes per unwatched score to an uninvolved server', bytesPerScore, 10),
     report("The same for a player's first score", bytesPerFirstScore),

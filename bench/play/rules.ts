@@ -4,6 +4,8 @@ import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/i
 export const HAND_SIZE = 7
 /** A timer is always pending, but fires during a measurement only if a move shortens it. */
 const TURN_MS = 600_000
+export const LOG_ENTRY_BYTES = 150
+const LOG_ENTRY = { data: { text: '.'.repeat(LOG_ENTRY_BYTES - '{"text":""}'.length) } }
 
 export interface State {
   turn: number
@@ -17,6 +19,8 @@ export interface Move {
   readonly card: number
   readonly endsMatch?: boolean
   readonly nextTurnMs?: number
+  /** How many entries the move logs. The default is none. */
+  readonly logEntries?: number
 }
 
 export type View = ReturnType<typeof view>
@@ -50,7 +54,9 @@ export function reduce(
   const move = event.move as Move
   if (!playCard(state, event.userId, move)) return { error: 'It is not your turn.' }
   if (move.endsMatch) return { state, result: { winner: event.userId } }
-  return { state, timerAtMs: nowMs + (move.nextTurnMs ?? TURN_MS) }
+
+  const log = move.logEntries ? Array.from({ length: move.logEntries }, () => LOG_ENTRY) : undefined
+  return { state, timerAtMs: nowMs + (move.nextTurnMs ?? TURN_MS), log }
 }
 
 export function view({ turn, players, hands, deck }: State, userId: string) {

@@ -30,7 +30,7 @@ export class Table {
   }
 
   /** Plays the next turn, and resolves when both players have seen it. */
-  async move(options?: Pick<Move, 'endsMatch'>): Promise<MoveTiming> {
+  async move(options?: Pick<Move, 'endsMatch' | 'logEntries'>): Promise<MoveTiming> {
     const mover = this.#turn++ % 2
     const [moverMs, opponentMs] = await Promise.all([
       this.#timeUntilSeen(mover),

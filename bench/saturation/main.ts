@@ -24,11 +24,17 @@ async function run(options: SaturationOptions): Promise<void> {
   const machine = { cores: chooseCores(), directory: createDirectory() }
   // Cassandra inherits this core.
   pin(process.pid, machine.cores.generator)
-  await using cassandra = options.usesCassandra ? await startCassandraStore() : undefined
+  await using stores = new AsyncDisposableStack()
+  // Servers that shared a keyspace would form one cluster.
+  const newStore = async () => (options.usesCassandra ? stores.use(await startCassandraStore()).env : {})
 
-  const systems = options.systems.map((name) =>
-    name === 'gamemesh' ? gamemesh('Gamemesh', CHECKOUT, cassandra?.env) : PEERS[name],
-  )
+  const systems: System[] = []
+  for (const name of options.systems) {
+    if (name === 'gamemesh') systems.push(gamemesh('Gamemesh', CHECKOUT, { storeEnv: await newStore() }))
+    else if (name === 'gamemesh-log')
+      systems.push(gamemesh('Gamemesh with a log', CHECKOUT, { storeEnv: await newStore(), hasLog: true }))
+    else systems.push(PEERS[name])
+  }
   if (options.baseline !== undefined) systems.unshift(gamemesh('Baseline', options.baseline))
 
   installPeers(systems, machine.directory)

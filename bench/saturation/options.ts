@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { parseNames, parsePositiveInteger } from '../options.ts'
 
-const SYSTEM_NAMES = ['gamemesh', 'limit', 'boardgame.io', 'workerd'] as const
+const SYSTEM_NAMES = ['gamemesh', 'gamemesh-log', 'limit', 'boardgame.io', 'workerd'] as const
 type SystemName = (typeof SYSTEM_NAMES)[number]
 
 const PART_NAMES = ['throughput', 'capacity'] as const

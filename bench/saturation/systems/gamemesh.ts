@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { randomInt, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -20,9 +20,21 @@ const QUEUES = {
 }
 const MOVE_ATTEMPTS = 20
 const RETRY_MS = 500
+/** The most entries that one move can log, and that a row holds without a chunk. */
+const MAX_LOG_ENTRIES = 21
+
+interface GameOptions {
+  readonly storeEnv?: Env
+  /** If true, each move logs an entry. */
+  readonly hasLog?: boolean
+}
 
 /** Uses the embedded store by default, so that the process's CPU time includes saving each move. */
-export function gamemesh(name: string, checkout: string, storeEnv: Env = {}): System {
+export function gamemesh(
+  name: string,
+  checkout: string,
+  { storeEnv, hasLog = false }: GameOptions = {},
+): System {
   const transport = acceptsSocketMoves(checkout) ? 'socket' : 'http'
   return {
     name,
@@ -40,7 +52,7 @@ export function gamemesh(name: string, checkout: string, storeEnv: Env = {}): Sy
     clientsPing: true,
     seatPlayers(wire, userIds) {
       const pool = randomUUID().slice(0, 13)
-      return Promise.all(userIds.map((userId) => new Player(wire, userId, transport).join(pool)))
+      return Promise.all(userIds.map((userId) => new Player(wire, userId, transport, hasLog).join(pool)))
     },
   }
 }
@@ -56,6 +68,7 @@ class Player implements Seat {
   readonly #token: string
   readonly #http: RawHttpClient
   readonly #transport: 'socket' | 'http'
+  readonly #hasLog: boolean
   #socket: RawWebSocket | undefined
   /** The last move on the socket. */
   #moveMessage = ''
@@ -63,8 +76,9 @@ class Player implements Seat {
   #stateVersion = 0
   #onView: Parameters<Seat['onView']>[0] | undefined
 
-  constructor(wire: Wire, userId: string, transport: 'socket' | 'http') {
+  constructor(wire: Wire, userId: string, transport: 'socket' | 'http', hasLog: boolean) {
     this.#transport = transport
+    this.#hasLog = hasLog
     this.#wire = wire
     this.#userId = userId
     this.#token = playerToken(userId)
@@ -100,11 +114,21 @@ class Player implements Seat {
   }
 
   send(move: Move): Promise<void> | void {
-    const fields = { update_id: randomUUID(), state_version: this.#stateVersion, move }
+    const fields = {
+      // An ID as short as the real client's comes back in `applied_update_ids`.
+      update_id: randomUUID().slice(0, 8),
+      state_version: this.#stateVersion,
+      move: this.#hasLog ? { ...move, logEntries: this.#countLogEntries() } : move,
+    }
     if (this.#transport === 'http') return this.#post({ ...fields, user_id: this.#userId })
 
     this.#moveMessage = JSON.stringify({ type: 'move', match_id: this.#matchId, ...fields })
     this.#socket?.send(this.#moveMessage)
+  }
+
+  /** A match gets few moves in a run. Its first move logs a random amount, so that rows and chunks are as in a long game. */
+  #countLogEntries(): number {
+    return this.#stateVersion === 1 ? randomInt(1, MAX_LOG_ENTRIES + 1) : 1
   }
 
   /** A move that keeps failing ends the run when its `Table` times out. */
