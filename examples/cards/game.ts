@@ -1,18 +1,20 @@
-import type { Match, MatchPlayer } from '@gamemesh/client'
+import type { Match, MatchPlayer, StateOf } from '@gamemesh/client'
+import { afterAnimations, animate } from './animations.ts'
+import { create, createCard, element, elementOf } from './dom.ts'
 import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
-import { startSession, type View } from './player.ts'
-import type { Move } from './rules.js'
+import { startSession } from './player.ts'
+import type * as rules from './rules.js'
 
-type Game = Match<{ state: View; move: Move }>
+type Game = Match<typeof rules>
+type View = StateOf<typeof rules>
 type Screen = 'home' | 'searching' | 'lobby' | 'game' | 'result' | 'rematch'
 
 /** The players of the game on the screen. */
 let players: readonly MatchPlayer[] = []
 const nameOf = (userId: string) => (userId === me ? 'You' : displayName(userId, players))
 
-const element = (id: string) => document.getElementById(id) as HTMLElement
-const suitDialog = element('suits') as HTMLDialogElement
-const nameInput = element('name') as HTMLInputElement
+const suitDialog = elementOf(HTMLDialogElement, 'suits')
+const nameInput = elementOf(HTMLInputElement, 'name')
 const showError = (error: Error & { code?: string }) =>
   error.code === 'match_ended' || (element('detail').textContent = error.message)
 const setHash = (hash = '') => history.replaceState(null, '', location.pathname + location.search + hash)
@@ -24,21 +26,6 @@ function show(screen: Screen, status: string, detail = '') {
   element('detail').textContent = detail
 }
 
-function create<Tag extends 'li' | 'button' | 'span' | 'small' | 'bdi'>(
-  tag: Tag,
-  properties: object,
-  data: object = {},
-) {
-  const created = Object.assign(document.createElement(tag), properties)
-  Object.assign(created.dataset, data)
-  return created
-}
-
-function createCard(tag: 'button' | 'span', card: string, properties: object) {
-  const [rank, suit] = card.split(' of ')
-  return create(tag, { className: 'card', ariaLabel: card, ...properties }, { rank, suit })
-}
-
 function showAway() {
   for (const seat of document.querySelectorAll<HTMLElement>('[data-user-id]')) {
     const isAway = session.match?.away.includes(seat.dataset['userId'] ?? '')
@@ -47,6 +34,7 @@ function showAway() {
   }
 }
 
+/** Without `play`, the cards are disabled. */
 function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: (card: string) => unknown) {
   const seats = opponents.map(({ userId, cards, isOpen = false }) => {
     const textContent = isOpen ? 'Open seat' : nameOf(userId)
@@ -61,13 +49,19 @@ function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: 
   )
   element('opponents').replaceChildren(...seats)
   element('hand').replaceChildren(...cards)
-  // A new element plays the animation, so keep the old one until the card changes.
-  const topCard = createCard('span', top, { role: 'img', ariaLabel: `Top card: ${top}` })
-  if (!topCard.isEqualNode(element('pile').firstChild)) element('pile').replaceChildren(topCard)
+  element('pile').replaceChildren(createCard('span', top, { role: 'img', ariaLabel: `Top card: ${top}` }))
   element('suit').dataset['suit'] = suit
   element('suit').ariaLabel = `Suit to follow: ${suit}`
   element('draw').toggleAttribute('disabled', !play || turn !== me)
   if (!play || turn !== me) suitDialog.close('')
+}
+
+function showGame(view: View, play?: (card: string) => unknown) {
+  const { turn, last } = view
+  const status = turn === me ? 'Your turn' : turn ? `${nameOf(turn)}’s turn` : 'Waiting for a new player…'
+  show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
+  showTable(view, play)
+  showAway()
 }
 
 function showLobby({ host = '', rematchOf }: Game) {
@@ -90,8 +84,7 @@ function showLobby({ host = '', rematchOf }: Game) {
 }
 
 /** Keeps the result across a reload. */
-function saveResult(match: Game, reason: string, result: unknown) {
-  const { winner } = (result ?? {}) as { winner?: string }
+function saveResult(match: Game, reason: string, winner: string | undefined) {
   const cause =
     { left: 'You left the game.', removed: 'You missed too many turns.' }[reason] ?? 'The game expired.'
   const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
@@ -116,7 +109,8 @@ function showRematchOffer(userIds: readonly string[]) {
 }
 
 function run(match: Game) {
-  const move = (next: Move) => match.move(next).catch(showError)
+  const move = (next: rules.Move) =>
+    match.move(next).catch((error) => afterAnimations(() => showError(error)))
   const play = (card: string) => {
     if (!card.startsWith('8')) return move({ card })
     suitDialog.returnValue = ''
@@ -144,24 +138,22 @@ function run(match: Game) {
     if (match.status === 'lobby') showLobby(match)
     showAway()
   })
+  const stopAnimating = match.on('log', ({ data }) => animate(data, me))
   match.on('change', ({ state }) => {
-    if (!state) return
-    const { turn, last } = state
-    const status = turn === me ? 'Your turn' : turn ? `${nameOf(turn)}’s turn` : 'Waiting for a new player…'
-    show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
-    showTable(state, play)
-    showAway()
+    const isWaiting = match.pendingMoves.length > 0
+    if (state) afterAnimations(() => showGame(state, isWaiting ? undefined : play))
   })
   match.on('ended', ({ reason, result }) => {
     clearInterval(timer)
+    stopAnimating()
     setHash()
     // A player who withdraws from a rematch returns to the previous result.
     const isWithdrawal = match.rematchOf && !match.state
-    if (!isWithdrawal) saveResult(match, reason, result)
+    if (!isWithdrawal) saveResult(match, reason, result?.winner)
     element('rematch').hidden = !isWithdrawal && match.players.length - match.left.length < 2
-    showResultOrHome()
+    afterAnimations(showResultOrHome)
   })
-  match.on('rematch', ({ userIds }) => showRematchOffer(userIds))
+  match.on('rematch', ({ userIds }) => afterAnimations(() => showRematchOffer(userIds)))
 }
 
 function changeName() {

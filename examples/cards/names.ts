@@ -6,7 +6,7 @@ export const MAX_NAME_LENGTH = 20
 /** Another player's profile can be any JSON value. The name can still contain HTML, so show it only as text. */
 export function displayName(userId: string, players: readonly MatchPlayer[]): string {
   const profile = players.find((player) => player.userId === userId)?.profile
-  const { name } = (profile ?? {}) as { name?: unknown }
+  const name = profile && typeof profile === 'object' && 'name' in profile ? profile.name : undefined
   if (typeof name !== 'string') return nickname(userId)
 
   // A direction override would reverse the rest of the sentence around the name.

@@ -1,40 +1,26 @@
-import {
-  connect,
-  type GamemeshError,
-  type GameSession,
-  loginAsGuest,
-  type StartOptions,
-} from '@gamemesh/client'
-import type { Move, view } from './rules.js'
+import { connect, GamemeshError, type GameSession, loginAsGuest, type StartOptions } from '@gamemesh/client'
+import type * as rules from './rules.js'
 
-export type View = ReturnType<typeof view>
+const hasCode = (error: unknown, code: string) => error instanceof GamemeshError && error.code === code
 
 /** Each tab has its own sessionStorage, so two tabs are two players, and a reload keeps the player. */
-export async function startSession(
-  url: string,
-  options: StartOptions,
-): Promise<GameSession<{ state: View; move: Move }>> {
+export async function startSession(url: string, options: StartOptions): Promise<GameSession<typeof rules>> {
   try {
     const guest = await loginAsGuest(url, { storage: sessionStorage })
     const client = await connect(url, { token: guest.token })
     return await client.start(guest.userId, options)
   } catch (error) {
-    if ((error as GamemeshError).code !== 'guests_disabled') throw error
+    if (!hasCode(error, 'guests_disabled')) throw error
     return startWithoutLogin(url, options)
   }
 }
 
 /** The open cluster of `npm start` accepts any ID. A real game does not need this fallback. */
-async function startWithoutLogin(
-  url: string,
-  options: StartOptions,
-): Promise<GameSession<{ state: View; move: Move }>> {
+async function startWithoutLogin(url: string, options: StartOptions): Promise<GameSession<typeof rules>> {
   sessionStorage['guest'] ??= `guest-${crypto.getRandomValues(new Uint32Array(2)).join('')}`
   const client = await connect(url)
 
-  return client
-    .start<{ state: View; move: Move }>(sessionStorage['guest'], options)
-    .catch((error: GamemeshError) => {
-      throw error.code === 'unauthorized' ? new Error('This game needs GUESTS=true on the servers.') : error
-    })
+  return client.start<typeof rules>(sessionStorage['guest'], options).catch((error) => {
+    throw hasCode(error, 'unauthorized') ? new Error('This game needs GUESTS=true on the servers.') : error
+  })
 }

@@ -4,8 +4,13 @@
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
+ * @typedef {{ type: 'played', userId: string, card: string }} Played
+ * @typedef {{ type: 'drew', userId: string, count: number }} Drew
+ * @typedef {{ type: 'received', cards: string[] }} Received
+ * @typedef {Played | Drew | Received} LogEntry
+ * @typedef {import('gamemesh').RulesLogEntry<LogEntry>[]} Log
  * @typedef {import('gamemesh').RulesContext} Context
- * @typedef {import('gamemesh').RulesOutcome<State>} Outcome
+ * @typedef {import('gamemesh').RulesOutcome<State, { winner: string }, LogEntry>} Outcome
  */
 const TURN_MS = 20_000
 const REPLACEMENT_MS = 60_000
@@ -17,7 +22,7 @@ const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
 const NO_SEAT = { error: 'You have no seat.' }
 
-/** @type {import('gamemesh').Rules<State>['reduce']} */
+/** @type {(state: State | null, event: import('gamemesh').RulesEvent, context: Context) => Outcome} */
 export function reduce(state, event, context) {
   // Only the `start` event has no state.
   if (state === null) return onStart(context)
@@ -85,13 +90,13 @@ function onStart(context) {
 function onJoin(state, userId, context) {
   const wasPaused = isPaused(state)
   const openSeat = seatOf(state, userId) ?? state.seats.find((seat) => seat.isOpen)
-  if (openSeat) takeSeat(state, openSeat, userId, context)
-  else addSeat(state, userId, context)
+  const log = openSeat ? takeSeat(state, openSeat, userId, context) : []
+  if (!openSeat) addSeat(state, userId, context)
   state.last = { userId, action: 'joined the game' }
 
   // A player who joins a running game must not give the current player more time.
   if (wasPaused) restartClock(state, context)
-  return keepPlaying(state)
+  return keepPlaying(state, log)
 }
 
 /** @type {(state: State, userId: string, context: Context) => Outcome} */
@@ -126,23 +131,23 @@ function onTimer(state, context) {
   if (!seat) return NO_SEAT
   if (isPaused(state)) return { state, result: { winner: userId } }
 
-  drawInto(state, seat.hand, 1, context)
+  const log = deal(state, seat, 1, context)
   seat.misses += 1
   seat.isOpen = seat.misses >= MAX_MISSES
   const action = seat.isOpen ? `missed ${MAX_MISSES} turns and lost the seat` : 'ran out of time'
   state.last = { userId, action }
 
   passTurn(state, context)
-  return { ...keepPlaying(state), remove: seat.isOpen ? [userId] : [] }
+  return { ...keepPlaying(state, log), remove: seat.isOpen ? [userId] : [] }
 }
 
 /** @type {(state: State, seat: Seat, context: Context) => Outcome} */
-function drawCard(state, { userId, hand }, context) {
-  drawInto(state, hand, 1, context)
-  state.last = { userId, action: 'drew a card' }
+function drawCard(state, seat, context) {
+  const log = deal(state, seat, 1, context)
+  state.last = { userId: seat.userId, action: 'drew a card' }
 
   passTurn(state, context)
-  return keepPlaying(state)
+  return keepPlaying(state, log)
 }
 
 /** @type {(state: State, seat: Seat, move: unknown, context: Context) => Outcome} */
@@ -157,19 +162,27 @@ function playCard(state, { userId, hand }, move, context) {
   state.pile.unshift(card)
   state.suit = rank === '8' ? suit : suitOf(card)
   state.last = { userId, action: `played the ${card}` }
-  if (hand.length === 0) return { state, result: { winner: userId } }
+  /** @type {Log} */
+  const log = [{ data: { type: 'played', userId, card } }]
+  if (hand.length === 0) return { state, log, result: { winner: userId } }
 
   const next = nextSeat(state)
-  if (rank === '2' && next) drawInto(state, next.hand, 2, context)
+  if (rank === '2' && next) log.push(...deal(state, next, 2, context))
   if (rank === 'Q') passTurn(state, context)
 
   passTurn(state, context)
-  return keepPlaying(state)
+  return keepPlaying(state, log)
 }
 
-/** @type {(state: State) => Outcome} */
-function keepPlaying(state) {
-  return { state, timerAtMs: state.deadlineMs, backfill: state.seats.some((seat) => seat.isOpen) }
+/** @type {(state: State, log?: Log) => Outcome} */
+function keepPlaying(state, log = []) {
+  return {
+    state,
+    log,
+    turn: isPaused(state) ? [] : [state.turn],
+    timerAtMs: state.deadlineMs,
+    backfill: state.seats.some((seat) => seat.isOpen),
+  }
 }
 
 /** @type {(state: State, userId: string, context: Context) => void} */
@@ -181,11 +194,28 @@ function addSeat(state, userId, context) {
 
 /**
  * A skipped turn costs a card, as a pass does. Otherwise, a player could pass for free by leaving and rejoining.
- * @type {(state: State, seat: Seat, userId: string, context: Context) => void}
+ * @type {(state: State, seat: Seat, userId: string, context: Context) => Log}
  */
 function takeSeat(state, seat, userId, context) {
-  drawInto(state, seat.hand, Math.min(seat.skips ?? 0, MAX_PENALTY_CARDS), context)
+  const penalty = Math.min(seat.skips ?? 0, MAX_PENALTY_CARDS)
   Object.assign(seat, { userId, misses: 0, skips: 0, isOpen: false })
+  return deal(state, seat, penalty, context)
+}
+
+/**
+ * Everyone learns how many cards the player drew, but only that player learns which.
+ * @type {(state: State, seat: Seat, count: number, context: Context) => Log}
+ */
+function deal(state, { userId, hand }, count, context) {
+  const sizeBefore = hand.length
+  drawInto(state, hand, count, context)
+  const cards = hand.slice(sizeBefore)
+  if (cards.length === 0) return []
+
+  return [
+    { data: { type: 'drew', userId, count: cards.length } },
+    { data: { type: 'received', cards }, to: [userId] },
+  ]
 }
 
 /**

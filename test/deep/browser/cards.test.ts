@@ -44,6 +44,22 @@ afterAll(async () => {
 const newPage = () => browser.newPage({ ...PHONE, reducedMotion: 'reduce' })
 const open = async (name: string, url: string) => openAs(await newPage(), name, url)
 
+/** Returns a function that lists the cards that have flown across the page since this call. */
+async function recordFlights(page: Page, reducedMotion: 'reduce' | 'no-preference') {
+  await page.emulateMedia({ reducedMotion })
+  await page.evaluate(`{
+    // The page skips a late animation. With its clock stopped, none is late on a busy machine.
+    const nowMs = performance.now()
+    performance.now = () => nowMs
+
+    window.flights = []
+    new MutationObserver((records) => {
+      for (const card of records.flatMap(({ addedNodes }) => [...addedNodes])) flights.push(card.ariaLabel ?? 'back')
+    }).observe(document.getElementById('flights'), { childList: true })
+  }`)
+  return () => page.evaluate<string[]>('flights')
+}
+
 interface Screen {
   readonly status: string
   readonly hand: string[]
@@ -212,7 +228,7 @@ it('[GAME-487] shows who is away, and lets the next player start if the host is'
   await awayIn('Opponents').waitFor({ state: 'detached' })
 })
 
-it('[GAME-842] shows a name with HTML as text, and keeps it through a withdrawn and an accepted rematch', async () => {
+it('[GAME-842, GAME-863] shows a name with HTML as text, keeps it through a withdrawn and an accepted rematch, and animates the cards', async () => {
   const name = '<img src=x><b>Zoë'
   const host = await open(WINNER, `${main.url}/cards?region=us`)
   await host.getByLabel('Your name').fill(name)
@@ -228,8 +244,10 @@ it('[GAME-842] shows a name with HTML as text, and keeps it through a withdrawn 
 
   await click(host, 'Start the game')
   await status(host, 'Your turn')
+  const reducedFlights = await recordFlights(friend, 'reduce')
   await playCardOrDraw(host)
   await status(friend, `${name} wins`)
+  expect(await reducedFlights()).toEqual([])
 
   await click(friend, 'Rematch')
   await status(host, 'Edward wants a rematch.')
@@ -249,6 +267,21 @@ it('[GAME-842] shows a name with HTML as text, and keeps it through a withdrawn 
   await host.getByRole('list', { name: 'Opponents' }).getByText('Edward').waitFor()
   await friend.getByRole('list', { name: 'Opponents' }).getByText(name).waitFor()
   expect(await friend.locator('img').count()).toBe(0)
+
+  const hostFlights = await recordFlights(host, 'no-preference')
+  const friendFlights = await recordFlights(friend, 'no-preference')
+  const [hostBefore, friendBefore] = [await readScreen(host), await readScreen(friend)]
+  for (const page of [host, friend]) await click(page, 'Draw')
+  await status(host, 'Edward drew a card.')
+  await status(friend, 'You drew a card.')
+  const hostCard = (await readScreen(host)).hand.find((card) => !hostBefore.hand.includes(card))
+  const friendCard = (await readScreen(friend)).hand.find((card) => !friendBefore.hand.includes(card))
+
+  await host.getByRole('button', { name: '8 of hearts' }).click({ position: { x: 15, y: 15 } })
+  await host.getByRole('dialog').getByRole('button', { name: 'Spades' }).click()
+  for (const page of [host, friend]) await status(page, 'played the 8 of hearts.')
+  expect(await hostFlights()).toEqual([hostCard, 'back', '8 of hearts'])
+  expect(await friendFlights()).toEqual(['back', friendCard, '8 of hearts'])
 })
 
 it.each([

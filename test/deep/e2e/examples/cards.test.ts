@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { State, view } from '../../../../examples/cards/rules.js'
+import type { LogEntry, State, view } from '../../../../examples/cards/rules.js'
 import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
 import { startMatch, type TestMatch } from '../../../../src/testing/index.ts'
 
-type Game = TestMatch<State, unknown, ReturnType<typeof view>>
+type Game = TestMatch<State, unknown, ReturnType<typeof view>, LogEntry>
 
 const RULES = new URL('../../../../examples/cards/rules.js', import.meta.url)
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
@@ -44,11 +44,12 @@ describe('the card game', () => {
         else if (roll < 5 || players.length === 1) runOutOfTime(game)
         else game.move(state.turn, game.moves(state.turn)[0])
 
-        const { seats, deck, pile } = game.state
+        const { seats, deck, pile, turn } = game.state
         const cards = [...deck, ...pile, ...seats.flatMap(({ hand }) => hand)]
         expect([cards.length, new Set(cards).size]).toEqual([52, 52])
         const seated = seats.filter(({ isOpen }) => !isOpen)
         expect(userIdsOf(seated)).toEqual(userIdsOf(game.players))
+        expect(game.turn).toEqual(game.endReason || seated.length < 2 ? [] : [turn])
         for (const { userId, hand } of seated) {
           const seen = new Set(JSON.stringify(game.view(userId)).match(CARD))
           expect(seen).toEqual(new Set([pile[0], ...hand]))
@@ -94,6 +95,37 @@ describe('the card game', () => {
     game.move('ann', { card, suit: 'spades' })
     expect(game.state).toMatchObject(expected)
     expect(game.state.seats[1]?.hand).toHaveLength(nextHandSize)
+  })
+
+  it('[GAME-863] logs every play and draw, and names the drawn cards only to the drawer', async () => {
+    const game = await arrange(['2 of clubs', 'A of spades'])
+    game.move('ann', { card: '2 of clubs' })
+    game.move('bob', 'draw')
+    runOutOfTime(game)
+    game.leave('ann')
+    game.join('eve')
+
+    const logOf = (userId: string) => game.log(userId).map(({ data }) => data)
+    const [eve = [], bob = [], cat = []] = game.state.seats.map(({ hand }) => hand)
+    const shared = [
+      { type: 'played', userId: 'ann', card: '2 of clubs' },
+      { type: 'drew', userId: 'bob', count: 2 },
+      { type: 'drew', userId: 'bob', count: 1 },
+      { type: 'drew', userId: 'cat', count: 1 },
+      { type: 'drew', userId: 'eve', count: 1 },
+    ]
+    const received = (cards: string[]) => ({ type: 'received', cards })
+
+    expect(logOf('ann')).toEqual(shared.slice(0, 4))
+    expect(logOf('bob')).toEqual([
+      ...shared.slice(0, 2),
+      received(bob.slice(5, 7)),
+      shared[2],
+      received(bob.slice(7)),
+      ...shared.slice(3),
+    ])
+    expect(logOf('cat')).toEqual([...shared.slice(0, 4), received(cat.slice(5)), shared[4]])
+    expect(logOf('eve')).toEqual([...shared, received(eve.slice(1))])
   })
 
   it('[GAME-3] gives the seat of a player who misses three turns in a row to a replacement', async () => {
