@@ -207,6 +207,14 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   }
 
   /**
+   * Fetches the match of the player's latest ticket, even if it has ended, for example to show its result after a reload.
+   * After the player offers a rematch, that is the rematch's lobby. Resolves to undefined if the ticket has no match.
+   */
+  lastMatch(): Promise<Match<Game> | undefined> {
+    return this.#tickets.lastMatch()
+  }
+
+  /**
    * Joins a matchmaking queue and resolves when the match starts. If the player is already waiting or playing in this
    * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.

@@ -28,6 +28,7 @@ export interface SpectatedSnapshot
     Pick<MatchSnapshot, 'match_id' | 'version' | 'queue' | 'left' | 'away' | 'state' | 'result'> {
   readonly status: 'lobby' | 'running' | 'ended'
   readonly end_reason?: SpectatedMatchEvents['ended']['reason']
+  readonly rematch_id?: string
 }
 
 /** Jitter shortens each interval by up to half. */
@@ -83,6 +84,11 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
   /** See `Match.away`. */
   get away(): readonly string[] {
     return this.#snapshot.away
+  }
+
+  /** The ID of the rematch, once a player has offered one. Polling stops at the end, so call `spectate()` again to check. */
+  get rematchId(): string | undefined {
+    return this.#snapshot.rematch_id
   }
 
   /** See `Match.nowMs()`. */

@@ -164,6 +164,12 @@ export class Tickets {
     }
   }
 
+  /** See `GameSession.lastMatch()`. */
+  async lastMatch(): Promise<Match | undefined> {
+    await this.#fetchLastTicket()
+    return this.#match
+  }
+
   /** Cancels the ticket of a pending `play` call. Never rejects. */
   async cancel(): Promise<void> {
     this.#pending?.cancel.abort(sessionEnded())

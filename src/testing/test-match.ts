@@ -69,6 +69,8 @@ export interface MatchOptions {
   readonly players: readonly TestPlayer[]
   /** The settings of the lobby. Defaults to `null`, as in a public match. */
   readonly settings?: unknown
+  /** Starts the match as the rematch of a match that ended with this summary. */
+  readonly previousSummary?: unknown
   /** The same seed gives the same random numbers. Defaults to 1. */
   readonly seed?: number
   /** Starts the match with backfill on, as the queue setting does. */
@@ -97,7 +99,14 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
   constructor(
     rules: TestRules,
-    { players, settings = null, seed = 1, backfill = false, seats = players.length }: MatchOptions,
+    {
+      players,
+      settings = null,
+      previousSummary = null,
+      seed = 1,
+      backfill = false,
+      seats = players.length,
+    }: MatchOptions,
     print?: (line: string) => void,
   ) {
     const members = players.map((player, seat) => toMember(player, seat, START_MS))
@@ -121,7 +130,16 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
       backfill,
       settingsJson: serializeInput('settings', settingsValue, settings),
       // Only a private match can have players who are not ready.
-      lobby: { code: '', expiresAtMs: START_MS, admitsStrangers: true },
+      lobby: {
+        code: '',
+        expiresAtMs: START_MS,
+        admitsStrangers: true,
+        rematch: {
+          endedMatchId: '',
+          playerCount: members.length,
+          summaryJson: toJson('previousSummary', previousSummary),
+        },
+      },
     }
     this.#match = startWithRules(draft, this.#queue, `seed ${seed}`, START_MS)
     this.#act((engine, match) => engine.apply(match, { type: 'start' }, START_MS))

@@ -232,7 +232,12 @@ export interface Departure {
 export interface Lobby {
   /** Absent in a rematch, which only the players of the ended match can join. */
   readonly code?: string
-  readonly rematch?: { readonly endedMatchId: string; readonly playerCount: number }
+  readonly rematch?: {
+    readonly endedMatchId: string
+    readonly playerCount: number
+    /** The final summary of the ended match. */
+    readonly summaryJson?: string | undefined
+  }
   /** When the lobby ends unless it has started. */
   readonly expiresAtMs: number
   /** True if backfill also seats players from the queue, who do not have the code. */

@@ -1,6 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { SerializedJson, stringifyJson } from '../../base/serialized-json.ts'
+import { rematchId } from '../matches/lobbies/rematch.ts'
 import type { Match } from '../matches/match.ts'
 import type { SpectatorResponse } from '../matches/spectators/spectated-match.ts'
 import { lobbyView } from './lobby-view.ts'
@@ -32,6 +33,11 @@ export const spectatedMatchResponse = matchResponse
       description:
         'What the rules’ `spectate` returned, or `null` before the start. Absent if `spectate` failed for the final state.',
     }),
+    rematch_id: z.string().optional().meta({
+      format: 'uuid',
+      description:
+        'The ID of the rematch, once a player has offered one. The rematch is a lobby until everyone accepts.',
+    }),
   })
   .meta({ id: 'SpectatedMatch' })
 
@@ -39,7 +45,11 @@ export function serializeForSpectators(match: Match, viewJson: string | undefine
   const fields = Object.entries({ ...matchSummary(match), ...lobbyView(match) }).filter(
     ([name]) => name in PUBLIC_FIELDS,
   )
-  return stringifyJson({ ...Object.fromEntries(fields), state: viewJson && new SerializedJson(viewJson) })
+  return stringifyJson({
+    ...Object.fromEntries(fields),
+    state: viewJson && new SerializedJson(viewJson),
+    ...(match.status === 'ended' && match.rematchOffer && { rematch_id: rematchId(match.matchId) }),
+  })
 }
 
 /** Appends the clock, which is the only part that changes between the polls of one version. */

@@ -50,12 +50,12 @@ export function createRematchLobby(ended: EndedMatch, config: MatchConfig, nowMs
     throw new MatchRejectedError('lobby_closed', 'A rematch must start within 30 minutes of the end.')
   checkPlayerCount(ended, config)
 
-  const { matchId, queue, teams, teamSize, pool, regions, settingsJson } = ended
+  const { matchId, queue, teams, teamSize, pool, regions, settingsJson, summaryJson } = ended
   const draft = draftMatch(rematchId(matchId), { name: queue, teams, teamSize }, pool, regions, [])
   return openLobby(
     { ...draft, settingsJson },
     {
-      rematch: { endedMatchId: matchId, playerCount: currentMembers(ended).length },
+      rematch: { endedMatchId: matchId, playerCount: currentMembers(ended).length, summaryJson },
       expiresAtMs: ended.endedAtMs + REMATCH_WINDOW_MS,
       admitsStrangers: config.backfillsPrivate,
     },

@@ -44,7 +44,9 @@ const clock = z.object({
 
 const lobby = z.object({
   code: z.string().optional(),
-  rematch: z.object({ endedMatchId: z.string(), playerCount: seats }).optional(),
+  rematch: z
+    .object({ endedMatchId: z.string(), playerCount: seats, summaryJson: z.string().optional() })
+    .optional(),
   expiresAtMs: time,
   admitsStrangers: z.boolean(),
 })

@@ -59,10 +59,11 @@ export function drawRandom({ secret, eventNumber, stream }: RandomSeed, index: n
 }
 
 function callReduce(realm: Realm, call: ReduceCall): string {
-  const { stateJson, eventJson, playersJson, settingsJson, nowMs, seed } = call
+  const { stateJson, eventJson, playersJson, settingsJson, previousSummaryJson, nowMs, seed } = call
   let drawCount = 0
   const context: RulesContext = Object.assign(Object(realm.parse(`{"players":${playersJson}}`)), {
     settings: realm.parse(settingsJson),
+    previousSummary: realm.parse(previousSummaryJson),
     nowMs,
     random: realm.enter(nowMs, () => drawRandom(seed, drawCount++)),
   })

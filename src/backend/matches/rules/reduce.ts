@@ -46,6 +46,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
     eventJson: JSON.stringify(event),
     playersJson: playersJson(match),
     settingsJson: match.settingsJson ?? 'null',
+    previousSummaryJson: match.lobby?.rematch?.summaryJson ?? 'null',
     nowMs: matchTimeMs(match),
     seed: randomSeed(match, presenceStream),
   })

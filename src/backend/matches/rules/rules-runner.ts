@@ -22,6 +22,7 @@ export interface ReduceCall {
   readonly eventJson: string
   readonly playersJson: string
   readonly settingsJson: string
+  readonly previousSummaryJson: string
   readonly nowMs: number
   readonly seed: RandomSeed
 }

@@ -28,6 +28,8 @@ export interface RulesContext {
   readonly players: readonly RulesPlayer[]
   /** What the lobby's host chose, or `null`. It can be any JSON value, so validate it at the `start`. */
   readonly settings: unknown
+  /** In a rematch, the last `summary` of the previous match. Otherwise `null`. Use it to swap sides or to keep a series score. */
+  readonly previousSummary: unknown
   /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
   /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting. */

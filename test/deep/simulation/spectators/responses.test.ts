@@ -5,6 +5,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../../support/memory-matches.ts'
+import { guestToken } from '../../../unit/backend/api/match-fixture.ts'
 import { createCluster } from '../../../unit/backend/matches/cluster.ts'
 import { never, RULES, spectatedLobby, spectatedMatch, unavailable } from './fixture.ts'
 
@@ -30,6 +31,16 @@ describe('what a spectator sees', () => {
       { status: 'ended', state: { last: { result: 'draw' } }, end_reason: 'finished', result: 'draw' },
     ])
     expect(JSON.stringify(bodies)).not.toMatch(new RegExp(`${code}|hidden|secret|token`, 'i'))
+  })
+
+  it('[MATCH-862] names the rematch once a player has offered it', async () => {
+    const { id, move, watch, send, advance } = await spectatedMatch()
+    await move({ result: 'draw' })
+    expect((await watch()).body).not.toHaveProperty('rematch_id')
+
+    const offer = await send(guestToken('ann'), 'PUT /game/players/ann/ticket', { rematch_of: id })
+    await advance(1_000)
+    expect(spectatedMatchResponse.parse((await watch()).body).rematch_id).toBe(offer.body.match.match_id)
   })
 
   it('[MATCH-780] needs a token and a match', async () => {

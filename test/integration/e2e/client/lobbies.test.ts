@@ -20,8 +20,8 @@ afterEach(() => {
 
 afterAll(() => cluster.close())
 
-async function start(): Promise<GameSession> {
-  const session = await (await connect(main.url)).start(randomUUID())
+async function start(userId: string = randomUUID()): Promise<GameSession> {
+  const session = await (await connect(main.url)).start(userId)
   sessions.push(session)
   return session
 }
@@ -57,4 +57,22 @@ it('[LOBBY-2] twelve friends race for three seats through three servers', async 
   expect(results.toSorted()).toEqual([...Array(9).fill('lobby_full'), ...Array(3).fill('matched')])
   const { teams, host } = await next(lobby, 'roster', (roster) => roster.teams.flat().length === 4)
   expect(new Set(teams.flat())).toEqual(new Set([host, ...seated]))
+})
+
+it('[LOBBY-864] a new client finds the ended match, and accepts its rematch', async () => {
+  const [host, friend] = [await start(), await start()]
+  expect(await host.lastMatch()).toBeUndefined()
+  const lobby = await host.createLobby('shared')
+  const friendsMatch = await friend.joinLobby(lobby.code ?? '')
+  await lobby.start()
+  await lobby.end('draw')
+
+  const ended = await (await start(host.userId)).lastMatch()
+  if (!ended) throw new Error('the match was not found')
+  expect(ended.id).toBe(lobby.id)
+  expect(await next(ended, 'ended')).toEqual({ reason: 'finished', result: 'draw' })
+
+  const rematch = await friendsMatch.rematch()
+  await next(ended, 'rematch', ({ userIds }) => userIds.includes(friend.userId))
+  expect(await ended.rematch()).toMatchObject({ id: rematch.id, status: 'running' })
 })

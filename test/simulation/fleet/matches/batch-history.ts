@@ -37,6 +37,7 @@ function replay(previous: RulesMatch, events: GameState['events']) {
     const outcome = SIM_RULES.reduce(JSON.parse(stateJson), event, {
       players: [],
       settings: null,
+      previousSummary: null,
       nowMs,
       random,
     })

@@ -61,6 +61,23 @@ describe('a rematch', () => {
     expect((await rematch('bob', {}, 2)).match).toMatchObject({ status: 'running', version: version + 1 })
   })
 
+  it('[LOBBY-861] gives the rules the last summary of the previous match', async () => {
+    const rules = directRules({
+      reduce: (_state, { type }, { previousSummary }) =>
+        type === 'start'
+          ? { state: { previousSummary }, summary: '0-0' }
+          : { state: {}, summary: '1-0', result: 'ann' },
+      view: (state) => state,
+    })
+    const { match, rematch, next } = await startMatch({ rules })
+    expect((await match.get()).stateJson).toBe('{"previousSummary":null}')
+
+    await match.move('ann', 'win')
+    await rematch('ann')
+    await rematch('bob')
+    expect((await next.get()).stateJson).toBe('{"previousSummary":"1-0"}')
+  })
+
   it('[LOBBY-761] is only for those who stayed, and needs all of them', async () => {
     const { match, rematch, next } = await startMatch({ teams: 4, minPlayers: 2 }, ['ann', 'bob', 'cy', 'di'])
     await expect(rematch('ann')).rejects.toMatchObject({ code: 'ticket_open' })

@@ -28,6 +28,7 @@ function load(body: string, topLevel = '') {
         ...common,
         eventJson: JSON.stringify(input),
         playersJson: '[{}]',
+        previousSummaryJson: 'null',
         settingsJson: 'null',
         seed: SEED,
       }
