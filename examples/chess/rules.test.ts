@@ -2,12 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type MatchOptions, startMatch } from 'gamemesh/testing'
 import { MAX_HALF_MOVES, type State, type View } from './rules.ts'
-import type { Game } from './shared/game.ts'
+import type { Game, Position } from './shared/game.ts'
 
 const RULES = new URL('./rules.ts', import.meta.url)
 
 async function newGame(options: Partial<MatchOptions> = {}) {
-  const match = await startMatch<State, unknown, View>(RULES, { players: ['alice', 'bob'], ...options })
+  const match = await startMatch<State, unknown, View, Position>(RULES, {
+    players: ['alice', 'bob'],
+    ...options,
+  })
   const { userIds } = match.state
 
   function play(moves: string) {
@@ -28,6 +31,39 @@ test('checkmate wins, and a move needs no check sign', async () => {
 
   assert.deepEqual(match.result, { winner: black, reason: 'checkmate' })
   assert.deepEqual(match.view(black).history, ['f3', 'e5', 'g4', 'Qh4#'])
+})
+
+test('the log has every position with its clocks, and the turn alternates', async () => {
+  const { match, white, black, play } = await newGame()
+  assert.deepEqual(match.turn, [white])
+
+  match.advance(5000)
+  play('f3')
+  assert.deepEqual(match.turn, [black])
+  match.move(black, { action: 'offerDraw' })
+  play('e5 g4 Qh4')
+
+  const positions = match.log(white).map(({ data }) => data)
+  assert.deepEqual(
+    positions.map(({ lastMove }) => lastMove?.to),
+    [undefined, 'f3', 'e5', 'g4', 'h4'],
+  )
+  assert.deepEqual(positions[1].clocksMs, { w: 177_000, b: 180_000 })
+  assert.equal(positions[4].fen, match.view(white).fen)
+})
+
+test('a rematch swaps the colors, whoever accepts first', async () => {
+  const players = [
+    { userId: 'alice', team: 0 },
+    { userId: 'bob', team: 1 },
+  ]
+  let game = await newGame({ players })
+
+  for (const order of [players, players, players.toReversed(), players.toReversed()]) {
+    const rematch = await newGame({ players: order, previousSummary: game.match.summary })
+    assert.equal(rematch.white, game.black)
+    game = rematch
+  }
 })
 
 test('players can capture en passant, promote and castle', async () => {

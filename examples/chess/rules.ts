@@ -1,8 +1,16 @@
 // The rules of chess. They run on the server, so a modified page cannot cheat.
 import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
-import type { RulesContext, RulesEvent, RulesOutcome } from 'gamemesh'
-import { type Game, isToMove, type Move, opposite, type Outcome, timeLeftMs } from './shared/game.ts'
-import { readString } from './shared/json.ts'
+import type { RulesContext, RulesEvent, RulesLogEntry, RulesOutcome } from 'gamemesh'
+import {
+  type Game,
+  isToMove,
+  type Move,
+  opposite,
+  type Outcome,
+  type Position,
+  timeLeftMs,
+} from './shared/game.ts'
+import { readField, readString } from './shared/json.ts'
 import { readName } from './shared/profile.ts'
 import { readTimeControl } from './shared/time-controls.ts'
 
@@ -19,9 +27,14 @@ export interface State {
   hasOfferedDraw: Record<Color, boolean>
 }
 
+/** What `reduce` returns. The page infers its types from this, and from `view`, `spectate` and `moves`. */
+type Step = RulesOutcome<State, Result, Position, Summary>
+type Result = { winner: string | null; reason: Outcome['reason'] }
+type Summary = { whiteTeam: number }
+
 export type View = ReturnType<typeof view>
 
-export function reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
+export function reduce(state: State | null, event: RulesEvent, context: RulesContext): Step {
   if (state === null) return start(context)
   const { nowMs } = context
 
@@ -58,13 +71,14 @@ export function moves(game: View): Move[] {
   return isToMove(game, game.myColor) ? new Chess(game.fen).moves().map((san) => ({ san })) : []
 }
 
-function start({ players, settings, nowMs, random }: RulesContext): RulesOutcome<State> {
+function start(context: RulesContext): Step {
+  const { players, settings, nowMs } = context
   const timeControl = readTimeControl(settings)
   if (!timeControl) return { error: 'Choose one of the listed time controls.' }
   if (!players.every(({ ready }) => ready)) return { error: 'Both players must be ready.' }
 
-  const [white, black] = random() < 0.5 ? players : players.toReversed()
-  return playOn({
+  const [white, black] = isFirstPlayerWhite(context) ? players : players.toReversed()
+  const state: State = {
     game: {
       names: { w: readName(white.profile), b: readName(black.profile) },
       timeControl,
@@ -82,10 +96,17 @@ function start({ players, settings, nowMs, random }: RulesContext): RulesOutcome
     userIds: { w: white.userId, b: black.userId },
     positions: [hashPosition(DEFAULT_POSITION)],
     hasOfferedDraw: { w: false, b: false },
-  })
+  }
+  return { ...playOn(state), log: logPosition(state.game), summary: { whiteTeam: white.team } }
 }
 
-function handleMove(state: State, color: Color, move: unknown, nowMs: number): RulesOutcome<State> {
+/** A rematch swaps the colors. Its players keep their teams, but not their order. */
+function isFirstPlayerWhite({ players, previousSummary, random }: RulesContext): boolean {
+  if (previousSummary === null) return random() < 0.5
+  return players[0].team !== readField(previousSummary, 'whiteTeam')
+}
+
+function handleMove(state: State, color: Color, move: unknown, nowMs: number): Step {
   const action = readString(move, 'action')
 
   switch (action) {
@@ -101,7 +122,7 @@ function handleMove(state: State, color: Color, move: unknown, nowMs: number): R
   }
 }
 
-function movePiece(state: State, color: Color, san: string, nowMs: number): RulesOutcome<State> {
+function movePiece(state: State, color: Color, san: string, nowMs: number): Step {
   const { game } = state
   if (color !== game.turn) return { error: 'It is not your turn.' }
 
@@ -125,7 +146,11 @@ function movePiece(state: State, color: Color, san: string, nowMs: number): Rule
 
   pressClock(game, nowMs)
   const outcome = judgePosition(chess, state)
-  return outcome ? finish(state, outcome, nowMs) : playOn(state)
+  return { ...(outcome ? finish(state, outcome, nowMs) : playOn(state)), log: logPosition(game) }
+}
+
+function logPosition({ fen, lastMove, clocksMs }: Game): RulesLogEntry<Position>[] {
+  return [{ data: { fen, lastMove, clocksMs } }]
 }
 
 function pressClock(game: Game, nowMs: number) {
@@ -146,7 +171,7 @@ function judgePosition(chess: Chess, { game, positions }: State): Outcome | unde
   return undefined
 }
 
-function offerDraw(state: State, color: Color, nowMs: number): RulesOutcome<State> {
+function offerDraw(state: State, color: Color, nowMs: number): Step {
   if (state.game.drawOfferBy === opposite(color)) return finish(state, draw('agreement'), nowMs)
   if (state.hasOfferedDraw[color]) return { error: 'Make a move before you offer another draw.' }
 
@@ -155,14 +180,14 @@ function offerDraw(state: State, color: Color, nowMs: number): RulesOutcome<Stat
   return { state }
 }
 
-function respondToDraw(state: State, color: Color, accepts: boolean, nowMs: number): RulesOutcome<State> {
+function respondToDraw(state: State, color: Color, accepts: boolean, nowMs: number): Step {
   if (state.game.drawOfferBy !== opposite(color)) return { error: 'Your opponent has not offered a draw.' }
 
   state.game.drawOfferBy = null
   return accepts ? finish(state, draw('agreement'), nowMs) : { state }
 }
 
-function resign(state: State, color: Color, nowMs: number): RulesOutcome<State> {
+function resign(state: State, color: Color, nowMs: number): Step {
   return finish(state, { winner: opposite(color), reason: 'resignation' }, nowMs)
 }
 
@@ -199,11 +224,11 @@ function canCheckmate(fen: string, color: Color): boolean {
   return !chess.isInsufficientMaterial()
 }
 
-function playOn(state: State): RulesOutcome<State> {
-  return { state, timerAtMs: nextDeadline(state.game).atMs }
+function playOn(state: State): Step {
+  return { state, turn: [state.userIds[state.game.turn]], timerAtMs: nextDeadline(state.game).atMs }
 }
 
-function finish(state: State, outcome: Outcome, nowMs: number): RulesOutcome<State> {
+function finish(state: State, outcome: Outcome, nowMs: number): Step {
   const { game, userIds } = state
   game.clocksMs[game.turn] = timeLeftMs(game, game.turn, nowMs)
   game.drawOfferBy = null

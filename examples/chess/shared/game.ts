@@ -40,6 +40,9 @@ export interface Game {
   outcome: Outcome | null
 }
 
+/** An entry of the match's log, which has the position at the start and after each move. */
+export type Position = Pick<Game, 'fen' | 'lastMove' | 'clocksMs'>
+
 export const COLOR_NAMES = { w: 'White', b: 'Black' }
 
 export function opposite(color: Color): Color {

@@ -1,28 +1,38 @@
 import { connect, loginAsGuest } from '@gamemesh/client'
-import { StrictMode } from 'react'
+import { type ReactNode, StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
 import type * as rules from '../rules.ts'
 import { describeError } from './errors.ts'
+import { followRematches } from './follow-rematches.ts'
+import { findShownGame } from './hooks/use-matches.ts'
 import { seat, watchedId } from './links.ts'
 import { PlayerApp } from './player-app.tsx'
 import { Failure } from './screens/failure.tsx'
 import { SpectatorApp } from './spectator-app.tsx'
+import type { WatchedMatch } from './types.ts'
 import { Page } from './ui/page.tsx'
 
-async function connectApp() {
+const root = createRoot(document.body)
+const show = (app: ReactNode) => root.render(<StrictMode>{app}</StrictMode>)
+const watch = (match: WatchedMatch) => show(<SpectatorApp key={match.id} match={match} />)
+
+async function start() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
   const client = await connect(location.origin, { token: guest.token })
 
-  if (watchedId) return <SpectatorApp match={await client.spectate<typeof rules>(watchedId)} />
-  return <PlayerApp session={await client.start<typeof rules>(guest.userId)} />
+  if (watchedId) {
+    const match = await client.spectate<typeof rules>(watchedId)
+    watch(match)
+    await followRematches(client, match, watch)
+  } else {
+    const session = await client.start<typeof rules>(guest.userId)
+    show(<PlayerApp session={session} shownGame={await findShownGame(session)} />)
+  }
 }
 
-const root = createRoot(document.body)
-root.render(
+show(
   <Page connection="connecting">
     <div className="spinner" />
   </Page>,
 )
-
-const app = await connectApp().catch((error) => <Failure message={describeError(error)} />)
-root.render(<StrictMode>{app}</StrictMode>)
+start().catch((error) => show(<Failure message={describeError(error)} />))

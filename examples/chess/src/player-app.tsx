@@ -5,12 +5,12 @@ import { Home } from './screens/home.tsx'
 import { Lobby } from './screens/lobby.tsx'
 import { Play } from './screens/play.tsx'
 import { RematchLobby } from './screens/rematch-lobby.tsx'
-import type { ChessSession } from './types.ts'
+import type { ChessMatch, ChessSession } from './types.ts'
 import { Page } from './ui/page.tsx'
 
-export function PlayerApp({ session }: { session: ChessSession }) {
+export function PlayerApp({ session, shownGame }: { session: ChessSession; shownGame?: ChessMatch }) {
   const connection = useConnection(session)
-  const { lobby, game, closeLobby, closeGame } = useMatches(session)
+  const { lobby, game, closeLobby, closeGame } = useMatches(session, shownGame)
   if (connection === 'ended') return <Failure message="Your session has ended." />
 
   function screen() {

@@ -1,10 +1,9 @@
-import type { SpectatedMatch } from '@gamemesh/client'
 import { useEffect, useState } from 'react'
-import type * as rules from '../rules.ts'
 import { Table } from './game/table.tsx'
+import type { WatchedMatch } from './types.ts'
 import { Page } from './ui/page.tsx'
 
-export function SpectatorApp({ match }: { match: SpectatedMatch<typeof rules> }) {
+export function SpectatorApp({ match }: { match: WatchedMatch }) {
   const { game, isLive, hasEnded } = useSpectatedGame(match)
 
   return (
@@ -22,7 +21,7 @@ export function SpectatorApp({ match }: { match: SpectatedMatch<typeof rules> })
   )
 }
 
-function useSpectatedGame(match: SpectatedMatch<typeof rules>) {
+function useSpectatedGame(match: WatchedMatch) {
   const [game, setGame] = useState(match.state)
   const [isLive, setIsLive] = useState(true)
   const [hasEnded, setHasEnded] = useState(false)

@@ -1,5 +1,7 @@
-import type { GameSession, Match } from '@gamemesh/client'
+import type { GameSession, Match, SpectatedMatch } from '@gamemesh/client'
 import type * as rules from '../rules.ts'
 
-export type ChessSession = GameSession<typeof rules>
-export type ChessMatch = Match<typeof rules>
+export type Rules = typeof rules
+export type ChessSession = GameSession<Rules>
+export type ChessMatch = Match<Rules>
+export type WatchedMatch = SpectatedMatch<Rules>

@@ -17,6 +17,8 @@ import { shell } from '../../integration/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
+/** The size of a frame in `/seats`, in a window of 1280 by 800. */
+const SEAT = { width: 626, height: 728 }
 const HTML_NAME = '<img src="x">Eve'
 
 const cleanup = new AsyncDisposableStack()
@@ -70,7 +72,7 @@ it('[GAME-820] the rules pass their tests and a playtest', async () => {
   await shell('npx gamemesh playtest rules.ts --games 6', folder)
 })
 
-it('[GAME-820] strangers play to checkmate in front of a spectator, and start a rematch', async () => {
+it('[GAME-820, GAME-865] strangers play to checkmate in front of a spectator, replay the game after a reload, and swap colors', async () => {
   const eve = await open(url, HTML_NAME, SMALL_PHONE)
   await expectAccessible(eve.page)
   await eve.click('Quick play')
@@ -93,8 +95,25 @@ it('[GAME-820] strangers play to checkmate in front of a spectator, and start a 
   expect(pgn).toContain(`[${eve === white ? 'White' : 'Black'} "<img src='x'>Eve"]`)
   expect(pgn).toContain('1. e4 e5 2. Bc4 Nc6 3. Qh5 Nf6 4. Qxf7# 1-0')
 
-  await playMoves(await rematch(black, white), 'd2d4 d7d5')
+  await white.page.reload()
+  expect(await downloadPgn(white)).toBe(pgn)
+  await white.click('Previous move')
+  await white.button('h5, White queen').waitFor()
+  expect(await white.moves.and(white.page.locator('[aria-current=true]')).innerText()).toBe('Nf6')
+  await white.page.getByLabel('Replay').press('Home')
+  await white.button('e2, White pawn').waitFor()
+  expect(await white.clockMs('White')).toBe(180_000)
+  await white.click('Next move')
+  await white.button('e4, White pawn').waitFor()
+  await expectAccessible(white.page)
+
+  const [nextWhite] = await rematch(white, black)
+  expect(nextWhite === black).toBe(true)
+  await playMoves([black, white], 'd2d4 d7d5')
   await eve.sees(HTML_NAME)
+  await spectator.button('d5, Black pawn').waitFor()
+  await spectator.page.reload()
+  await spectator.button('d5, Black pawn').waitFor()
 })
 
 it('[GAME-820] an invited friend must be ready for the time control that the host starts', async () => {
@@ -117,8 +136,14 @@ it('[GAME-820] an invited friend must be ready for the time control that the hos
   expect(await white.clockMs('Black')).toBe(900_000)
 })
 
-it('[GAME-820] a player can move by keyboard or by dragging, resume after a reload, and underpromote', async () => {
+it('[GAME-820, GAME-865] a player can move by keyboard or by dragging, resume after a reload, and underpromote', async () => {
   const [white, black] = await startGame()
+
+  await white.page.setViewportSize(SEAT)
+  for (const element of [white.player('White'), white.button('Resign')]) {
+    const { y = Infinity, height = 0 } = (await element.boundingBox()) ?? {}
+    expect(y + height).toBeLessThanOrEqual(SEAT.height)
+  }
 
   for (const key of ['Tab', 'Enter']) await white.page.keyboard.press(key)
   await white.button('e4, legal move').waitFor()
@@ -130,7 +155,15 @@ it('[GAME-820] a player can move by keyboard or by dragging, resume after a relo
   await black.square('d7').dragTo(black.square('d5'), { steps: 5 })
 
   await white.page.reload()
-  await playMoves([white, black], 'e4d5 c7c6 d5c6 g8f6 c6b7 e7e6')
+  await white.sees('Your turn')
+  await white.page.context().setOffline(true)
+  await white.sees('Reconnecting…')
+  await white.sendMove('e4d5')
+  await white.button('d5, White pawn').waitFor()
+  expect(await white.moves.count()).toBe(2)
+  await white.page.context().setOffline(false)
+
+  await playMoves([black, white], 'c7c6 d5c6 g8f6 c6b7 e7e6')
   await white.sendMove('b7a8')
   await expectAccessible(white.page)
   await white.page.keyboard.press('Escape')
@@ -141,7 +174,7 @@ it('[GAME-820] a player can move by keyboard or by dragging, resume after a relo
   expect(await black.moves.last().innerText()).toBe('bxa8=N')
 })
 
-it('[GAME-820] players agree to a draw, withdraw and accept a rematch, and resign', async () => {
+it('[GAME-820, GAME-865] players agree to a draw, withdraw and accept a rematch, and resign', async () => {
   const [white, black] = await startGame()
 
   await white.click('Offer a draw')
@@ -167,6 +200,7 @@ it('[GAME-820] players agree to a draw, withdraw and accept a rematch, and resig
   await Promise.all([white.sees('By resignation'), black.sees('You win')])
 
   await white.click('New game')
+  await white.page.reload()
   expect(await white.page.getByLabel('Your name').inputValue()).toMatch(/Alice|Bob/)
 })
 

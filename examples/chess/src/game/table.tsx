@@ -16,13 +16,15 @@ interface Props {
   match: Pick<Match, 'id' | 'nowMs' | 'isPaused'>
   game: Game
   hasEnded: boolean
+  /** In a replay, the number of half moves that the board shows. */
+  shownMoves?: number
   myColor?: Color
   onMove?: (move: Move) => void
   children: ReactNode
 }
 
 /** Shows a game to a player or a spectator. */
-export function Table({ match, game, hasEnded, myColor, onMove, children }: Props) {
+export function Table({ match, game, hasEnded, shownMoves, myColor, onMove, children }: Props) {
   const side = myColor ?? 'w'
 
   return (
@@ -37,7 +39,7 @@ export function Table({ match, game, hasEnded, myColor, onMove, children }: Prop
         <Status game={game} myColor={myColor} hasEnded={hasEnded} />
         {children}
         <PauseNotice match={match} />
-        <MoveList history={game.history} />
+        <MoveList history={game.history} shownMoves={shownMoves ?? game.history.length} />
         {hasEnded ? (
           <button className="button" onClick={() => downloadPgn(game)}>
             Download PGN

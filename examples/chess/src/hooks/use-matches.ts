@@ -1,10 +1,23 @@
 import { useEffect, useState } from 'react'
+import { seat } from '../links.ts'
+import { storage } from '../storage.ts'
 import type { ChessMatch, ChessSession } from '../types.ts'
 
+const SHOWN_GAME_KEY = `chess game ${seat}`
+
+/** Returns the game that this tab showed before a reload. The `match` event does not repeat a game that has ended. */
+export async function findShownGame(session: ChessSession): Promise<ChessMatch | undefined> {
+  const id = storage('sessionStorage')?.getItem(SHOWN_GAME_KEY)
+  const match = id ? await session.lastMatch() : undefined
+  return match?.id === id ? match : undefined
+}
+
 /** Follows the player's lobby and latest game. While they wait for a rematch, they have both. */
-export function useMatches(session: ChessSession) {
+export function useMatches(session: ChessSession, shownGame: ChessMatch | undefined) {
   const [lobby, setLobby] = useState<ChessMatch>()
-  const [game, setGame] = useState<ChessMatch>()
+  const [game, setGame] = useState(shownGame)
+
+  useEffect(() => storage('sessionStorage')?.setItem(SHOWN_GAME_KEY, game?.id ?? ''), [game])
 
   useEffect(() => {
     // Every match arrives here, whether it comes from a button, a rematch or a reload.
