@@ -1,6 +1,11 @@
 import { MatchRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
-import { filterForPlayer, MAX_LOG_BYTES, readTail } from '../backend/matches/log/match-log.ts'
+import {
+  filterForPlayer,
+  MAX_EVENT_LOG_BYTES,
+  MAX_LOG_BYTES,
+  readTail,
+} from '../backend/matches/log/match-log.ts'
 import { type MatchConfig, MAX_MATCH_PLAYERS } from '../backend/matches/match-config.ts'
 import { matchEnded } from '../backend/matches/match-state.ts'
 import {
@@ -366,7 +371,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     const next = change(engine, this.#match)
     if (next.log?.isTruncated)
       throw new RulesBugError(
-        `the log outgrew its limit of ${MAX_LOG_BYTES} bytes per match, so a server would drop the later entries; log less data per event`,
+        `the log outgrew its limit of ${MAX_EVENT_LOG_BYTES} bytes per event or ${MAX_LOG_BYTES} bytes per match, so a server would drop the later entries; log less data per event`,
       )
 
     this.#views = new Map(currentMembers(next).map(({ userId }) => [userId, engine.view(next, userId)]))

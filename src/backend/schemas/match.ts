@@ -137,7 +137,8 @@ export const matchResponse = z
           'All of this player’s log entries whose `state_version` is above `after` and at most `through`. Sent only to players, once the rules have logged anything.',
       }),
     log_truncated: z.literal(true).optional().meta({
-      description: 'Present if the log has reached 1 MiB, and therefore lacks the later entries.',
+      description:
+        'Present if the log has exceeded 4 KiB in one event or 1 MiB in all, and therefore lacks the later entries.',
     }),
     view: z.strictObject({ user_id: z.string(), state: z.unknown().optional() }).optional().meta({
       description:

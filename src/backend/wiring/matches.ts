@@ -113,10 +113,10 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
       matchChanged(match, previous) {
         for (const listener of [matchmaking, rematches, resultSender]) listener.matchChanged(match, previous)
         if (match.log?.isTruncated && !previous?.log?.isTruncated)
-          deps.log.warn("a match's log is full, so the match continues without one", {
+          deps.log.warn("a match's log has exceeded a limit, so the match continues without one", {
             match_id: match.matchId,
             queue: match.queue,
-            remedy: 'log less data per event',
+            remedy: 'log less data: one event can log 4 KiB, and a match 1 MiB',
           })
       },
     },

@@ -8,8 +8,9 @@ import { type LogRange, MAX_TAIL_BYTES, readTail } from './match-log.ts'
 export const CHUNKS_PER_PAGE = 16
 const KEY_DIGITS = 4
 
+/** An ended match keeps its tail, which can no longer grow. */
 export function hasFullTail(match: Match): match is Match & { readonly log: MatchLog } {
-  return (match.log?.tailBytes ?? 0) > MAX_TAIL_BYTES
+  return match.status !== 'ended' && (match.log?.tailBytes ?? 0) > MAX_TAIL_BYTES
 }
 
 /** Stores the tail of the committed row `previous`, and returns its successor `next` without that part of the tail. */

@@ -19,16 +19,16 @@ export interface LogRange {
   readonly entries: readonly LogEntry[]
 }
 
-/** Adds the entries of one event. Throws if they are too large. A full log ignores them, so that the game continues. */
+/**
+ * Adds the entries of one event. Exceeding a limit ends the log instead of failing the event. If the rules log their players'
+ * input, one player could otherwise make an opponent's move or a timer fail.
+ */
 export function appendToLog<M extends Match>(match: M, entries: readonly LogEntry[]): M {
   if (entries.length === 0) return match
 
   const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
-  if (bytes > MAX_EVENT_LOG_BYTES)
-    throw new Error(`the log of one event has ${bytes} bytes, but the limit is ${MAX_EVENT_LOG_BYTES} bytes`)
-
   const { log = EMPTY_LOG } = match
-  if (log.isTruncated || log.totalBytes + bytes > MAX_LOG_BYTES)
+  if (log.isTruncated || bytes > MAX_EVENT_LOG_BYTES || log.totalBytes + bytes > MAX_LOG_BYTES)
     return { ...match, log: { ...log, isTruncated: true } }
 
   const tail = [...log.tail, ...entries]

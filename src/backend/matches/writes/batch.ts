@@ -1,4 +1,3 @@
-import { MAX_TAIL_BYTES } from '../log/match-log.ts'
 import { isActive, type Match } from '../match.ts'
 import { isNonmember } from '../roster.ts'
 import { catchUp, type CatchUpDeps } from './catch-up.ts'
@@ -7,6 +6,8 @@ import type { QueuedRequest } from './queued-request.ts'
 
 /** A batch takes no more requests after this much time in the rules, because it blocks the event loop. */
 const MAX_RULES_MS = 200
+/** It also takes none after logging this much, because only the next write can move these entries out of the row. */
+const MAX_LOGGED_BYTES = 16 * 1024
 
 /** The outcome of some requests. It holds only once the store has confirmed the row that it started from. */
 export interface Batch {
@@ -37,7 +38,8 @@ export function reduceBatch(
       accepted.push(request)
       continue
     }
-    if (served.size > 0 && deps.runtime.monotonicNowMs() >= endsAtMs) {
+    const loggedBytes = (match.log?.totalBytes ?? 0) - (row.log?.totalBytes ?? 0)
+    if (served.size > 0 && (deps.runtime.monotonicNowMs() >= endsAtMs || loggedBytes > MAX_LOGGED_BYTES)) {
       // A player whose moves are expensive must not fill the next batches too.
       if (change.userId !== undefined && served.has(change.userId)) rejected.set(request, tooManyQueued())
       continue
@@ -56,8 +58,6 @@ export function reduceBatch(
 
     // Listeners compare each stored row with the previous one, so a write must not skip a status.
     if (match.status !== row.status && isActive(match)) break
-    // Only the next write can move these entries out of the row.
-    if ((match.log?.totalBytes ?? 0) - (row.log?.totalBytes ?? 0) > MAX_TAIL_BYTES) break
   }
   return { previous: row, match, accepted, rejected }
 }

@@ -77,14 +77,14 @@ describe('gamemesh playtest', () => {
     {
       kind: 'an event that logs too much',
       source: race(`if (type === 'move') return { state, log: [{ data: 'x'.repeat(5_000) }] }`),
-      message: /move event failed: the log of one event .* limit is 4096 bytes/,
+      message: /log outgrew its limit of 4096 bytes per event/,
       maxSteps: 1,
       games: 1,
     },
     {
       kind: 'a log that outgrows a match',
       source: race(`return { state: {}, timerAtMs: nowMs + 9_000, log: [{ data: 'x'.repeat(4_000) }] }`),
-      message: /log outgrew its limit of 1048576 bytes/,
+      message: /log outgrew its limit .* 1048576 bytes per match/,
       maxSteps: 1,
       games: 1,
     },

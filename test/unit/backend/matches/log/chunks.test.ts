@@ -44,7 +44,7 @@ describe('the cost of a log', () => {
     expect((await storedRow()).log.tail).toHaveLength(100 - 3 * 28)
   })
 
-  it('[RULES-827] keeps the row small, because a batch ends once it has logged 4 KiB', async () => {
+  it('[RULES-827] keeps the row small, because a batch ends once it has logged 16 KiB', async () => {
     const guestIds = times(11, (index) => `guest-${index}`)
     const cluster = await startLoggedMatch({ teams: 12 }, guestIds)
     const { match, faults, readLabels, advance } = cluster
@@ -56,7 +56,7 @@ describe('the cost of a log', () => {
     expect(await codes).toEqual(guestIds.map(() => 'ok'))
 
     const rows = write.mock.calls.filter(([table]) => table === 'matches').map((call) => call[3].data)
-    expect(rows.map((row) => JSON.parse(row).log.tail.length)).toEqual([1, 3, 2, 2, 2, 2])
+    expect(rows.map((row) => JSON.parse(row).log.tail.length)).toEqual([1, 7, 4])
     const [labels] = await Promise.all([readLabels(), advance(100)])
     expect(labels).toEqual(guestIds)
   })

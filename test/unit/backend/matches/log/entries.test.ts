@@ -30,10 +30,6 @@ describe('an event', () => {
   })
 
   it.each<[string, object, RegExp]>([
-    ['logs too much', { log: [entryOf(1, 2_048), entryOf(2, 2_049)] }, /4097 bytes, but the limit is 4096/],
-    ['logs too many tiny entries', { log: times(100, () => ({ data: 1 })) }, /4100 bytes/],
-    ['logs too much with its recipients', { log: [{ ...entryOf(1, 4_090), to: ['ann'] }] }, /4097 bytes/],
-    ['logs too much in UTF-8', { log: [{ data: '♣'.repeat(1_400) }] }, /4242 bytes/],
     ['logs a function', { log: [{ data: () => 1 }] }, /must be a JSON value/],
     ['logs a BigInt', { log: [{ data: 1n }] }, /BigInt/],
     ['logs a Set', { log: [{ data: { cards: new Set() } }] }, /has a Set/],
@@ -64,6 +60,24 @@ describe('an event', () => {
 })
 
 describe('a full log', () => {
+  it.each<[string, object[]]>([
+    ['in large entries', [entryOf(1, 2_048), entryOf(2, 2_049)]],
+    ['in tiny entries', times(100, () => ({ data: 1 }))],
+    ['with its recipients', [{ ...entryOf(1, 4_090), to: ['ann'] }]],
+    ['in UTF-8', [{ data: '♣'.repeat(1_400) }]],
+  ])(
+    '[RULES-822] ends before an event that logs over 4 KiB %s, which is still applied',
+    async (_name, log) => {
+      const { move, readLabels, warnings } = await startLoggedMatch()
+      await move('ann', { log: [{ data: 'first' }] })
+      expect(await move('ann', { log })).toMatchObject({ stateVersion: 3, log: { isTruncated: true } })
+
+      await move('ann', { log: [{ data: 'later' }] })
+      expect(await readLabels()).toEqual(['first'])
+      expect(warnings).toHaveLength(1)
+    },
+  )
+
   it('[RULES-822] keeps its first 1 MiB without gaps, while the match continues and one server warns once', async () => {
     const { main, match, move, readLabels, warnings, context } = await startLoggedMatch()
     for (let count = 0; count < 255; count++) await move('ann', { log: [entryOf(count, 4_096)] })
@@ -76,7 +90,7 @@ describe('a full log', () => {
 
     expect(ended).toMatchObject({ status: 'ended', stateVersion: 259, log: { isTruncated: true } })
     expect(await readLabels()).toEqual(times(256, String))
-    expect(warnings).toEqual(["a match's log is full, so the match continues without one"])
+    expect(warnings).toEqual(["a match's log has exceeded a limit, so the match continues without one"])
   })
 })
 
