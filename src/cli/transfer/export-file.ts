@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { closeSync, createReadStream, openSync, readSync } from 'node:fs'
+import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { FORMAT as CASSANDRA_FORMAT } from '../../backend/storage/cassandra/schema/schema-steps.ts'
 import { FORMAT as EMBEDDED_FORMAT } from '../../backend/storage/embedded/data-file.ts'
@@ -68,6 +68,8 @@ export function isExportFile(path: string): boolean {
   const start = Buffer.alloc(HEADER_PREFIX.length)
   let file: number | undefined
   try {
+    // Reading a device or a pipe could block forever.
+    if (!statSync(path).isFile()) return false
     file = openSync(path, 'r')
     readSync(file, start)
     return start.toString() === HEADER_PREFIX
