@@ -18,6 +18,7 @@ var json = new JsonSerializerOptions(JsonSerializerDefaults.Web);
 var match = await session.PlayAsync("cards");
 var ended = new TaskCompletionSource<MatchEnd>();
 match.Ended += ended.SetResult;
+string? lastStateJson = null;
 match.Changed += OnChanged;
 
 var end = await ended.Task;
@@ -26,12 +27,13 @@ await session.ExitAsync();
 
 async void OnChanged(MatchChange change)
 {
-    // Sending a move also raises this event.
-    if (change.PendingMoves.Count > 0)
+    // This event is also raised when a move is sent or fails.
+    if (change.StateJson == lastStateJson)
     {
         return;
     }
 
+    lastStateJson = change.StateJson;
     var view = JsonSerializer.Deserialize<View>(change.StateJson ?? "null", json);
     if (view == null || view.Turn != guest.UserId || view.Hand.Length == 0)
     {
