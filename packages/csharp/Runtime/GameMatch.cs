@@ -241,7 +241,7 @@ namespace Gamemesh
         /// <summary>The rules' latest summary of the match, or null.</summary>
         public string? SummaryJson => _snapshot.Report.SummaryJson;
 
-        /// <summary>True if the log is full, so that the match continues without one.</summary>
+        /// <summary>True if the log has exceeded a limit, and lacks the later entries.</summary>
         public bool IsLogTruncated => _snapshot.IsLogTruncated;
 
         /// <summary>The match's phase.</summary>

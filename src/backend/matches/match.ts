@@ -60,7 +60,7 @@ export interface MatchLog {
   readonly tail: readonly LogEntry[]
   readonly tailBytes: number
   readonly totalBytes: number
-  /** True if the log is full, and lacks the later entries. */
+  /** True if the log has exceeded a limit, and lacks the later entries. */
   readonly isTruncated?: true | undefined
 }
 

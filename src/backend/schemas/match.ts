@@ -175,7 +175,7 @@ export const matchResponse = z
         description:
           'The allocation attempts that had a game server, and the most recent others, oldest first. Not sent to callers with a player token.',
       }),
-    log_bytes: z.int().min(1).optional().meta({
+    log_bytes: z.int().min(0).optional().meta({
       description:
         'The size of the log, once the rules have logged something. Sent only to game servers and operators.',
     }),

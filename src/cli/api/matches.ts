@@ -167,7 +167,7 @@ const log = subcommand(LOG, async ({ flags, args: [input = ''] }) => {
 
   printResult(flags.json, { entries, through }, rows.length === 0 ? [] : table)
   if (rows.length === 0 && !flags.json) printNotice('no entries found')
-  if (match.log_truncated) printNotice('the log is full, so it lacks the later events')
+  if (match.log_truncated) printNotice('the log has exceeded a limit, so it lacks the later events')
   return EXIT_OK
 })
 

@@ -29,13 +29,17 @@ export function appendToLog<M extends Match>(match: M, entries: readonly LogEntr
   const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
   const { log = EMPTY_LOG } = match
   if (log.isTruncated || bytes > MAX_EVENT_LOG_BYTES || log.totalBytes + bytes > MAX_LOG_BYTES)
-    return { ...match, log: { ...log, isTruncated: true } }
+    return truncateLog(match)
 
   const tail = [...log.tail, ...entries]
   return {
     ...match,
     log: { ...log, tail, tailBytes: log.tailBytes + bytes, totalBytes: log.totalBytes + bytes },
   }
+}
+
+export function truncateLog<M extends Match>(match: M): M {
+  return { ...match, log: { ...(match.log ?? EMPTY_LOG), isTruncated: true } }
 }
 
 function entryBytes({ dataJson, to }: LogEntry): number {

@@ -11,7 +11,7 @@ import type {
   ViewCall,
 } from './rules-runner.ts'
 import type { Rules, RulesContext, RulesEvent } from './rules.ts'
-import { toJson } from './to-json.ts'
+import { toJson, TooLargeError } from './to-json.ts'
 
 // Reading a value of the rules can run their getters, so a runner calls everything in this file within its time limit.
 
@@ -70,7 +70,7 @@ function callReduce(realm: Realm, call: ReduceCall): string {
   const returned = realm.rules.reduce(realm.parse(stateJson), realm.parse(eventJson) as RulesEvent, context)
   checkSynchronous(returned)
 
-  const { state, result = null, ...others } = Object(returned)
+  const { state, result = null, log, ...others } = Object(returned)
   if (typeof others.error === 'string')
     return toJson('error', { ...others, error: others.error.slice(0, MAX_MESSAGE_LENGTH), drawCount })
   // JSON would turn NaN into null, which cancels the timer.
@@ -78,9 +78,20 @@ function callReduce(realm: Realm, call: ReduceCall): string {
 
   return JSON.stringify({
     ...JSON.parse(toJson('outcome', others)),
+    ...(log !== undefined && copyLog(log)),
     state: state === undefined ? undefined : toJson('state', state),
     result: result === null ? undefined : toJson('result', result),
   })
+}
+
+/** A log that is too large must not fail its event (see `appendToLog`). */
+function copyLog(log: unknown): object {
+  try {
+    return { log: JSON.parse(toJson('log', log)) }
+  } catch (error) {
+    if (error instanceof TooLargeError) return { isLogTooLarge: true }
+    throw error
+  }
 }
 
 function callView(realm: Realm, { stateJson, userId, nowMs }: ViewCall): string {

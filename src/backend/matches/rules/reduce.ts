@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import { RulesRejectedError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
-import { appendToLog } from '../log/match-log.ts'
+import { appendToLog, truncateLog } from '../log/match-log.ts'
 import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, isNonmember, leaveMatch } from '../roster.ts'
 import { matchTimeMs } from './match-clock.ts'
@@ -32,6 +32,7 @@ const outcome = z.strictObject({
   remove: z.array(z.string()).optional(),
   backfill: z.boolean().optional(),
   log: z.array(logEntry).optional(),
+  isLogTooLarge: z.literal(true).optional(),
   turn: z.array(z.string()).optional(),
   summary: z.unknown().optional(),
 })
@@ -78,7 +79,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
 /** Applies what the rules report about the event. Call it with the event's new state. */
 function applyReport(
   match: Match,
-  { log = [], turn, summary }: z.output<typeof outcome>,
+  { log = [], isLogTooLarge, turn, summary }: z.output<typeof outcome>,
   nowMs: number,
 ): Match {
   const summaryJson = summary === undefined ? match.summaryJson : JSON.stringify(summary)
@@ -95,7 +96,7 @@ function applyReport(
     to: to && checkMembers(match, 'to', to),
   }))
   const reported = { ...match, summaryJson, turn: turn ? checkMembers(match, 'turn', turn) : match.turn }
-  return appendToLog(reported, entries)
+  return isLogTooLarge ? truncateLog(reported) : appendToLog(reported, entries)
 }
 
 /** Returns the user IDs without duplicates. A member who has left is no error, because the rules may not know of that yet. */

@@ -42,7 +42,7 @@ it('[MATCH-850] shows the turn and the summary, and prints every page of the log
 })
 
 it.each([
-  { kind: 'is truncated', hasMore: false, status: 0, notice: 'the log is full' },
+  { kind: 'is truncated', hasMore: false, status: 0, notice: 'the log has exceeded a limit' },
   { kind: 'has endless pages', hasMore: true, status: 1, notice: 'more than 100 pages' },
 ])('[MATCH-850] notes if a log $kind', async ({ hasMore, status, notice }) => {
   const id = crypto.randomUUID()

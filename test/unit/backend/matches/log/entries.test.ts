@@ -64,6 +64,7 @@ describe('a full log', () => {
     ['in large entries', [entryOf(1, 2_048), entryOf(2, 2_049)]],
     ['in tiny entries', times(100, () => ({ data: 1 }))],
     ['with its recipients', [{ ...entryOf(1, 4_090), to: ['ann'] }]],
+    ['and more than a state can have', [entryOf(1, 20_000)]],
     ['in UTF-8', [{ data: '♣'.repeat(1_400) }]],
   ])(
     '[RULES-822] ends before an event that logs over 4 KiB %s, which is still applied',
