@@ -38,7 +38,7 @@ describe('a move', () => {
     game.socket.receive({ type: 'state', match_id: 'm', version: 2, state_version: 1, state: 'moved' })
     game.socket.receive({ type: 'move_applied', update_id: 'an earlier move' })
     await game.pass(100)
-    expect(await Promise.race([moved, 'pending'])).toBe('pending')
+    expect(await Promise.race([moved, Promise.resolve('pending')])).toBe('pending')
 
     game.socket.receive({ type: 'move_applied', update_id: game.sent('moves')[0]?.updateId })
     expect(await moved).toBe('moved')
