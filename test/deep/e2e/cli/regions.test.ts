@@ -31,6 +31,21 @@ async function startIn(region: string, userId: string): Promise<void> {
   })
 }
 
+/** A server that is frozen during a write keeps the folder's lock. A command in this process would wait for it forever. */
+async function freezeMainBetweenWrites(): Promise<void> {
+  await eventually('eu can write while main is frozen', async () => {
+    main.freeze()
+    const response = await fetch(`http://127.0.0.1:${main.port + 1}/game/players/probe`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ score: Date.now() }),
+    }).catch(() => undefined)
+
+    if (!response?.ok) main.resume()
+    return response?.ok
+  })
+}
+
 describe('gamemesh regions', () => {
   it('[CLI-27] drains a region, waits until it is empty, and undrains it', async () => {
     await startIn('eu', 'ann')
@@ -97,7 +112,7 @@ describe('gamemesh regions', () => {
   })
 
   it('[CLI-27] uses a regional server while main does not respond', async () => {
-    main.freeze()
+    await freezeMainBetweenWrites()
     const listed = await run('list').finally(() => main.resume())
     expect(listed).toMatchObject({ status: 0, stdout: expect.stringMatching(/^eu +\w+ +1 /m) })
     await eventually('main and eu see all servers again', async () => {
