@@ -1,4 +1,5 @@
 // Tests the client on real sockets, against a stub server that simulates rare failures.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -36,11 +37,13 @@ const feeds = (one: StubServer) => one.requests.filter((request) => request.star
 /** Returns a function that counts the client's pending timers. Other test files can leave timers in this process. */
 function trackClientTimers(): () => number {
   const timers: NodeJS.Timeout[] = []
+  const thisTest = new AsyncLocalStorage<true>()
+  thisTest.enterWith(true)
   for (const name of ['setTimeout', 'setInterval'] as const) {
     const setTimer = globalThis[name]
     jest.spyOn(globalThis, name).mockImplementation(((callback: () => void, ms?: number, ...args: []) => {
       const timer = setTimer(callback, ms, ...args)
-      if (/src.client/.test(new Error().stack ?? '')) timers.push(timer)
+      if (thisTest.getStore() && /src.client/.test(new Error().stack ?? '')) timers.push(timer)
       return timer
     }) as typeof setTimeout)
   }

@@ -15,7 +15,7 @@ let controller: AbortController
 useFakeSockets()
 afterEach(() => {
   controller.abort()
-  game.close()
+  return game.close()
 })
 
 async function spectate() {

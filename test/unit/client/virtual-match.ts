@@ -94,8 +94,14 @@ export class VirtualMatch {
     await new Promise(setImmediate)
   }
 
-  close(): void {
+  /** Closing the socket makes a pending move retry. With real timers, it would keep doing that during other tests. */
+  async close(): Promise<void> {
+    const { fetch } = globalThis
+    globalThis.fetch = () => new Promise(() => {})
     this.session.disconnect()
+    await new Promise(setImmediate)
+
+    globalThis.fetch = fetch
     mock.timers.reset()
   }
 
