@@ -6,8 +6,8 @@
  * The context evaluates the source of this function, so it must not refer to anything outside itself.
  */
 export function limitArrays(): () => void {
-  // A dictionary fits, and skipping this many holes takes a fraction of a call's time limit.
-  const MAX_LENGTH = 1_000_000
+  // A list of English words just fits. With a million holes, one `unshift` or `fill` can outlast a call's time limit.
+  const MAX_LENGTH = 300_000
   const UNCHECKED = ['constructor', 'length', 'at', 'push', 'pop', 'values']
   let isOn = false
 

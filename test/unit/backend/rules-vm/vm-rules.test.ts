@@ -135,7 +135,7 @@ describe('rules in a worker', () => {
       const { reduce } = load(
         `const rows = [[], [], []]; for (const row of rows) row[input] = 1; ${call}; return 'ok'`,
       )
-      expect([reduce(8), reduce(900_000)]).toMatchObject(['ok', failure('an array has 2700006 elements')])
+      expect([reduce(8), reduce(200_000)]).toMatchObject(['ok', failure('an array has 600006 elements')])
     },
   )
 
