@@ -136,7 +136,7 @@ const FREQUENT_REPORTS = 15
 const MAX_REPORT_INTERVAL_MS = 30_000
 /** A move is retried for longer than other requests, because the player's turn outlasts an outage. */
 const MOVE_TIMEOUT_MS = 120_000
-const NOBODY: readonly string[] = []
+const NO_USER_IDS: readonly string[] = []
 
 /** A player who left a lobby is in neither `left` nor `teams`. */
 export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
@@ -264,7 +264,7 @@ export class Match<Game extends GameTypes = GameTypes> {
 
   /** The user IDs of the members who must act, as the rules last returned them. It is empty after the end. */
   get turn(): readonly string[] {
-    return this.#snapshot.turn ?? NOBODY
+    return this.#snapshot.turn ?? NO_USER_IDS
   }
 
   /** The `summary` that the rules last returned, or null. */
