@@ -4,7 +4,9 @@ import type { Logger } from '../base/logger-port.ts'
 import type { RequestContext } from '../base/request-context.ts'
 import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
-import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from './matchmaking/queue.ts'
+import type { EndReason } from './matches/match.ts'
+import type { WebhookClient } from './matches/ports.ts'
+import { MAX_SKILL, MAX_TICKET_DATA_BYTES, type Queues } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
 import { profileValue } from './schemas/match-requests.ts'
 import type { SessionListener } from './sessions/session-events.ts'
@@ -15,6 +17,7 @@ export interface Hooks {
   readonly beforeStart?: BeforeStart
   readonly beforeTicket?: BeforeTicket
   readonly onSessionEvent?: OnSessionEvent
+  readonly onMatchEvent?: OnMatchEvent
 }
 
 /**
@@ -73,6 +76,56 @@ export interface SessionEvent {
   readonly type: 'started' | 'relocated' | 'ended'
   readonly session: Session
 }
+
+/**
+ * Receives the webhooks of every queue that has no `webhook` URL. It runs on any server, at least once for each event.
+ * If it throws or takes more than 5 seconds, the event is retried for 24 hours.
+ */
+export type OnMatchEvent = (event: MatchEvent) => unknown
+
+/** The body of the webhook, plus its ID. */
+export type MatchEvent = (MatchTurnEvent | MatchEndedEvent) & {
+  /** The same for every delivery of an event. Use it to skip duplicates. */
+  readonly id: string
+  readonly timestamp: string
+  /** Aborts when the delivery times out. */
+  readonly signal: AbortSignal
+}
+
+/** A turn in an asynchronous match has been open for 10 to 30 seconds. */
+export interface MatchTurnEvent {
+  readonly type: 'match.turn'
+  readonly data: {
+    readonly match_id: string
+    readonly queue: string
+    /** The members who must act. */
+    readonly user_ids: readonly string[]
+    /** When the match's timer is due, or null if it has none. */
+    readonly deadline_at: string | null
+    readonly summary: unknown
+  }
+}
+
+export interface MatchEndedEvent {
+  readonly type: 'match.ended'
+  readonly data: {
+    readonly match_id: string
+    readonly queue: string
+    readonly pool: string
+    readonly private: boolean
+    readonly region: string
+    readonly settings: unknown
+    readonly started_at: string
+    readonly ended_at: string
+    readonly end_reason: EndReason
+    readonly result: unknown
+    readonly teams: readonly (readonly { user_id: string; skill: number; data: unknown }[])[]
+    readonly left: readonly string[]
+  }
+}
+
+/** Stands in for the URL of a queue whose webhooks go to the hook. No queue file can contain it. */
+const MATCH_EVENT_HOOK = 'onMatchEvent'
 
 /** A hook threw an unexpected error, which must not be shown to the client. */
 class HookFailedError extends OperatingError {
@@ -142,6 +195,30 @@ export function emitSessionEvents(onSessionEvent: OnSessionEvent | undefined, lo
   // Pass a copy, so that the hook cannot mutate a session that the server is still using.
   return (type, session) =>
     runGuarded(errors, async () => onSessionEvent({ type, session: structuredClone(session) }))
+}
+
+/** Makes the hook a receiver of webhooks, so that it gets their retries and their metrics. */
+export function routeMatchEvents(
+  onMatchEvent: OnMatchEvent | undefined,
+  queues: Queues,
+  webhooks: WebhookClient,
+): { readonly queues: Queues; readonly webhooks: WebhookClient } {
+  if (!onMatchEvent) return { queues, webhooks }
+
+  const send: WebhookClient['send'] = async (url, id, body, deadline) => {
+    if (url !== MATCH_EVENT_HOOK) return webhooks.send(url, id, body, deadline)
+
+    const event = { ...JSON.parse(body), id, signal: deadline.signal }
+    await within(deadline, 'the onMatchEvent hook', Promise.resolve(onMatchEvent(event)))
+  }
+  return {
+    queues: new Map(
+      queues
+        .entries()
+        .map(([name, queue]) => [name, { ...queue, webhook: queue.webhook ?? MATCH_EVENT_HOOK }]),
+    ),
+    webhooks: { send },
+  }
 }
 
 function logFailure(log: Logger, hook: string, error: unknown): void {

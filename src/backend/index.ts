@@ -5,6 +5,10 @@ export { ConfigError, loadConfig, type ServerConfig } from './config/server-conf
 export type {
   BeforeStart,
   BeforeTicket,
+  MatchEndedEvent,
+  MatchEvent,
+  MatchTurnEvent,
+  OnMatchEvent,
   OnSessionEvent,
   SessionEvent,
   StartAttempt,

@@ -435,6 +435,7 @@ function toMember(player: TestPlayer, defaultTeam: number, nowMs: number): Membe
     profileJson: serializeInput('profile', profileValue, profile),
     isReady: ready || undefined,
     ticketVersion: 1,
+    ticketNumber: 1,
     queuedAtMs: nowMs,
     joinedAtMs: nowMs,
   }

@@ -113,7 +113,7 @@ export function memoryMatchmaking(
       servers: { list: () => [] },
       regionHealth: { storeAvailableSinceMs: -Infinity },
       discovery: NO_PEERS,
-      publisher: { ticketChanged: () => {}, writeDelayed: () => {} },
+      publisher: { ticketChanged: () => {}, matchChanged: () => {}, writeDelayed: () => {} },
       ...cluster,
     },
   )

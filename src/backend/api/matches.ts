@@ -11,7 +11,7 @@ import { MAX_STATE_BYTES } from '../matches/match-config.ts'
 import type { MatchService } from '../matches/match-service.ts'
 import type { Match } from '../matches/match.ts'
 import type { LobbyService } from '../matchmaking/lobby-service.ts'
-import { MAX_HISTORY_LENGTH, type TicketService } from '../matchmaking/ticket-service.ts'
+import type { TicketService } from '../matchmaking/ticket-service.ts'
 import {
   backfillRequest,
   endRequest,
@@ -45,6 +45,8 @@ import { noQuery, validate } from './validate.ts'
 
 /** In rate limit units. A player can read the longest log in one burst. */
 const LOG_PAGE_COST = 4
+/** A list reads up to 71 matches. */
+const LIST_COST = 20
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>
@@ -81,8 +83,9 @@ export function matchesRouter(
         const { caller, context } = res.locals
         const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
         checkUser(caller, userId)
-        middleware.charge(caller, MAX_HISTORY_LENGTH)
-        sendJson(res, { matches: (await tickets.listMatches(userId, context)).map(listedMatchView) })
+        middleware.charge(caller, LIST_COST)
+        const listed = await tickets.listMatches(userId, context, actsForAnyUser(caller))
+        sendJson(res, { matches: listed.map((match) => listedMatchView(match, userId, viewer)) })
       },
     )
     .all(methodNotAllowed)

@@ -26,6 +26,8 @@ import { invalidField, noQuery, validate } from './validate.ts'
  * code would not work, because the right code would still succeed while the player is over the limit.
  */
 const JOIN_COST = 10
+/** An asynchronous ticket reads all of its player's open matches. */
+const ASYNC_COST = 10
 
 type TicketBody = z.output<typeof ticketRequest>
 
@@ -71,6 +73,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         throw forbidden(
           `Only game servers and operators can create tickets in the queue "${queue.name}". Create the ticket from your backend.`,
         )
+      if (queue.isAsync) middleware.charge(caller, ASYNC_COST - 1)
       const request = { ...toTicketRequest(body, userId, queue), isProfileLocked }
       const command = { userId, number: body.number, request, isFromBackend }
 
@@ -151,12 +154,15 @@ function rematchBody(body: TicketBody, { ended, member }: Invitation): TicketBod
 function toTicketRequest(body: TicketBody, userId: string, queue: Queue): TicketRequest {
   const { skill = 0, pool, lobby, team, party = [userId], latencies_ms: latencies = {} } = body
   checkLobbyFields(body, queue)
+  if (queue.isAsync && party.length > 1)
+    throw invalidField('party', 'cannot be set in an async queue; use a lobby instead')
   if (!party.includes(userId)) throw invalidField('party', 'must include the player')
   if (new Set(party).size < party.length) throw invalidField('party', 'must not list a player twice')
   if (party.length > queue.teamSize)
     throw invalidField('party', `must not be larger than the queue’s team_size, which is ${queue.teamSize}`)
   return {
     queue: queue.name,
+    isAsync: queue.isAsync,
     skill,
     pool,
     dataJson: body.data,

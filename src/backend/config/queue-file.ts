@@ -21,6 +21,7 @@ const MAX_ALLOCATION_WAIT_SECONDS = 600
 const MIN_SERVER_TIMEOUT_SECONDS = 3
 const MAX_SERVER_TIMEOUT_SECONDS = 600
 const MAX_AWAY_SECONDS = 600
+const LIVE_SETTINGS = ['backfill', 'backfill_private', 'away_seconds', 'max_minutes']
 
 export interface QueueFile {
   /** Valid only if `errors` is empty. */
@@ -105,6 +106,7 @@ function parseQueue(
     latencyMs: read('latency_ms', wideningLimit(MAX_LATENCY_MS), [60, 160] as const),
     widenMs: readMs('widen_seconds', number(0, MAX_WAIT_SECONDS), 30),
     timeoutMs: readMs('timeout_seconds', number(1, MAX_WAIT_SECONDS), 120),
+    isAsync: read('async', BOOLEAN, false) || undefined,
     ticketsBy,
     allowsLobbies: read('lobbies', BOOLEAN, ticketsBy === 'player'),
     backfill: read('backfill', BOOLEAN, false),
@@ -124,6 +126,9 @@ function parseQueue(
   }
   if (rulesPath !== undefined && queue.allocator !== undefined)
     report('rules and allocator cannot both be set')
+  if (queue.isAsync && rulesPath === undefined) report('async needs rules')
+  for (const key of queue.isAsync ? LIVE_SETTINGS : [])
+    if (settings[key]) report(`${key} does not apply to an async queue; remove it`)
   for (const key of Object.keys(settings))
     if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
   return queue

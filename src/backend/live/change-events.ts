@@ -19,7 +19,7 @@ const MAX_PENDING = 10_000
 /** A batch counts relocated sessions by source and destination region. This is the maximum number of region pairs. */
 const MAX_RELOCATIONS_PER_BATCH = 100
 
-export type ChangeKind = 'session' | 'ticket' | 'write_notice' | 'removal' | 'score' | 'score_route'
+export type ChangeKind = 'session' | 'ticket' | 'match' | 'write_notice' | 'removal' | 'score' | 'score_route'
 
 export interface ChangeMetrics {
   changeEventDropped(kind: ChangeKind): void
@@ -31,6 +31,8 @@ export interface ChangeListener extends Pick<PlayerListener, 'playerRemoved'> {
   sessionChanged(sessionId: string, version: number): void
   sessionsRelocated(from: string, to: string, sessions: number): void
   ticketChanged(userId: string, position: TicketPosition): void
+  /** Called when a member's asynchronous match may have reached `version`. */
+  matchChanged(userId: string, matchId: string, version: number): void
   writeDelayed(notice: WriteNotice): void
 }
 
@@ -41,6 +43,8 @@ const changeBatch = z.object({
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
   tickets: z.array(ticketChangeSchema),
+  /** A member's user ID, and the ID and the version of an asynchronous match. */
+  matches: z.array(z.tuple([z.string(), z.string().regex(MATCH_ID), z.int()])),
   writes: z.array(z.tuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly()),
   /** The source region, the destination region, and the number of sessions that relocated. */
   relocations: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
@@ -57,6 +61,7 @@ export class ChangePublisher {
   readonly #sessions = new Map<string, number>()
   readonly #removed = new Map<string, string>()
   readonly #tickets = new Map<string, TicketPosition>()
+  readonly #matches = new Map<string, [userId: string, matchId: string, version: number]>()
   readonly #writes = new Map<string, WriteNotice>()
   readonly #relocations = new Map<string, [from: string, to: string, sessions: number]>()
 
@@ -91,6 +96,12 @@ export class ChangePublisher {
     this.#enqueue('ticket', this.#tickets, userId, position)
   }
 
+  matchChanged(userId: string, matchId: string, version: number): void {
+    const key = `${matchId} ${userId}`
+    const [, , pendingVersion = 0] = this.#matches.get(key) ?? []
+    this.#enqueue('match', this.#matches, key, [userId, matchId, Math.max(version, pendingVersion)])
+  }
+
   writeDelayed(notice: WriteNotice): void {
     const [matchId, rank] = notice
     this.#enqueue('write_notice', this.#writes, `${matchId} ${rank}`, notice)
@@ -118,13 +129,16 @@ export class ChangePublisher {
       sessions: take(this.#sessions, () => 20),
       tickets: take(this.#tickets, () => 40),
       writes: take(this.#writes, () => 0).map(([, notice]) => notice),
+      matches: take(this.#matches, () => 0).map(([, change]) => change),
       removed: take(this.#removed, () => 30),
       relocations: [...this.#relocations.values()].slice(0, MAX_RELOCATIONS_PER_BATCH),
     }
     this.#relocations.clear()
     // Even a server without feeds counts relocated sessions, and holds recent scores.
-    this.#send(JSON.stringify(batch), batch.relocations.length > 0 || batch.removed.length > 0)
-    const pending = [this.#sessions, this.#tickets, this.#writes, this.#removed]
+    // A list of matches is rarely polled, so it cannot wait until this server has learned of a peer's first feed.
+    const toAllServers = [batch.relocations, batch.removed, batch.matches].some(({ length }) => length > 0)
+    this.#send(JSON.stringify(batch), toAllServers)
+    const pending = [this.#sessions, this.#tickets, this.#matches, this.#writes, this.#removed]
     if (pending.some(({ size }) => size > 0)) this.#throttle.schedule()
   }
 }
@@ -133,9 +147,10 @@ export class ChangePublisher {
 export function dispatchChanges(json: string, listener: ChangeListener): void {
   const batch = changeBatch.safeParse(tryParseJson(json)).data
   if (!batch) return
-  const { sessions, removed, relocations, tickets, writes } = batch
+  const { sessions, removed, relocations, tickets, matches, writes } = batch
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
+  for (const change of matches) listener.matchChanged(...change)
   for (const notice of writes) listener.writeDelayed(notice)
   for (const [from, to, count] of relocations) listener.sessionsRelocated(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))

@@ -1,6 +1,7 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Caller } from '../../platform/http/callers.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
+import type { WatchRequest } from '../matches/async/match-watchers.ts'
 import {
   CLOSE,
   type FeedQuery,
@@ -19,7 +20,7 @@ const MAX_BUFFERED_BYTES = 64 * 1024
 /** A client is disconnected if its send buffer exceeds `MAX_BUFFERED_BYTES` for this long. */
 const SLOW_CLIENT_TIMEOUT_MS = 10_000
 /** Each match is a kind of its own, so a client that keeps changing matches could otherwise grow the backlog. */
-const MAX_QUEUED_MESSAGES = 16
+const MAX_QUEUED_MESSAGES = 64
 const MAX_QUEUED_PLAYERS = 1_000
 /**
  * The budget for `players` messages on a player's feed. The excess waits in the backlog. Rate limits do not bound this
@@ -38,6 +39,7 @@ type MessageKind =
   | 'session'
   | 'ticket'
   | `match ${string}`
+  | `summary ${string}`
   | `move ${string}`
   | 'clock'
   | 'top'
@@ -45,6 +47,12 @@ type MessageKind =
   | 'error'
   | 'pong'
   | 'busy'
+
+/** Handles the messages about the player's matches. */
+interface FeedPlayer {
+  move(updateId: string, text: string): Promise<void>
+  watchMatches(request: WatchRequest): void
+}
 
 /**
  * One client's WebSocket connection. Incoming messages are rate limited, and outgoing messages have a bounded backlog.
@@ -74,7 +82,7 @@ export class Feed {
   readonly resumesMatch: boolean
   unfollowTicket: (() => void) | undefined
   /** Set once the feed follows its session. */
-  player: { move(updateId: string, text: string): Promise<void> } | undefined
+  player: FeedPlayer | undefined
   isOpen = true
   lastReceivedAtMs: number
   /**

@@ -17,6 +17,7 @@ import { MAX_BEST_PLAYERS } from '../players/player.ts'
 import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
+import type { WatchRequest } from '../matches/async/match-watchers.ts'
 import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import { PlayerFeed, type PlayerFeedDeps } from './player-feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
@@ -219,6 +220,7 @@ export class LiveFeeds {
     this.#sessions.remove(feed)
     feed.unfollowTicket?.()
     feed.unfollowTicket = undefined
+    feed.player?.watchMatches({ ids: [], list: false })
   }
 
   #createSocketListener(feed: Feed): SocketListener {
@@ -261,6 +263,8 @@ export class LiveFeeds {
         return feed.handlePing(message.nearest)
       case 'move':
         return feed.player?.move(message.update_id, text)
+      case 'watch_matches':
+        return this.#watchMatches(feed, message)
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:
@@ -277,6 +281,12 @@ export class LiveFeeds {
       )
     const rows = typeof players === 'string' ? MAX_BEST_PLAYERS : players.length
     if (this.#tryCharge(feed, readingCost(rows))) return this.players.watch(feed, players)
+  }
+
+  #watchMatches(feed: Feed, request: WatchRequest): void {
+    // A read-only operator must not receive a player's view.
+    if (!isReadOnly(feed.caller) && this.#tryCharge(feed, readingCost(request.ids.length)))
+      feed.player?.watchMatches(request)
   }
 
   /** Counts `units` against the player's rate limits. If a limit is exceeded, closes the feed and returns false. */

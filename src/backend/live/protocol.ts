@@ -4,7 +4,8 @@ import { msToNanos, nanosToMs } from '../../mesh/crdt/hlc.ts'
 import { holdsScore, needsNewStamp, type PlayerRow, type PlayerWrite } from '../players/player-row.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
-import { requiredUpdateId } from '../schemas/match-requests.ts'
+import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
+import { matchParams, requiredUpdateId } from '../schemas/match-requests.ts'
 import { scoreUpdate } from '../schemas/player.ts'
 import { fieldErrors } from '../schemas/problem.ts'
 import { type liveQuery, nearestRegions, sessionView, userId } from '../schemas/session.ts'
@@ -76,10 +77,16 @@ const clientMessage = z.discriminatedUnion(
         'must be "top", "all" or an array of user IDs',
       ),
     }),
+    /** Replaces the asynchronous matches that the client has open, and sets whether it watches the player's list. */
+    z.strictObject({
+      type: z.literal('watch_matches'),
+      ids: boundedArray(matchParams.shape.match_id, MAX_OPEN_SEATS).default([]),
+      list: z.boolean('must be true or false').default(false),
+    }),
     /** Checks that the connection still works, and optionally updates the player's nearest regions. */
     z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
   ],
-  'must be a JSON object whose type is token, move, score, watch or ping',
+  'must be a JSON object whose type is token, move, score, watch, watch_matches or ping',
 )
 
 /** The response needs the `update_id`. `Moves` checks the other fields, and reports errors without closing the socket. */

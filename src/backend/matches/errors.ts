@@ -10,6 +10,7 @@ export type MatchErrorCode =
   | 'ticket_open'
   | 'ticket_number_used'
   | 'already_matched'
+  | 'too_many_matches'
   | 'version_conflict'
   | 'version_too_old'
   | 'match_ended'
@@ -59,7 +60,7 @@ export class RulesRejectedError extends MatchRejectedError {
 
 /** The rules did not get the time to finish. This says nothing about the event, so it can be retried. */
 export class RulesThrottledError extends MatchRejectedError {
-  constructor() {
-    super('rate_limited', 'The rules of this game are taking too much time. Try again.')
+  constructor(message = 'The rules of this game are taking too much time. Try again.') {
+    super('rate_limited', message)
   }
 }

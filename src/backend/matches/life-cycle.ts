@@ -1,3 +1,4 @@
+import { MAX_IDLE_MS } from './async/async-match.ts'
 import type { MatchConfig } from './match-config.ts'
 import {
   currentEpoch,
@@ -30,7 +31,7 @@ import {
 
 export function draftMatch(
   matchId: string,
-  { name, teams, teamSize }: Pick<MatchConfig, 'name' | 'teams' | 'teamSize'>,
+  { name, teams, teamSize, isAsync }: Pick<MatchConfig, 'name' | 'teams' | 'teamSize' | 'isAsync'>,
   pool: string,
   regions: readonly string[],
   members: readonly Member[],
@@ -41,6 +42,7 @@ export function draftMatch(
     version: 0,
     queue: name,
     pool,
+    isAsync,
     regions,
     teams,
     teamSize,
@@ -204,7 +206,7 @@ function groupKey({ userId, partyKey }: Member): string {
 function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs: number): MatchFields {
   return {
     ...keptFields(match),
-    expiresAtMs: nowMs + config.maxDurationMs,
+    expiresAtMs: nowMs + (match.isAsync ? MAX_IDLE_MS : config.maxDurationMs),
     webhook: config.webhook === undefined ? undefined : 'pending',
     lobby: match.lobby && { ...match.lobby, startError: undefined },
   }
@@ -217,6 +219,7 @@ function keptFields(match: MatchFields): MatchFields {
     version: match.version,
     queue: match.queue,
     pool: match.pool,
+    isAsync: match.isAsync,
     regions: match.regions,
     teams: match.teams,
     teamSize: match.teamSize,

@@ -4,6 +4,8 @@ import type { Deadline } from '../../base/runtime-port.ts'
 import type { OutageMonitor } from '../regions/outages/outage-monitor.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { OutcomeUnknownError } from '../sessions/errors.ts'
+import { ASYNC_MATCH_TTL_MS } from './async/async-match.ts'
+import type { AsyncReminders } from './async/async-reminders.ts'
 import type { BackgroundTasks } from './background-tasks.ts'
 import { hasFullTail, storeTail } from './log/log-chunks.ts'
 import { isActive, isGameServerSave, isRunningWithRules, type Match } from './match.ts'
@@ -37,7 +39,8 @@ export type LocalMatchDeps = ScheduleDeps &
     readonly router: Pick<MatchRouter, 'publish' | 'publishVersion'>
     readonly peers: Pick<PeerMonitor, 'check' | 'failures' | 'surges'>
     readonly outageMonitor: Pick<OutageMonitor, 'canUseStore' | 'isInOutage' | 'isCutOff' | 'phase'>
-    /** Stores a reminder for the match's timer, if it needs one. */
+    readonly asyncReminders: Pick<AsyncReminders, 'storeBefore'>
+    /** Stores a reminder for a live match's timer, if it needs one. */
     readonly remind: (match: Match) => void
     /** Finishes the work on a match that another server abandoned. */
     readonly recover: (match: Match, unchangedMs: number, deadline: Deadline) => Promise<unknown>
@@ -194,15 +197,24 @@ export class LocalMatch implements QueuedMatch {
 
   async #write(previous: Match | undefined, changed: Match, deadline: Deadline): Promise<Match | undefined> {
     const { store } = this.#deps
-    const next =
+    let next =
       previous && hasFullTail(previous) ? await storeTail(store, previous, changed, deadline) : changed
     const version = nextVersion(previous ?? next)
     // The reminder comes first, so that the webhook is delivered even if this server crashes right after its write.
-    const dueAtMs = reminderBefore(previous, next)
-    if (dueAtMs !== undefined) await addReminder(store, resultReminder(next, dueAtMs), deadline)
+    if (next.isAsync) {
+      next = await this.#deps.asyncReminders.storeBefore(previous, next, deadline)
+    } else {
+      const dueAtMs = reminderBefore(previous, next)
+      if (dueAtMs !== undefined) await addReminder(store, resultReminder(next, dueAtMs), deadline)
+    }
 
     try {
-      const row = await tryWriteRow(store, { table: 'matches', key: this.matchId, previous, next }, deadline)
+      const ttlMs = next.isAsync && ASYNC_MATCH_TTL_MS
+      const row = await tryWriteRow(
+        store,
+        { table: 'matches', key: this.matchId, previous, next, ttlMs },
+        deadline,
+      )
       if (row) this.announce(row, previous)
       else this.hint(version)
       return row
@@ -221,11 +233,10 @@ export class LocalMatch implements QueuedMatch {
     const { router, listener } = this.#deps
     this.#owesReminder = true
     this.accept(row)
-    // A rematch offer has its own notifications, and must not resend the webhook.
-    if (previous?.status === 'ended') return
-
-    listener.matchChanged(row, previous)
-    if (!isGameServerSave(row, previous)) router.publish(row, previous)
+    // A rematch offer must not resend the webhook. In a live match, it has its own notifications.
+    const wasEnded = previous?.status === 'ended'
+    if (!wasEnded) listener.matchChanged(row, previous)
+    if (row.isAsync || !(wasEnded || isGameServerSave(row, previous))) router.publish(row, previous)
   }
 
   /** Makes the members' servers read a version whose row may not have been sent. Retries do not repeat the message. */
@@ -357,7 +368,7 @@ export class LocalMatch implements QueuedMatch {
   #sendClockIfChanged(): void {
     const { outageMonitor, peers } = this.#deps
     const row = this.#row
-    if (!row || !isRunningWithRules(row) || outageMonitor.isCutOff) return
+    if (!row || !isRunningWithRules(row) || row.isAsync || outageMonitor.isCutOff) return
 
     const previousKey = this.#pauseKey
     this.#pauseKey = pauseKey(row, outageMonitor, peers)

@@ -13,7 +13,11 @@ const TICK_MS = 500
 /** A server that is cut off disconnects this share of its matches per tick, so that they do not all reconnect at once. */
 const DISCONNECT_SHARE = 1 / 3
 
-type Claim = Versioned & { readonly matchId?: string }
+/** The part of a ticket that names its player's matches. */
+interface Claim extends Versioned {
+  readonly matchId?: string
+  readonly history?: { readonly openMatchIds?: readonly string[] }
+}
 
 export type LocalMatchesDeps = LocalMatchDeps & { readonly peers: Pick<PeerMonitor, 'summary'> }
 
@@ -108,7 +112,7 @@ export class LocalMatches {
       if (isListed(await this.open(matchId).read('local', deadline))) return true
       // A local read can miss a new member, but a ticket names its match before the player is seated.
       const ticket = await readRow<Claim>(this.#deps.store, 'tickets', userId, 'serial', deadline)
-      return ticket?.matchId === matchId
+      return ticket?.matchId === matchId || (ticket?.history?.openMatchIds?.includes(matchId) ?? false)
     } finally {
       this.#screenedUserIds.delete(userId)
     }

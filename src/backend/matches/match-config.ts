@@ -19,6 +19,8 @@ export interface MatchConfig {
   readonly minPlayers: number
   /** A queue with neither rules nor an allocator uses shared-state mode. */
   readonly rules: RulesModule | undefined
+  /** True if the queue's matches can last for weeks. It then has rules. */
+  readonly isAsync?: true | undefined
   /** True if the queue's public matches start with backfill on. */
   readonly backfill: boolean
   /** True if the matcher can also fill private matches. */
@@ -30,7 +32,7 @@ export interface MatchConfig {
   readonly allocationWaitMs: number
   /** How long a game server must be silent before a player's report replaces it. */
   readonly serverTimeoutMs: number
-  /** The URL that receives the `match.ended` webhook. */
+  /** The URL that receives the `match.ended` and `match.turn` webhooks. */
   readonly webhook: string | undefined
   readonly maxDurationMs: number
   /** How long a member can be disconnected before being away. The rules get `away` and `back` only if this is set. */

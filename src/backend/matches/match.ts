@@ -17,6 +17,8 @@ export interface MatchFields {
   readonly version: number
   readonly queue: string
   readonly pool: string
+  /** True if the match can last for weeks. See `async/async-match.ts`. */
+  readonly isAsync?: true | undefined
   /** The regions, sorted by the highest latency of any player, lowest first. */
   readonly regions: readonly string[]
   /** The seats are copied from the queue, so that every server counts them alike. */
@@ -43,7 +45,7 @@ export interface MatchFields {
   readonly summaryJson?: string | undefined
   /** What the host of the lobby has chosen. */
   readonly settingsJson?: string | undefined
-  /** Present if the match is private, even after it has started. */
+  /** Present if the match began as a lobby, even after it has started. */
   readonly lobby: Lobby | undefined
   /** Present once the match has requested a game server, so that old server tokens are still recognized. */
   readonly hosting: Hosting | undefined
@@ -124,6 +126,17 @@ export interface RulesMatch extends RunningFields {
   readonly timerAtMs: number | undefined
   /** The number of `timer` events that have failed since the last one that succeeded. */
   readonly failedTimers?: number | undefined
+  /** In an asynchronous match, the wall time of the reminder that is stored for its timer and its expiry. */
+  readonly remindAtMs?: number
+  /** In an asynchronous match, when the rules last returned `turn`. */
+  readonly openTurn?: OpenTurn
+}
+
+export interface OpenTurn {
+  /** The version of the row that opened the turn. */
+  readonly version: number
+  /** In wall time. */
+  readonly atMs: number
 }
 
 /** Match time is wall time minus the time that the match has been paused. */
@@ -135,6 +148,8 @@ export interface ClockState {
   readonly localPausedMs: number
   /** The parts of `pausedMs` that the failures of members' servers caused, by run ID. */
   readonly failoverPausedMs?: Readonly<Record<string, number>>
+  /** In an asynchronous match, the cluster's total downtime as of `settledAtMs`. */
+  readonly downtimeMs?: number | undefined
 }
 
 /** A game server writes the state. */
@@ -192,9 +207,9 @@ export interface Member {
   readonly partyKey?: string | undefined
   /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
   readonly ticketVersion: number
+  readonly ticketNumber: number
   readonly queuedAtMs: number
   readonly joinedAtMs: number
-  readonly previousMatchId?: string | undefined
   /** The run ID of the server that has the member's WebSocket. Absent until a server has recorded one. */
   readonly server?: string | undefined
   /** When `server` recorded the WebSocket. Absent if `server` comes from the ticket. */
@@ -230,8 +245,10 @@ export interface Departure {
 }
 
 export interface Lobby {
-  /** Absent in a rematch, which only the players of the ended match can join. */
+  /** Absent in a rematch, which only the players of the ended match can join, and in a public lobby. */
   readonly code?: string
+  /** True for a pool's waiting lobby, which has no host. */
+  readonly isPublic?: true
   readonly rematch?: {
     readonly endedMatchId: string
     readonly playerCount: number
@@ -307,6 +324,10 @@ export function isVisible(match: Match): boolean {
   return hasStarted(match) || match.lobby !== undefined
 }
 
+export function isPrivate({ lobby }: MatchFields): boolean {
+  return lobby !== undefined && !lobby.isPublic
+}
+
 export function isActive(match: Match): match is ActiveMatch {
   return match.status === 'lobby' || match.status === 'placing' || match.status === 'running'
 }
@@ -364,5 +385,5 @@ export function withState<M extends ActiveMatch>(match: M, stateJson: string, up
 }
 
 export function setBackfill(match: Match, backfill: boolean): Match {
-  return backfill === match.backfill ? match : { ...match, backfill }
+  return backfill === match.backfill || match.isAsync ? match : { ...match, backfill }
 }

@@ -14,7 +14,8 @@ const RECENT_SWITCH_MS = 6_000
 /** The poll interval of a lobby, and of a match that offers seats or whose rows may not reach this server. */
 const ACTIVE_POLL_MS = 2_000
 const ROUTED_POLL_MS = 10_000
-const GAME_SERVER_POLL_MS = 30_000
+/** For a match that rarely changes, because a game server runs it or because it is asynchronous. */
+const SLOW_POLL_MS = 30_000
 /** A match stays open for this long after its last use, so that its limits on writes and messages still apply. */
 export const LINGER_MS = 2_000
 
@@ -112,7 +113,8 @@ function pollTimeMs({ peers, router }: ScheduleDeps, row: Match, local: LocalSta
   // Polls of the stalled matches would keep the store overloaded.
   if (peers.isSurging && isRunningWithRules(row)) return Infinity
 
+  if (row.isAsync) return confirmedAtMs + SLOW_POLL_MS
   if (row.status !== 'running' || offersSeats) return confirmedAtMs + ACTIVE_POLL_MS
-  if (isRunningOnGameServer(row)) return confirmedAtMs + GAME_SERVER_POLL_MS
+  if (isRunningOnGameServer(row)) return confirmedAtMs + SLOW_POLL_MS
   return confirmedAtMs + (router.isRoutedHere(row) ? ROUTED_POLL_MS : ACTIVE_POLL_MS)
 }

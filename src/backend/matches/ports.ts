@@ -4,10 +4,7 @@ import type { Match, Member, RulesMatch } from './match.ts'
 import type { TicketChange } from './routing/ticket-position.ts'
 import type { Vacancy } from './vacancy.ts'
 
-/**
- * How long the store keeps a row after its last write. A match is written after the claims on its tickets, so it outlives
- * them. If an open ticket's match row is missing, the claim must therefore never have succeeded.
- */
+/** How long the store keeps a row after its last write, unless the write has its own `ttlMs`. */
 export const ROW_TTL_MS = 7 * 24 * 3_600_000
 export const ENTRY_TTL_MS: Readonly<Record<EntryTable, number>> = {
   match_heartbeats: 3_600_000,
@@ -16,13 +13,19 @@ export const ENTRY_TTL_MS: Readonly<Record<EntryTable, number>> = {
   match_log: 3 * ROW_TTL_MS,
 }
 
-export type MatchTable = 'tickets' | 'matches' | 'match_cursors'
+/** `match_values` has the cluster's downtime, and the ID of each pool's waiting lobby. */
+export type MatchTable = 'tickets' | 'matches' | 'match_cursors' | 'match_values'
 /** Tables of sorted entries, which are written without conditions and are never deleted before they expire. */
 export type EntryTable = 'match_heartbeats' | 'match_reminders' | 'match_log'
 
 export interface Entry {
   readonly key: string
   readonly value: string
+}
+
+export interface Expiring {
+  /** A row's TTL must never shrink. If a later write expired first, Cassandra could revive an earlier one. */
+  readonly ttlMs?: number | undefined
 }
 
 /** A `local` read can be stale. A `serial` read sees every acknowledged write, from any site. */
@@ -50,13 +53,13 @@ export interface MatchStore {
     table: MatchTable,
     key: string,
     expected: number | undefined,
-    row: VersionedRow,
+    row: VersionedRow & Expiring,
     deadline: Deadline,
   ): Promise<boolean>
   /** Deletes the ticket if its version equals `expected`. */
   deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean>
   /** Writes to a majority of all replicas. Safe to retry. */
-  putEntry(table: EntryTable, partition: string, entry: Entry, deadline: Deadline): Promise<void>
+  putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline): Promise<void>
   /** Returns the partition's first entries whose keys follow `after`. Reads from a majority of all replicas. */
   listEntries(
     table: EntryTable,
@@ -100,6 +103,8 @@ export type Allocation =
   | { readonly kind: 'rejected'; readonly userIds?: readonly string[] | undefined }
 
 export type AllocatorOutcome = 'ok' | 'timeout' | 'error' | Exclude<Allocation['kind'], 'ready'>
+
+export type DeliveryOutcome = 'delivered' | 'failed' | 'overdue' | 'dropped'
 
 export interface WebhookClient {
   /** Sends the webhook exactly once. Rejects unless the response has a 2xx status. */
@@ -147,6 +152,9 @@ export interface Players {
 export interface MatchMetrics {
   allocatorCalled(queue: string, region: string, outcome: AllocatorOutcome): void
   waitingForCapacity(queue: string, change: 1 | -1): void
-  webhookSent(queue: string, outcome: 'delivered' | 'failed' | 'overdue' | 'dropped'): void
+  webhookSent(queue: string, outcome: DeliveryOutcome): void
+  turnSent(queue: string, outcome: DeliveryOutcome): void
+  /** Registers a gauge for how far this server's sweep of each asynchronous queue's deadlines is behind. */
+  observeDeadlines(queues: readonly string[], delayMs: (queue: string) => number): void
   rulesFailed(queue: string, reason: 'error' | 'timeout' | 'throttled'): void
 }

@@ -5,7 +5,9 @@ import {
   hasStarted,
   isActive,
   isEmpty,
+  isPrivate,
   isRunningOnGameServer,
+  isVisible,
   type Match,
   type Member,
 } from './match.ts'
@@ -34,6 +36,20 @@ export function isCurrentMember(match: Match, userId: string): boolean {
   return member !== undefined && !member.departure
 }
 
+export function hasOpenSeat(match: Match, userId: string): boolean {
+  return isActive(match) && isCurrentMember(match, userId)
+}
+
+/** Returns true if the match belongs in the player's list. Of the lobbies that never started, only asynchronous ones stay. */
+export function isListed(match: Match, userId: string): boolean {
+  const member = findMember(match, userId)
+  if (!member || !isVisible(match)) return false
+
+  const { departure } = member
+  if (match.isAsync) return !departure?.isFromLobby || departure.isRemoved === true
+  return hasOpenSeat(match, userId) || (hasStarted(match) && !departure?.isFromLobby)
+}
+
 /** Returns the members who have not left, in the order in which they joined. */
 export function currentMembers({ members }: Match): Member[] {
   return members.filter(({ departure }) => !departure)
@@ -47,7 +63,7 @@ export function currentTurn(match: Match): string[] | undefined {
 /** The host of a private match is its longest-standing member who is not away, unless all of them are. */
 export function findHost(match: Match): Member | undefined {
   const members = currentMembers(match)
-  return match.lobby && (members.find(({ away }) => !away) ?? members[0])
+  return isPrivate(match) ? (members.find(({ away }) => !away) ?? members[0]) : undefined
 }
 
 /** Lists each player once, and omits those who only visited the lobby. */
@@ -164,6 +180,7 @@ export function closeIfEmpty(match: Match, nowMs: number): Match {
 
 /** A member is excused if they joined late, if someone else has already left, or if the match has lost its game server. */
 function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): boolean {
+  if (match.isAsync) return false
   if (!hasStarted(match)) return true
   if (match.status !== 'running') return false
   // Restarting a one-player game affects no other player, and wastes no game server.

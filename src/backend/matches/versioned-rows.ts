@@ -1,12 +1,12 @@
 import type { Deadline } from '../../base/runtime-port.ts'
-import type { MatchReadLevel, MatchStore, MatchTable, VersionedRow } from './ports.ts'
+import type { Expiring, MatchReadLevel, MatchStore, MatchTable, VersionedRow } from './ports.ts'
 
 /** A match or a ticket. Only a write raises its version. */
 export interface Versioned {
   readonly version: number
 }
 
-export interface RowWrite<T extends Versioned> {
+export interface RowWrite<T extends Versioned> extends Expiring {
   readonly table: MatchTable
   readonly key: string
   /** The row that the store must still have, or undefined if the row must not exist. */
@@ -33,13 +33,13 @@ export async function readRow<T extends Versioned>(
 /** Every write of a match or a ticket goes through here. Returns the row with its new version, or undefined after a conflict. */
 export async function tryWriteRow<T extends Versioned>(
   store: MatchStore,
-  { table, key, previous, next }: RowWrite<T>,
+  { table, key, previous, next, ttlMs }: RowWrite<T>,
   deadline: Deadline,
 ): Promise<T | undefined> {
   const written = { ...next, version: nextVersion(previous ?? next) }
   // If the caller disconnects, the write must still be announced, and must keep its row's lock.
   const isApplied = await deadline.shield(() =>
-    store.compareAndSet(table, key, previous?.version, toRow(written), deadline),
+    store.compareAndSet(table, key, previous?.version, { ...toRow(written), ttlMs }, deadline),
   )
   return isApplied ? written : undefined
 }

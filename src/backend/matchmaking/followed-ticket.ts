@@ -17,6 +17,7 @@ import {
   positionOf,
   type TicketState,
 } from './ticket.ts'
+import { WAITING_LOBBY_AFTER_MS } from './waiting-lobby.ts'
 
 export const WAITING_POLL_MS = 2_000
 const IDLE_POLL_MS = 30_000
@@ -295,7 +296,9 @@ export class FollowedTicket {
 
   #pollDelayMs(): number {
     if (this.#state?.status !== 'waiting') return IDLE_POLL_MS
-    if (this.#isAttended) return WAITING_POLL_MS
+    // The second poll of an asynchronous ticket seats it in the waiting lobby.
+    if (this.#isAttended)
+      return this.#state.ticket.request?.isAsync ? WAITING_LOBBY_AFTER_MS / 2 : WAITING_POLL_MS
     return between(this.#deps.runtime.random('ticket-polls'), IDLE_POLL_MS / 2, 1.5 * IDLE_POLL_MS)
   }
 

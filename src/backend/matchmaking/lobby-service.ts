@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { MatchRejectedError, RulesThrottledError } from '../matches/errors.ts'
+import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
 import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
@@ -15,7 +15,14 @@ import { type Actor, checkHost, checkReader, playerId } from '../matches/match-a
 import type { LocalMatches } from '../matches/local-matches.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type LobbyMatch, type Match, type Member } from '../matches/match.ts'
-import { addMember, currentMembers, findMember, voidPendingClaims } from '../matches/roster.ts'
+import {
+  addMember,
+  currentMembers,
+  findMember,
+  freeSeats,
+  leaveMatch,
+  voidPendingClaims,
+} from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock } from '../matches/writes/row-locks.ts'
 import type { MatchStarter } from './match-starter.ts'
@@ -24,7 +31,16 @@ import { chargeHost } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
 import { claimTicket, rejectJoin } from './ticket-commands.ts'
 import type { TicketRows } from './ticket-rows.ts'
-import { claimStatus, type Offer, type Ticket, ticketState, type TicketState, toMember } from './ticket.ts'
+import {
+  isClaimable,
+  type Offer,
+  type Ticket,
+  type TicketRequest,
+  ticketState,
+  type TicketState,
+  toMember,
+} from './ticket.ts'
+import { isWaitingLobby, openWaitingLobby } from './waiting-lobby.ts'
 
 export interface LobbyServiceDeps {
   readonly queues: Queues
@@ -60,28 +76,31 @@ export class LobbyService {
     return checkInvitation(local?.status === 'ended' ? local : await read('serial'), matchId, userId)
   }
 
+  /** Returns true if the request would seat its player in this match. */
+  isTarget(match: Match, request: TicketRequest): boolean {
+    const { lobby, rematchOf } = request
+    if (lobby === undefined) return isWaitingLobby(match, request)
+    return rematchOf === undefined ? match.lobby?.code === lobby : match.matchId === rematchId(rematchOf)
+  }
+
   /** Returns the ticket with a claim on its lobby. Throws if the lobby has no seat for the player. */
   async claim(attempt: Attempt, ticket: Offer, queue: Queue): Promise<Ticket> {
-    const { lobby = 'new', rematchOf } = ticket.request
-    if (lobby === 'new') {
+    if (ticket.request.lobby === 'new') {
       const code = createCode(this.#deps.runtime.newId())
       return { ...claimTicket(ticket, this.#matchId(code), 0), code }
     }
-    const match =
-      rematchOf === undefined
-        ? checkLobby(await attempt.readMatch(this.#matchId(lobby)))
-        : await this.#openRematch(attempt, rematchOf, ticket.userId, queue)
+    const match = await this.#findTarget(attempt, ticket, queue)
     admit(match, ticket.userId, ticket.request.team)
     return claimTicket(ticket, match.matchId, match.rosterVersion)
   }
 
-  /** Seats a waiting lobby ticket, and first claims it again if its claim is void. Throws if there is no seat. */
+  /** Seats a waiting ticket in its lobby, and first claims it if it has no valid claim. Throws if there is no seat. */
   async seat(attempt: Attempt, state: TicketState, queue: Queue): Promise<TicketState> {
     const { ticketRows, gameServers, rules, runtime } = this.#deps
     const { ticket, match } = state
     if (state.status !== 'waiting' || !ticket.request) return state
     const offer = { ...ticket, request: ticket.request }
-    if (claimStatus(state) === 'void') {
+    if (isClaimable(state)) {
       await ticketRows.writeClaim(attempt, ticket, await this.claim(attempt, offer, queue))
       return attempt.restart()
     }
@@ -97,12 +116,15 @@ export class LobbyService {
         gameServers.regionsFor(queue.name),
         host,
       )
-      return ticketState(ticket, await attempt.writeMatch(undefined, lobby))
+      const next = lobby.isAsync ? this.#startIfFull(lobby, queue) : lobby
+      return ticketState(ticket, await attempt.writeMatch(undefined, next))
     }
     // A stale read can return an older roster than the claim expects.
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
     const team = admit(match, ticket.userId, offer.request.team)
     const member = toMember(offer, ticket.version, team, nowMs)
+    if (match.status === 'lobby' && match.isAsync)
+      return this.#seatAsync(attempt, ticket, match, member, queue)
     if (match.status === 'lobby' && match.lobby.rematch) {
       const chargedUserId = ticket.isFromBackend ? undefined : ticket.userId
       return ticketState(ticket, await this.#acceptRematch(attempt, match, member, chargedUserId, queue))
@@ -163,6 +185,63 @@ export class LobbyService {
     return queue
   }
 
+  async #findTarget(attempt: Attempt, { userId, request }: Offer, queue: Queue): Promise<Match> {
+    const { gameServers, runtime } = this.#deps
+    const { lobby, rematchOf, pool } = request
+    if (rematchOf !== undefined) return this.#openRematch(attempt, rematchOf, userId, queue)
+    if (lobby !== undefined) return checkLobby(await attempt.readMatch(this.#matchId(lobby)))
+    return openWaitingLobby(attempt, queue, pool, gameServers.regionsFor(queue.name), runtime)
+  }
+
+  /** Nobody else may be online, so the write that fills the last seat also starts the match. */
+  async #seatAsync(
+    attempt: Attempt,
+    ticket: Ticket,
+    lobby: LobbyMatch,
+    member: Member,
+    queue: Queue,
+  ): Promise<TicketState> {
+    const seated = addMember(lobby, member)
+    try {
+      return ticketState(ticket, await attempt.writeMatch(lobby, this.#startIfFull(seated, queue)))
+    } catch (error) {
+      if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
+
+      const nowMs = member.joinedAtMs
+      // One bad ticket must not block its pool, so a public lobby also removes the rejected members who were waiting.
+      const rejected = lobby.lobby.isPublic ? rejectedUserIds(seated, error) : [member.userId]
+      const isJoinRejected = rejected.includes(member.userId)
+      const remaining = rejected
+        .filter((userId) => userId !== member.userId)
+        .reduce<Match>(
+          (next, userId) => leaveMatch(next, userId, nowMs, true),
+          isJoinRejected ? voidPendingClaims(lobby) : seated,
+        )
+
+      const written = await attempt.writeMatch(lobby, remaining)
+      if (!isJoinRejected) return ticketState(ticket, written)
+      return this.#deps.ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
+    }
+  }
+
+  /** Throws if the rules reject the start. */
+  #startIfFull(lobby: LobbyMatch, queue: Queue): Match {
+    const isFull = lobby.lobby.rematch
+      ? hasEveryoneAccepted(lobby)
+      : freeSeats(lobby).every((free) => free === 0)
+    if (!isFull) return lobby
+
+    const members = lobby.members.map((member): Member =>
+      member.departure ? member : { ...member, isReady: true },
+    )
+    return this.#startAsync({ ...lobby, members }, queue)
+  }
+
+  /** The members' tickets have moved on, so they neither pay for the start nor decide its region. */
+  #startAsync(lobby: LobbyMatch, queue: Queue): Match {
+    return voidPendingClaims(this.#deps.starter.activate(lobby, queue))
+  }
+
   /** Returns the lobby of an ended match's rematch, and creates it for the first caller. */
   async #openRematch(attempt: Attempt, endedMatchId: string, userId: string, queue: Queue): Promise<Match> {
     const { ended } = checkInvitation(await attempt.readMatch(endedMatchId), endedMatchId, userId)
@@ -200,6 +279,8 @@ export class LobbyService {
     queue: Queue,
   ): Promise<(lobby: LobbyMatch) => Match> {
     const { ticketRows, starter, runtime } = this.#deps
+    if (match.isAsync) return (lobby) => this.#startAsync(lobby, queue)
+
     const ticket = userId === undefined ? undefined : await ticketRows.readRow(attempt, userId)
     const charge = (lobby: LobbyMatch) => {
       const member = userId === undefined ? undefined : findMember(lobby, userId)
@@ -225,4 +306,11 @@ export class LobbyService {
     )
     return rankRegions(groups, regions)
   }
+}
+
+/** If the rules name nobody, or have failed, any of the members can be the cause. */
+function rejectedUserIds(match: Match, error: MatchRejectedError): string[] {
+  const members = currentMembers(match).map(({ userId }) => userId)
+  const named = error instanceof RulesRejectedError ? members.filter((id) => error.userIds.includes(id)) : []
+  return named.length > 0 ? named : members
 }

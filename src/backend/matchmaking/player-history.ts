@@ -8,6 +8,7 @@ import {
 } from '../matches/match.ts'
 import { updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
+import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
@@ -21,22 +22,24 @@ const PENALTY_MEMORY_MS = 3_600_000
 /**
  * Adds the match that claimed the player's ticket. A void match counts only if it rejected the player, or if the player
  * canceled it during allocation. A lobby counts only if the player created it, started it or played in it.
+ * Every seat in an asynchronous match counts, at the time when it was taken.
  */
 export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
   const { history, isFromBackend } = ticket
   const member = claimedMember(ticket, match)
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
-  const isPlayed = hasPlayed(match, member)
+  const isSeated = match.isAsync ? match.status !== 'void' : hasPlayed(match, member)
   const isRejected = rejectionReason(match, member.userId) !== undefined
-  const isCounted = isPlayed || isRejected || departure?.isEarly || ticket.code !== undefined
+  const isCounted = isSeated || isRejected || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
-  const matchedAtMs = Math.max(startTimeMs(match) ?? 0, joinedAtMs)
-  return {
-    lastMatchId: isPlayed ? match.matchId : history?.lastMatchId,
+  const matchedAtMs = match.isAsync ? joinedAtMs : Math.max(startTimeMs(match) ?? 0, joinedAtMs)
+  const charged = {
+    ...history,
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
+  return recordSeat(charged, match, member.userId)
 }
 
 /** A rejected join counts as a match, so that a player cannot repeat it in a loop. */
@@ -44,18 +47,8 @@ export function addRejectedJoin(history: PlayerHistory | undefined, nowMs: numbe
   return { ...history, refilledAtMs: countMatch(history?.refilledAtMs ?? 0, nowMs) }
 }
 
-export type HistoryLink = Pick<Member, 'previousMatchId' | 'ticketVersion'>
-
-/** A player who rejoined a match has several links in it, so this returns the last link that is older than `newer`. */
-export function olderLink(match: Match, userId: string, newer: HistoryLink): HistoryLink | undefined {
-  return match.members.findLast(
-    (member) =>
-      member.userId === userId && member.ticketVersion < newer.ticketVersion && hasPlayed(match, member),
-  )
-}
-
-export function hasPlayed(match: Match, member: Member | undefined): boolean {
-  return member !== undefined && hasStarted(match) && !member.departure?.isFromLobby
+function hasPlayed(match: Match, member: Member): boolean {
+  return hasStarted(match) && !member.departure?.isFromLobby
 }
 
 /** Returns the value of `refilledAtMs` after one more match. */

@@ -6,6 +6,7 @@ import { addMatch, addRejectedJoin, cooldownMs } from './player-history.ts'
 import type { Queue } from './queue.ts'
 import {
   claimedMember,
+  claimStatus,
   type ClosedStatus,
   isClaimable,
   isOpen,
@@ -16,6 +17,8 @@ import {
 } from './ticket.ts'
 
 const DIGEST_LENGTH = 16
+/** This long after a ticket's expiry, a missing match has expired itself, and is not about to be written. */
+const MISSING_MATCH_MS = 24 * 3_600_000
 
 export interface TicketCommand {
   readonly userId: string
@@ -61,6 +64,7 @@ export function createTicket(
     request,
     digest: digestOf(command.request),
     isFromBackend,
+    isLongLived: ticket.isLongLived ?? request.isAsync,
     expiresAtMs: nowMs + queue.timeoutMs,
   }
 }
@@ -98,7 +102,14 @@ export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus |
     // A cancellation that stopped after voiding the match must not escape its cooldown.
     if (claimedMember(ticket, match)?.departure) return 'canceled'
   }
-  return isClaimable(state) && nowMs >= ticket.expiresAtMs ? 'timed_out' : undefined
+  const hasTimedOut = isClaimable(state) && nowMs >= ticket.expiresAtMs
+  return hasTimedOut || hasOutlivedMatch(state, nowMs) ? 'timed_out' : undefined
+}
+
+/** Only a serial read can show that the match is missing. */
+export function hasOutlivedMatch(state: TicketState, nowMs: number): boolean {
+  const { ticket, match } = state
+  return !match && claimStatus(state) === 'pending' && nowMs >= ticket.expiresAtMs + MISSING_MATCH_MS
 }
 
 export function closeTicket(state: TicketState, closed: ClosedStatus): Ticket {
@@ -150,6 +161,7 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
     createdAtMs: nowMs,
     expiresAtMs: nowMs,
     history: current && addMatch(current),
+    isLongLived: current?.ticket.isLongLived,
   }
 }
 

@@ -1,9 +1,10 @@
 import type { Deadline } from '../../base/runtime-port.ts'
+import { LONG_TTL_MS } from '../matches/async/async-match.ts'
 import type { Attempt } from '../matches/match-rows.ts'
 import type { MatchStore } from '../matches/ports.ts'
 import { type RowWrite, tryWriteRow } from '../matches/versioned-rows.ts'
 import type { TicketListener } from './ports.ts'
-import { claimTicket, closeTicket, reasonToClose } from './ticket-commands.ts'
+import { claimTicket, closeTicket, hasOutlivedMatch, reasonToClose } from './ticket-commands.ts'
 import { type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
 
 /** Reads and writes tickets. An operation uses one `Attempt` for a ticket and its match, so a conflict on either restarts it. */
@@ -25,7 +26,10 @@ export class TicketRows {
     const match = matchId === undefined || closed ? undefined : await attempt.readMatch(matchId)
     const state = ticketState(ticket, match)
 
-    const reason = reasonToClose(state, attempt.expiryNowMs())
+    const nowMs = attempt.expiryNowMs()
+    if (attempt.level === 'local' && hasOutlivedMatch(state, nowMs)) attempt.restart()
+
+    const reason = reasonToClose(state, nowMs)
     return reason ? this.write(attempt, ticket, closeTicket(state, reason)) : state
   }
 
@@ -56,5 +60,5 @@ export class TicketRows {
 }
 
 function ticketWrite(previous: Ticket | undefined, next: Ticket): RowWrite<Ticket> {
-  return { table: 'tickets', key: next.userId, previous, next }
+  return { table: 'tickets', key: next.userId, previous, next, ttlMs: next.isLongLived && LONG_TTL_MS }
 }

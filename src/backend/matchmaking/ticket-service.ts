@@ -1,18 +1,18 @@
 import type { RequestContext } from '../../base/request-context.ts'
-import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import type { Deadline } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { ABANDONED_AFTER_MS, type GameServers } from '../matches/hosting/game-servers.ts'
 import { voidMissingMatch } from '../matches/life-cycle.ts'
-import type { LocalMatches } from '../matches/local-matches.ts'
 import type { Attempt, MatchRows } from '../matches/match-rows.ts'
-import { isActive, type Match } from '../matches/match.ts'
+import type { Match } from '../matches/match.ts'
 import type { MatchReadLevel } from '../matches/ports.ts'
-import { eraseProfile, leaveMatch, voidPendingClaims } from '../matches/roster.ts'
+import { eraseProfile, findMember, hasOpenSeat, leaveMatch, voidPendingClaims } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock, systemTicketLock, ticketLock } from '../matches/writes/row-locks.ts'
 import { TicketRejectedError } from './errors.ts'
 import type { LobbyService } from './lobby-service.ts'
-import { hasPlayed, type HistoryLink, olderLink } from './player-history.ts'
+import { listedMatchIds, type MatchListDeps, readMatches, reserveSeat, sortMatches } from './match-list.ts'
+import { addMatch } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
 import {
   cancelTicket,
@@ -26,9 +26,15 @@ import {
   ticketNotFound,
 } from './ticket-commands.ts'
 import type { TicketRows } from './ticket-rows.ts'
-import { claimedMember, claimStatus, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
-
-export const MAX_HISTORY_LENGTH = 20
+import {
+  claimStatus,
+  isClaimable,
+  seatState,
+  type Ticket,
+  type TicketRequest,
+  type TicketState,
+} from './ticket.ts'
+import { needsWaitingLobby, poolKey } from './waiting-lobby.ts'
 
 /** Keeps a ticket in the queue while its player has no WebSocket connection. */
 export interface TicketLeases {
@@ -44,13 +50,12 @@ export type TicketGuard = (
   context: RequestContext,
 ) => Promise<TicketRequest>
 
-export interface TicketServiceDeps {
+export interface TicketServiceDeps extends MatchListDeps {
   readonly queues: Queues
-  readonly localMatches: LocalMatches
   readonly rows: MatchRows
   readonly ticketRows: TicketRows
   readonly gameServers: Pick<GameServers, 'recover'>
-  readonly lobbies: Pick<LobbyService, 'claim' | 'seat'>
+  readonly lobbies: Pick<LobbyService, 'claim' | 'seat' | 'isTarget'>
   readonly rules: Pick<RulesEngine, 'leave'>
   readonly guardTicket?: TicketGuard | undefined
   /** Returns the region of the player's active session, if there is one. */
@@ -58,7 +63,6 @@ export interface TicketServiceDeps {
   /** Returns this server's run ID if the player has a WebSocket here. */
   readonly runIdIfConnected: (userId: string) => string | undefined
   readonly leases: TicketLeases
-  readonly runtime: Runtime
 }
 
 export class TicketService {
@@ -70,7 +74,8 @@ export class TicketService {
 
   /**
    * `charge` runs before each attempt to write a new ticket, and throws to reject it. Replacing an unused ticket is
-   * free, because that ticket added no match to the store.
+   * free, because that ticket added no match to the store. If the player already has a seat in the asynchronous match
+   * that the request leads to, this returns that seat's ticket and writes nothing.
    */
   async create(command: CreateTicket, context: RequestContext, charge?: () => void): Promise<TicketState> {
     const { queues, rows, ticketRows, guardTicket, findRegion, runIdIfConnected, lobbies, leases, runtime } =
@@ -83,6 +88,7 @@ export class TicketService {
     let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
     let needsRegion = Object.keys(request.latenciesMs).length === 0
     const lock = ticketLock(command.userId, command.isFromBackend)
+    let existingSeat: TicketState | undefined
     try {
       let state = await rows.change(lock, deadline, async (attempt) => {
         // This read also waits for the lock, so that a flood of requests cannot reach the store.
@@ -91,13 +97,21 @@ export class TicketService {
 
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
-        const created = createTicket(current, command, request, queue, runtime.wallNowMs())
+
+        const matches = queue.isAsync && current ? await this.#readOpen(attempt, current, deadline) : []
+        const seat = this.#findSeat(matches, command.userId, request)
+        if (seat) return (existingSeat = seat)
+
+        let created = createTicket(current, command, request, queue, runtime.wallNowMs())
+        if (queue.isAsync && created.history)
+          created = { ...created, history: reserveSeat(created.history, command.userId, matches) }
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
-        const server = runIdIfConnected(command.userId)
+        const server = queue.isAsync ? undefined : runIdIfConnected(command.userId)
         return ticketRows.write(attempt, current?.ticket, { ...ticket, server, trace: deadline.span?.trace })
       })
+      if (state === existingSeat) return state
       if (request.lobby !== undefined && state.status === 'waiting')
         state = await this.#enterLobby(state.ticket, queue, deadline)
       leases.renew(state)
@@ -106,6 +120,17 @@ export class TicketService {
       if (error instanceof TicketRejectedError && error.ticket) leases.renew(error.ticket)
       throw error
     }
+  }
+
+  #readOpen(attempt: Attempt, current: TicketState, deadline: Deadline): Promise<Match[]> {
+    const matchIds = addMatch(current)?.openMatchIds ?? []
+    return readMatches(this.#deps, current.ticket.userId, matchIds, attempt.level, deadline)
+  }
+
+  #findSeat(matches: readonly Match[], userId: string, request: TicketRequest): TicketState | undefined {
+    const match = matches.find((one) => hasOpenSeat(one, userId) && this.#deps.lobbies.isTarget(one, request))
+    const member = match && findMember(match, userId)
+    return member && seatState(match, member, request)
   }
 
   /** Like `find`, but also keeps a waiting ticket in the queue. */
@@ -133,48 +158,35 @@ export class TicketService {
   }
 
   /**
-   * Removes the user from the current match and deletes the ticket. The ticket is deleted last, because a retry needs
-   * the ticket's match ID.
+   * Removes the user from all open matches and deletes the ticket. The ticket is deleted last, because a retry needs
+   * its match IDs.
    */
   erase(userId: string, { deadline }: RequestContext): Promise<void> {
-    const { rows, ticketRows } = this.#deps
+    const { rows, ticketRows, localMatches, rules, runtime } = this.#deps
+    const decide = (match: Match, nowMs: number) => rules.leave(eraseProfile(match, userId), userId, nowMs)
+    const leave = (matchId: string) => localMatches.change(matchId, { decide, isIdempotent: true }, deadline)
+
     const erase = async (attempt: Attempt) => {
       const current = await ticketRows.read(attempt, userId)
       if (!current) return
-      const { ticket, match, status } = current
-      const nowMs = this.#deps.runtime.wallNowMs()
-      if (match && status === 'matched')
-        await attempt.writeMatch(match, this.#deps.rules.leave(eraseProfile(match, userId), userId, nowMs))
-      else await releaseClaim(attempt, current, nowMs)
-      await attempt.deleteTicket(userId, ticket.version)
+
+      await releaseClaim(attempt, current, runtime.wallNowMs())
+      await Promise.all(listedMatchIds(current.ticket).map(leave))
+      await attempt.deleteTicket(userId, current.ticket.version)
     }
     return rows.withLock(systemTicketLock(userId), deadline, () => rows.read('serial', deadline, erase))
   }
 
-  /** Returns the player's most recent matches, newest first. The ticket links to the first, and each match to the next. */
-  async listMatches(userId: string, { deadline }: RequestContext): Promise<Match[]> {
-    const state = await this.find(userId, deadline)
-    if (!state) return []
+  /** Returns the player's open matches, and the last ones that have ended. */
+  async listMatches(userId: string, { deadline }: RequestContext, isFromBackend = false): Promise<Match[]> {
+    const { rows, ticketRows } = this.#deps
+    const ticket = await rows.withLock(ticketLock(userId, isFromBackend), deadline, () =>
+      rows.read('serial', deadline, (attempt) => ticketRows.readRow(attempt, userId)),
+    )
+    if (!ticket) return []
 
-    const { ticket, match: current } = state
-    const matches = new Map<string, Match>()
-    if (current && hasPlayed(current, claimedMember(ticket, current))) matches.set(current.matchId, current)
-
-    let link: HistoryLink | undefined = {
-      previousMatchId: ticket.history?.lastMatchId,
-      ticketVersion: ticket.version,
-    }
-    for (let count = matches.size; count < MAX_HISTORY_LENGTH; count++) {
-      if (link?.previousMatchId === undefined) break
-      let match = await this.#deps.localMatches.read(link.previousMatchId, 'local', deadline)
-      if (!match || isActive(match))
-        match = await this.#deps.localMatches.read(link.previousMatchId, 'serial', deadline)
-      if (!match) break
-
-      matches.set(match.matchId, match)
-      link = olderLink(match, userId, link)
-    }
-    return [...matches.values()]
+    const matches = await readMatches(this.#deps, userId, listedMatchIds(ticket), 'local', deadline)
+    return sortMatches(this.#deps, userId, matches)
   }
 
   /** Reads the current ticket for a request. It takes the lock, because serial reads contend with writes. */
@@ -190,7 +202,7 @@ export class TicketService {
   }
 
   /**
-   * Finishes a claim or an allocation that another server abandoned. Returns true if there was work to do.
+   * Finishes a claim or an allocation that another server abandoned, or seats a ticket in its pool's waiting lobby. Returns true if there was work to do.
    * `unchangedMs` is the time since this server last saw the state change. That time is measured locally, so clock skew
    * does not affect the decision.
    */
@@ -200,6 +212,11 @@ export class TicketService {
     const claim = claimStatus(state)
     if (claim === 'succeeded' && match?.status === 'placing')
       return gameServers.recover(match, unchangedMs, deadline)
+
+    if (needsWaitingLobby(state, this.#deps.runtime.wallNowMs())) {
+      await this.#enterWaitingLobby(ticket, deadline)
+      return true
+    }
 
     const isLobbyTicket = ticket.request?.lobby !== undefined
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
@@ -211,6 +228,20 @@ export class TicketService {
       if (isLobbyTicket) await ticketRows.write(attempt, current.ticket, closeTicket(released, 'canceled'))
     })
     return true
+  }
+
+  /** If this fails, the ticket's next poll tries again. */
+  async #enterWaitingLobby({ userId, number, request }: Ticket, deadline: Deadline): Promise<void> {
+    const { queues, rows, ticketRows, lobbies } = this.#deps
+    const queue = request && queues.get(request.queue)
+    if (!queue) return
+
+    await rows.change({ row: poolKey(request), userId }, deadline, async (attempt) => {
+      const current = await ticketRows.read(attempt, userId)
+      if (current?.ticket.number !== number) return
+      // The matcher can have claimed the ticket in the meantime.
+      if (isClaimable(current) || current.match?.lobby) await lobbies.seat(attempt, current, queue)
+    })
   }
 
   /** Seats a lobby ticket. If the lobby has no seat for it, cancels the ticket and throws the reason. */

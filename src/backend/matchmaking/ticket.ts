@@ -21,6 +21,8 @@ export interface Ticket {
   readonly server?: string | undefined
   /** Includes this ticket's own match only if the ticket is closed. */
   readonly history?: PlayerHistory | undefined
+  /** Set from the player's first asynchronous ticket on. The row must then outlive the matches in its history. */
+  readonly isLongLived?: true | undefined
   /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
   readonly matchId?: string
   /** The roster version that the claim expects. It is 0 if the claim is for a new match. */
@@ -36,6 +38,7 @@ export interface Ticket {
 
 export interface TicketRequest {
   readonly queue: string
+  readonly isAsync?: true | undefined
   readonly skill: number
   readonly pool: string
   readonly party?: Party | undefined
@@ -56,8 +59,10 @@ export interface TicketRequest {
 
 /** What a ticket remembers of its player's earlier tickets. */
 export interface PlayerHistory {
-  /** The last match that started. Each match links to its members' previous matches. */
-  readonly lastMatchId?: string | undefined
+  /** The asynchronous matches in which the player's seat was open when they were last read. */
+  readonly openMatchIds?: readonly string[]
+  /** Most recent first. */
+  readonly endedMatchIds?: readonly string[]
   /** When the player can again be matched several times in a row. */
   readonly refilledAtMs: number
   readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined
@@ -118,15 +123,22 @@ export function isClaimable(state: TicketState): boolean {
   return state.status === 'waiting' && (claim === 'none' || claim === 'void')
 }
 
-/** Returns true while the player is in a match. The ticket's row cannot change until the player is out of the match. */
+/** Returns true while the player is in a live match. The ticket's row cannot change until the player is out of the match. */
 export function isPlaying(state: TicketState): state is TicketState & { readonly match: Match } {
   return state.status === 'matched' && isOpen(state)
 }
 
-/** Returns true while the player is waiting or playing. The player cannot create another ticket during that time. */
+/** Returns true while the player is waiting or in a live match. The player cannot create another ticket during that time. */
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'
-  return match !== undefined && isActive(match) && !claimedMember(ticket, match)?.departure
+  return match !== undefined && !match.isAsync && isActive(match) && !claimedMember(ticket, match)?.departure
+}
+
+/** Returns the ticket that once claimed the player's seat in a match, as far as its view shows it. */
+export function seatState(match: Match, member: Member, request: TicketRequest): TicketState {
+  const { userId, ticketVersion: version, ticketNumber: number, queuedAtMs } = member
+  const ticket = { userId, version, number, createdAtMs: queuedAtMs, expiresAtMs: queuedAtMs, request }
+  return { ticket: { ...ticket, matchId: match.matchId }, match, status: 'matched' }
 }
 
 export function positionOf(state: TicketState | undefined): TicketPosition {
@@ -134,7 +146,7 @@ export function positionOf(state: TicketState | undefined): TicketPosition {
 }
 
 export function toMember(offer: Offer, ticketVersion: number, team: number, nowMs: number): Member {
-  const { userId, request, createdAtMs, history, server } = offer
+  const { userId, number, request, createdAtMs, server } = offer
   return {
     userId,
     team,
@@ -145,9 +157,9 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     isReady: request.rematchOf !== undefined || undefined,
     partyKey: request.party?.key,
     ticketVersion,
+    ticketNumber: number,
     queuedAtMs: createdAtMs,
     joinedAtMs: nowMs,
-    previousMatchId: history?.lastMatchId,
     server,
   }
 }

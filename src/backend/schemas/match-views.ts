@@ -6,6 +6,7 @@ import { acceptedUserIds } from '../matches/lobbies/rematch.ts'
 import {
   currentEpoch,
   currentRegion,
+  isPrivate,
   isRunningOnGameServer,
   isRunningWithRules,
   type Match,
@@ -75,6 +76,7 @@ export function playView(match: Match, userId: string | undefined, viewer: Match
     ...state,
     ...(updateIds.length > 0 && { applied_update_ids: updateIds }),
     ...turnView(match),
+    ...(match.isAsync && deadlineView(match, viewer)),
     ...recentLogView(match, userId, after),
     ...(isRunningWithRules(match) && clockView(viewer.clock.read(match))),
   }
@@ -139,8 +141,23 @@ export function publicMatchView(match: Match, viewer: MatchViewer) {
 }
 
 /** Returns a match as a player's list shows it. */
-export function listedMatchView(match: Match) {
-  return { ...matchSummary(match), ...turnView(match) }
+export function listedMatchView(match: Match, userId: string, viewer: MatchViewer) {
+  const member = findMember(match, userId)
+  return {
+    ...matchSummary(match),
+    ...lobbyView(match),
+    ...turnView(match),
+    ...deadlineView(match, viewer),
+    removed: member?.departure?.isRemoved,
+    rematch_accepted: acceptedUserIds(match, userId, viewer.runtime.wallNowMs()),
+    ticket_number: member?.ticketNumber,
+    ticket_version: member?.ticketVersion,
+  }
+}
+
+function deadlineView(match: Match, { clock }: MatchViewer) {
+  const atMs = isRunningWithRules(match) ? clock.deadlineAtMs(match) : undefined
+  return atMs === undefined ? undefined : { deadline_at: new Date(atMs).toISOString() }
 }
 
 function turnView(match: Match) {
@@ -185,7 +202,8 @@ export function matchSummary(match: Match) {
     teams: groupByTeam(match, participants(match)).map((team) => team.map(({ userId }) => userId)),
     left: departedUserIds(match),
     away: awayUserIds(match),
-    private: lobby !== undefined,
+    async: match.isAsync,
+    private: isPrivate(match),
     ...(lobby && { code: lobby.code, host: findHost(match)?.userId, start_error: lobby.startError }),
     ...(lobby?.rematch && { rematch_of: lobby.rematch.endedMatchId }),
     backfill: match.backfill,

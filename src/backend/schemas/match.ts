@@ -13,7 +13,7 @@ const stateFields = {
 
 const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost', 'rules_failed']).meta({
   description:
-    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. `server_lost`: no game server could take over. `rules_failed`: the rules failed on three timers in a row.',
+    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. An asynchronous match expires 30 days after a player’s last event, and its lobby after 14 days. `server_lost`: no game server could take over. `rules_failed`: the rules failed on three timers in a row.',
 })
 
 const member = z.object({
@@ -84,7 +84,8 @@ export const matchResponse = z
       description:
         'Present if the host, the rules or the game server removed the player who receives this match.',
     }),
-    private: z.boolean().meta({ description: 'True if the match began as a lobby.' }),
+    async: z.literal(true).optional().meta({ description: 'Present if the match’s queue is asynchronous.' }),
+    private: z.boolean().meta({ description: 'True if the match began as a private lobby or as a rematch.' }),
     code: z
       .string()
       .optional()
@@ -101,7 +102,7 @@ export const matchResponse = z
       .meta({ format: 'uuid', description: 'In a rematch, the ID of the previous match.' }),
     rematch_accepted: z.array(userId).optional().meta({
       description:
-        'The players who have accepted a rematch. An ended match has this field from the first offer until 30 minutes after its end, and the rematch has it until it starts.',
+        'The players who have accepted a rematch. An ended match has this field from the first offer until 30 minutes after its end, or 14 days if it is asynchronous, and the rematch has it until it starts.',
     }),
     backfill: z
       .boolean()
@@ -128,6 +129,10 @@ export const matchResponse = z
     }),
     summary: z.unknown().optional().meta({
       description: 'What the rules show every member, such as the score. Present once they have set it.',
+    }),
+    deadline_at: timestamp.optional().meta({
+      description:
+        'When the rules’ timer is due. Present in lists and in asynchronous matches while a timer is set.',
     }),
     log: z
       .strictObject({ after: z.int().min(0), through: z.int().min(0), entries: z.array(logEntry) })
@@ -192,8 +197,16 @@ export const matchResponse = z
 export const matchListResponse = z
   .strictObject({
     matches: z
-      .array(matchResponse)
-      .meta({ description: 'Newest first, without states, logs, profiles, settings or tokens.' }),
+      .array(
+        matchResponse.extend({
+          ticket_number: z.int().min(1).meta({ description: 'The number of the ticket that took the seat.' }),
+          ticket_version: z.int().meta({ format: 'int64', description: 'The version of that ticket.' }),
+        }),
+      )
+      .meta({
+        description:
+          'The matches in which the player must act, then the other open ones, both by deadline, and then the 20 that ended last. They have no states, logs or tokens.',
+      }),
   })
   .meta({ id: 'MatchList' })
 
@@ -234,6 +247,20 @@ export const matchEndedEvent = z
     }),
   })
   .meta({ id: 'MatchEndedEvent' })
+
+export const matchTurnEvent = z
+  .object({
+    type: z.literal('match.turn'),
+    timestamp: timestamp.meta({ description: 'When the turn began.' }),
+    data: z.object({
+      match_id: matchFields.match_id,
+      queue: matchFields.queue,
+      user_ids: z.array(userId).meta({ description: 'The members who must act.' }),
+      deadline_at: timestamp.nullable().meta({ description: 'When the rules’ timer is due, if one is set.' }),
+      summary: z.unknown().meta({ description: 'The match’s summary, or `null`.' }),
+    }),
+  })
+  .meta({ id: 'MatchTurnEvent' })
 
 export const ticketResponse = z
   .strictObject({

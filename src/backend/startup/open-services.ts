@@ -7,7 +7,7 @@ import { version } from '../../platform/version.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { HttpWebhookClient } from '../webhook-client/http-webhook-client.ts'
 import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
-import { emitSessionEvents, guardStarts, guardTickets, type Hooks } from '../hooks.ts'
+import { emitSessionEvents, guardStarts, guardTickets, type Hooks, routeMatchEvents } from '../hooks.ts'
 import { acceptWebSocket } from '../live/web-sockets.ts'
 import { detectPublicUrl } from './public-url.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
@@ -33,7 +33,7 @@ interface ServerState {
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
 export async function openServices(
   config: ServerConfig,
-  { beforeStart, beforeTicket, onSessionEvent }: Hooks,
+  { beforeStart, beforeTicket, onSessionEvent, onMatchEvent }: Hooks,
   { log, lifecycle, port, isStopping }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
@@ -72,10 +72,9 @@ export async function openServices(
     client,
     registry: store.serverRegistry,
     matchmaking: {
-      queues,
+      ...routeMatchEvents(onMatchEvent, queues, webhookClient),
       store: store.matches,
       allocator: webhookClient,
-      webhooks: webhookClient,
       // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
       tokenKey: await openValue(values, 'server_token_key', generateSecret()),
       guardTicket: beforeTicket && guardTickets(beforeTicket),

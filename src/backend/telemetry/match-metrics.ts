@@ -28,6 +28,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'Attempts to deliver a match result, by outcome.',
     'outcome',
   )
+  const turns = queueCounter(
+    'turn_notifications_total',
+    'Attempts to deliver a turn notification, by outcome.',
+    'outcome',
+  )
   const rulesFailures = queueCounter(
     'rules_failures_total',
     'Events and views that the rules did not complete, by reason.',
@@ -59,6 +64,17 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     waitingForCapacity: (queue, change) =>
       void waitingForCapacity.set(queue, (waitingForCapacity.get(queue) ?? 0) + change),
     webhookSent: (queue, outcome) => webhooks.inc({ ...label(queue), outcome }),
+    turnSent: (queue, outcome) => turns.inc({ ...label(queue), outcome }),
+    observeDeadlines(names, delayMs) {
+      gauges(
+        'deadline_delay_seconds',
+        'How far this server is behind in checking the deadlines of asynchronous matches.',
+        'queue',
+        () => names.map((queue) => [queue, delayMs(queue) / 1000] as const),
+      )
+      for (const queue of names)
+        for (const outcome of ['overdue', 'dropped']) turns.inc({ queue, outcome }, 0)
+    },
     rulesFailed: (queue, reason) => rulesFailures.inc({ ...label(queue), reason }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),

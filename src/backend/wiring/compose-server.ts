@@ -61,6 +61,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       // Discovery reads the registry again, and reports a failure.
       const content = await deps.registry.read().catch(() => undefined)
       matchmaking.matches.outageMonitor.restore(content?.lastRenewal)
+      await matchmaking.matches.prepare()
     },
     start() {
       cluster.discovery.start(meshParticipant(deps, events, features))

@@ -21,6 +21,7 @@ export class ServerEvents extends EventEmitter<EventArguments> implements Listen
   readonly playerChanged = this.#emitter('playerChanged')
   readonly playerRemoved = this.#emitter('playerRemoved')
   readonly ticketChanged = this.#emitter('ticketChanged')
+  readonly matchChanged = this.#emitter('matchChanged')
   readonly writeDelayed = this.#emitter('writeDelayed')
 
   #emitter<Name extends keyof Listener>(name: Name) {

@@ -18,6 +18,7 @@ export function composeLiveFeeds(
     players,
     scoreRouter: cluster.scoreRouter,
     tickets: matchmaking.followedTickets,
+    watchers: matchmaking.matches.watchers,
     moves: requests.moves,
     viewer: matchmaking.matches.viewer,
     scoreWriters: config.scoreWriters,
@@ -46,6 +47,7 @@ export function composeLiveFeeds(
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
   events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
+  events.on('matchChanged', (...change) => matchmaking.matches.watchers.changed(...change))
   events.on('writeDelayed', (notice) => matchmaking.matches.writeArbiter.receive(notice))
   return feeds
 }

@@ -3,6 +3,11 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { Semaphore } from '../../base/semaphore.ts'
 import type { BackgroundTracer } from '../../base/tracer-port.ts'
 import type { ChangePublisher } from '../live/change-events.ts'
+import { AsyncReminders, deadlineTopic } from '../matches/async/async-reminders.ts'
+import { Deadlines } from '../matches/async/deadlines.ts'
+import { Downtime } from '../matches/async/downtime.ts'
+import { MatchWatchers } from '../matches/async/match-watchers.ts'
+import { Notifications } from '../matches/async/notifications.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { FailedStarts } from '../matches/failed-starts.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
@@ -22,7 +27,7 @@ import type {
   WebhookClient,
 } from '../matches/ports.ts'
 import { MAX_PRESENCE_WRITES } from '../matches/presence/local-presence.ts'
-import { ReminderSweep } from '../matches/reminders/reminder-sweep.ts'
+import { type ReminderHandler, ReminderSweep } from '../matches/reminders/reminder-sweep.ts'
 import { ReminderWriter } from '../matches/reminders/reminder-writer.ts'
 import { TimerReminders } from '../matches/reminders/timer-reminders.ts'
 import { MatchRouter } from '../matches/routing/match-router.ts'
@@ -70,7 +75,7 @@ export interface MatchesCluster {
     ServerDiscovery,
     'runId' | 'peerName' | 'peerRunIds' | 'isPartitioned' | 'canPeerUseStore' | 'send'
   >
-  readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'writeDelayed'>
+  readonly publisher: Pick<ChangePublisher, 'ticketChanged' | 'matchChanged' | 'writeDelayed'>
 }
 
 /** What the match runtime needs from matchmaking, which is built on top of it. */
@@ -94,13 +99,27 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     runtime,
     log,
   })
-  const clock = new MatchClock(outageMonitor, peers, runtime)
+  const downtime = new Downtime({ store, tasks, runtime })
+  const clock = new MatchClock(outageMonitor, peers, runtime, downtime)
   const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
 
-  const router = new MatchRouter({ discovery, peers, publisher, players: matchmaking, runtime, log })
+  const notifyWatchers = (userId: string, matchId: string, version: number): void => {
+    watchers.changed(userId, matchId, version)
+    publisher.matchChanged(userId, matchId, version)
+  }
+  const router = new MatchRouter({
+    discovery,
+    peers,
+    publisher,
+    players: matchmaking,
+    notifyWatchers,
+    runtime,
+    log,
+  })
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
   const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
   const shared = { queues, store, rules, clock, peers, outageMonitor, tasks, runtime }
+  const asyncReminders = new AsyncReminders(shared)
   const localMatches: LocalMatches = new LocalMatches({
     ...shared,
     runId: discovery.runId,
@@ -108,6 +127,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     writeArbiter,
     players: matchmaking,
     presenceSlots: new Semaphore(MAX_PRESENCE_WRITES),
+    asyncReminders,
     remind: (match) => timerReminders.add(match),
     listener: {
       matchChanged(match, previous) {
@@ -135,9 +155,20 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
   const rematches = new RematchNotifier({ localMatches, router, tasks })
   const resultSender = new ResultSender({ ...deps, localMatches, tasks })
   const timerReminders = new TimerReminders({ ...shared, discovery, localMatches, writer: reminderWriter })
-  const sweeps = [new ResultReminders({ ...shared, localMatches, sender: resultSender }), timerReminders].map(
-    (handler) => new ReminderSweep({ handler, store, isAssigned: matchmaking.isAssigned, tasks, runtime }),
-  )
+  const watchers: MatchWatchers = new MatchWatchers({ localMatches, tasks, runtime })
+
+  const sweep = (handler: ReminderHandler) =>
+    new ReminderSweep({ handler, store, isAssigned: matchmaking.isAssigned, tasks, runtime })
+  const asyncDeps = { ...deps, ...shared, localMatches, reminders: asyncReminders }
+  const deadlineSweep = sweep(new Deadlines({ ...asyncDeps, downtime, rematches }))
+  const sweeps = [
+    sweep(new ResultReminders({ ...shared, localMatches, sender: resultSender })),
+    sweep(timerReminders),
+    deadlineSweep,
+    sweep(new Notifications({ ...asyncDeps, results: resultSender })),
+  ]
+  const asyncQueues = [...queues.values()].filter(({ isAsync }) => isAsync).map(({ name }) => name)
+  metrics?.observeDeadlines(asyncQueues, (queue) => deadlineSweep.delayMs(deadlineTopic(queue)))
 
   const spectatorViews = new SpectatorViews({ queues, metrics, runtime, log })
   const spectators = new SpectatorCache(
@@ -158,6 +189,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     gameServers,
     failedStarts,
     spectators,
+    watchers,
     viewer: { state: rules.view, clock, runtime },
     tasks,
     regions,
@@ -165,11 +197,16 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     peerMonitor: peers,
     writeArbiter,
     receive: (json: string): void => router.receive(json, localMatches),
+    /** Reads the cluster's downtime, without which asynchronous matches reject moves. */
+    async prepare(): Promise<void> {
+      if (asyncQueues.length > 0) await downtime.renew()
+    },
     start(): void {
       outageMonitor.start()
       localMatches.start()
       reminderWriter.start()
-      for (const sweep of sweeps) sweep.start()
+      if (asyncQueues.length > 0) downtime.start()
+      for (const one of sweeps) one.start()
     },
     async stop(): Promise<void> {
       outageMonitor.stop()

@@ -71,6 +71,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     ...deps,
     ...shared,
     lobbies,
+    clock: matches.viewer.clock,
     leases: {
       checkCapacity: (userId) => followedTickets.checkCapacity(userId),
       renew: (state) => isEnabled && followedTickets.renew(state),

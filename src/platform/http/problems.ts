@@ -66,6 +66,7 @@ export const PROBLEM_KINDS = {
   ticket_open: { status: 409, title: 'Player already has an open ticket' },
   ticket_number_used: { status: 409, title: 'Ticket number already used' },
   already_matched: { status: 409, title: 'Ticket is already matched' },
+  too_many_matches: { status: 409, title: 'Player has too many open matches' },
   version_conflict: { status: 409, title: 'Match state has changed' },
   version_too_old: { status: 409, title: 'State version is too old' },
   match_ended: { status: 409, title: 'Match has ended' },

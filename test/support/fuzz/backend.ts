@@ -164,6 +164,11 @@ const liveMessages: Record<`live ${Exclude<ClientMessage['type'], 'move'>}`, Tar
   'live token': liveMessage((token) => ({ type: 'token', token })),
   'live score': liveMessage(() => ({ type: 'score', ...PLAYER, write: 1 })),
   'live watch': liveMessage((_token, id) => ({ type: 'watch', players: [id] })),
+  'live watch_matches': liveMessage(() => ({
+    type: 'watch_matches',
+    ids: ['6f1d3c52-8a47-4e0b-9b65-2c7e5d90a1f3'],
+    list: true,
+  })),
   'live ping': liveMessage(() => ({ type: 'ping' })),
 }
 

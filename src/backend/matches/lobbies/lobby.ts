@@ -1,8 +1,9 @@
+import { ASYNC_LOBBY_MS } from '../async/async-match.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { draftMatch, openLobby } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
 import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
-import { currentMembers, findMember, findTeam, MAX_MEMBERS } from '../roster.ts'
+import { currentMembers, findTeam, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
 
 const LOBBY_DURATION_MS = 30 * 60_000
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
@@ -19,7 +20,7 @@ export function createLobby(
   const draft = draftMatch(matchId, config, pool, regions, [host])
   return openLobby(draft, {
     code,
-    expiresAtMs: host.joinedAtMs + LOBBY_DURATION_MS,
+    expiresAtMs: host.joinedAtMs + (config.isAsync ? ASYNC_LOBBY_MS : LOBBY_DURATION_MS),
     admitsStrangers: config.backfillsPrivate,
   })
 }
@@ -40,13 +41,15 @@ export function lobbyNotFound(): MatchRejectedError {
 export function admit(match: Match, userId: string, requestedTeam: number | undefined): number {
   if (match.status !== 'lobby' && !acceptsBackfill(match))
     throw new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
-  const earlier = findMember(match, userId)
+  if (isCurrentMember(match, userId))
+    throw new MatchRejectedError('already_matched', 'The player already has a seat in this match.')
+
+  // A pool has no other lobby, so nobody is barred from it.
+  const seats = match.lobby?.isPublic ? [] : match.members.filter((member) => member.userId === userId)
+  const earlier = seats.at(-1)
   if (earlier?.departure?.isRemoved)
     throw new MatchRejectedError('lobby_closed', 'The player was removed from this match and cannot rejoin.')
-  if (
-    match.members.length >= MAX_MEMBERS ||
-    match.members.filter((member) => member.userId === userId).length >= MAX_JOINS_PER_PLAYER
-  )
+  if (match.members.length >= MAX_MEMBERS || seats.length >= MAX_JOINS_PER_PLAYER)
     throw new MatchRejectedError(
       'lobby_closed',
       'This match has been joined too many times. Create a new lobby.',

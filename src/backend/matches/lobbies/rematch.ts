@@ -1,4 +1,5 @@
 import { v5 } from 'uuid'
+import { ASYNC_LOBBY_MS } from '../async/async-match.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { draftMatch, openLobby } from '../life-cycle.ts'
 import { checkReader, checkStarted } from '../match-access.ts'
@@ -47,16 +48,19 @@ export function checkInvitation(row: Match | undefined, matchId: string, userId:
 /** The lobby is stored empty before any ticket claims it. Otherwise, a canceled claim would void its only ID. */
 export function createRematchLobby(ended: EndedMatch, config: MatchConfig, nowMs: number): LobbyMatch {
   if (!isInRematchWindow(ended, nowMs))
-    throw new MatchRejectedError('lobby_closed', 'A rematch must start within 30 minutes of the end.')
+    throw new MatchRejectedError(
+      'lobby_closed',
+      `A rematch must start within ${ended.isAsync ? '14 days' : '30 minutes'} of the end.`,
+    )
   checkPlayerCount(ended, config)
 
-  const { matchId, queue, teams, teamSize, pool, regions, settingsJson, summaryJson } = ended
-  const draft = draftMatch(rematchId(matchId), { name: queue, teams, teamSize }, pool, regions, [])
+  const { matchId, queue, teams, teamSize, isAsync, pool, regions, settingsJson, summaryJson } = ended
+  const draft = draftMatch(rematchId(matchId), { name: queue, teams, teamSize, isAsync }, pool, regions, [])
   return openLobby(
     { ...draft, settingsJson },
     {
       rematch: { endedMatchId: matchId, playerCount: currentMembers(ended).length, summaryJson },
-      expiresAtMs: ended.endedAtMs + REMATCH_WINDOW_MS,
+      expiresAtMs: windowEndMs(ended),
       admitsStrangers: config.backfillsPrivate,
     },
   )
@@ -99,6 +103,10 @@ export function acceptedUserIds(
   return match.status === 'ended' && isInRematchWindow(match, nowMs) ? match.rematchOffer?.userIds : undefined
 }
 
-function isInRematchWindow({ endedAtMs }: EndedMatch, nowMs: number): boolean {
-  return nowMs < endedAtMs + REMATCH_WINDOW_MS
+function isInRematchWindow(ended: EndedMatch, nowMs: number): boolean {
+  return nowMs < windowEndMs(ended)
+}
+
+function windowEndMs({ endedAtMs, isAsync }: EndedMatch): number {
+  return endedAtMs + (isAsync ? ASYNC_LOBBY_MS : REMATCH_WINDOW_MS)
 }

@@ -1,6 +1,7 @@
 // The older entries of a log, in the `match_log` table. A chunk is the tail of a committed row, and every write that starts
 // from that row stores the same chunk. An attempt that loses or crashes therefore cannot add an entry or leave a gap.
 import type { Deadline } from '../../../base/runtime-port.ts'
+import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { LogEntry, Match, MatchLog } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
 import { type LogRange, MAX_TAIL_BYTES, readTail } from './match-log.ts'
@@ -16,12 +17,12 @@ export function hasFullTail(match: Match): match is Match & { readonly log: Matc
 /** Stores the tail of the committed row `previous`, and returns its successor `next` without that part of the tail. */
 export async function storeTail(
   store: MatchStore,
-  { matchId, log: stored }: Match & { readonly log: MatchLog },
+  { matchId, isAsync, log: stored }: Match & { readonly log: MatchLog },
   next: Match,
   deadline: Deadline,
 ): Promise<Match> {
   const chunk = { key: chunkKey(stored.chunkEnds.length), value: JSON.stringify(stored.tail) }
-  await store.putEntry('match_log', matchId, chunk, deadline)
+  await store.putEntry('match_log', matchId, { ...chunk, ttlMs: isAsync && LONG_TTL_MS }, deadline)
 
   const { log = stored } = next
   return {

@@ -17,9 +17,9 @@ export interface PresenceDeps {
   readonly clock: MatchClock
 }
 
-/** A game server knows for itself who is connected, so its match has presence only until the start. */
+/** A game server knows for itself who is connected, so its match has presence only until the start. An asynchronous match has none. */
 export function hasPresence(match: Match): boolean {
-  return isActive(match) && !(match.hosting && hasStarted(match))
+  return isActive(match) && !match.isAsync && !(match.hosting && hasStarted(match))
 }
 
 export function awayUserIds(match: Match): string[] {

@@ -1,8 +1,17 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchStore } from '../ports.ts'
-import { BUCKET_MS, parseReminder, reminderKey, reminderPartition, shardName, SHARDS } from './reminders.ts'
+import {
+  BUCKET_MS,
+  type DueReminder,
+  parseReminder,
+  reminderKey,
+  reminderPartition,
+  shardName,
+  SHARDS,
+} from './reminders.ts'
 
 const INTERVAL_MS = 5_000
 /** While no reminders are due, the cursor is saved only this often. */
@@ -19,7 +28,7 @@ export interface ReminderHandler {
   /** How many of a shard's reminders are checked at a time. */
   readonly pageSize: number
   /** Does the work that is due, and stores another reminder if any remains. Safe to repeat. */
-  check(matchId: string): Promise<void>
+  check(reminder: DueReminder): Promise<void>
 }
 
 export interface ReminderSweepDeps {
@@ -34,6 +43,8 @@ export interface ReminderSweepDeps {
 /** Follows a handler's reminders. The stored cursor passes a reminder only after its check has succeeded, so no crash can lose one. */
 export class ReminderSweep {
   readonly #deps: ReminderSweepDeps
+  /** The time up to which each of this server's shards has been checked. */
+  readonly #checkedUntilMs = new Map<string, number>()
 
   constructor(deps: ReminderSweepDeps) {
     this.#deps = deps
@@ -46,9 +57,19 @@ export class ReminderSweep {
         void tasks.run(() => this.#followWhileAssigned(shardName(topic, shard)))
   }
 
+  /** Returns how far this server's slowest shard of the topic is behind the clock. */
+  delayMs(topic: string): number {
+    const nowMs = this.#nowMs()
+    const shards = Array.from({ length: SHARDS }, (_, shard) => shardName(topic, shard))
+    return Math.max(...shards.map((shard) => nowMs - (this.#checkedUntilMs.get(shard) ?? nowMs)))
+  }
+
   async #followWhileAssigned(shard: string): Promise<void> {
     const { isAssigned, tasks } = this.#deps
-    while (await this.#pause()) if (isAssigned(shard)) await tasks.run(() => this.#follow(shard))
+    while (await this.#pause()) {
+      if (isAssigned(shard)) await tasks.run(() => this.#follow(shard))
+      else this.#checkedUntilMs.delete(shard)
+    }
   }
 
   /** Returns when the shard is reassigned or another server moves its cursor. */
@@ -63,6 +84,7 @@ export class ReminderSweep {
     const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
     let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
     while (isAssigned(shard) && !tasks.stopped.aborted) {
+      this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
       const end = reminderKey(Math.max(0, this.#nowMs() - handler.lagMs))
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(due))) return
@@ -71,7 +93,7 @@ export class ReminderSweep {
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
         const [expected, row] = [saved?.version, { version: (saved?.version ?? 0) + 1, data: cursor }]
         const isSaved = await tasks.withTimeout('normal', (deadline) =>
-          store.compareAndSet('match_cursors', shard, expected, row, deadline),
+          store.compareAndSet('match_cursors', shard, expected, { ...row, ttlMs: LONG_TTL_MS }, deadline),
         )
         if (!isSaved) return
         saved = row
@@ -102,9 +124,9 @@ export class ReminderSweep {
   /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
   async #checkAll(reminders: readonly string[]): Promise<boolean> {
     const { handler, tasks } = this.#deps
-    const pending = new Set(reminders.map((key) => parseReminder(key).matchId))
-    const check = (matchId: string) =>
-      tasks.run(() => handler.check(matchId).then(() => pending.delete(matchId)))
+    const pending = new Map(reminders.map(parseReminder).map((one) => [`${one.matchId} ${one.version}`, one]))
+    const check = ([key, reminder]: [string, DueReminder]) =>
+      tasks.run(() => handler.check(reminder).then(() => pending.delete(key)))
     do await Promise.all([...pending].map(check))
     while (pending.size > 0 && (await this.#pause()))
     return pending.size === 0

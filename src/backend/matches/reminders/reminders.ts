@@ -10,19 +10,25 @@ const TIME_DIGITS = 15
 
 /** Makes a server check a match at a given wall time. */
 export interface Reminder {
-  /** A queue has one topic for its results and one for its timers. */
+  /** A queue has one topic for its webhooks and one for its timers. */
   readonly topic: string
   readonly matchId: string
   readonly dueAtMs: number
+  /** In an asynchronous match, the version of the row whose write follows this reminder. */
+  readonly version?: number
 }
+
+export type DueReminder = Required<Omit<Reminder, 'topic'>>
 
 /** Keys sort by time, and a repeated reminder replaces itself. */
-export function reminderKey(dueAtMs: number, matchId = ''): string {
-  return `${String(Math.ceil(dueAtMs)).padStart(TIME_DIGITS, '0')} ${matchId}`
+export function reminderKey(dueAtMs: number, matchId = '', version = 0): string {
+  const key = `${String(Math.ceil(dueAtMs)).padStart(TIME_DIGITS, '0')} ${matchId}`
+  return version > 0 ? `${key} ${version}` : key
 }
 
-export function parseReminder(key: string): { readonly dueAtMs: number; readonly matchId: string } {
-  return { dueAtMs: Number(key.slice(0, TIME_DIGITS)), matchId: key.slice(TIME_DIGITS + 1) }
+export function parseReminder(key: string): DueReminder {
+  const [dueAtMs, matchId = '', version = 0] = key.split(' ')
+  return { dueAtMs: Number(dueAtMs), matchId, version: Number(version) }
 }
 
 export function shardName(topic: string, shard: number): string {
@@ -35,10 +41,11 @@ export function reminderPartition(shard: string, key: string): string {
 
 export function addReminder(
   store: Pick<MatchStore, 'putEntry'>,
-  { topic, matchId, dueAtMs }: Reminder,
+  { topic, matchId, dueAtMs, version }: Reminder,
   deadline: Deadline,
+  ttlMs?: number,
 ): Promise<void> {
-  const key = reminderKey(dueAtMs, matchId)
+  const key = reminderKey(dueAtMs, matchId, version)
   const partition = reminderPartition(shardName(topic, fnv1a(matchId) % SHARDS), key)
-  return store.putEntry('match_reminders', partition, { key, value: '' }, deadline)
+  return store.putEntry('match_reminders', partition, { key, value: '', ttlMs }, deadline)
 }

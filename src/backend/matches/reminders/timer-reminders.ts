@@ -8,7 +8,7 @@ import { currentMembers } from '../roster.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
 import type { ReminderHandler } from './reminder-sweep.ts'
 import type { ReminderWriter } from './reminder-writer.ts'
-import type { Reminder } from './reminders.ts'
+import type { DueReminder, Reminder } from './reminders.ts'
 
 /** The lag can be short, because these reminders are written at least 10 s ahead. */
 const LAG_MS = 5_000
@@ -27,7 +27,7 @@ export interface TimerRemindersDeps {
 }
 
 /**
- * Fires the timers that no server follows. The last server to write a match is responsible for its timer, and either
+ * Fires the timers of the live matches that no server follows. The last server to write a match is responsible for its timer, and either
  * follows the match or adds a reminder. While every member is connected, none is needed, because a disconnect is a write.
  */
 export class TimerReminders implements ReminderHandler {
@@ -38,7 +38,9 @@ export class TimerReminders implements ReminderHandler {
 
   constructor(deps: TimerRemindersDeps) {
     this.#deps = deps
-    this.topics = [...deps.queues.values()].filter(({ rules }) => rules).map(({ name }) => timerTopic(name))
+    this.topics = [...deps.queues.values()]
+      .filter(({ rules, isAsync }) => rules && !isAsync)
+      .map(({ name }) => timerTopic(name))
   }
 
   /** Adds a reminder in the background, if the match needs one. */
@@ -48,7 +50,7 @@ export class TimerReminders implements ReminderHandler {
   }
 
   /** Reading the match fires its timer. The read is serial, because a stale row could end the reminders too early. */
-  async check(matchId: string): Promise<void> {
+  async check({ matchId }: DueReminder): Promise<void> {
     const { localMatches, writer, tasks } = this.#deps
     const match = await tasks.withTimeout('low', (deadline) => localMatches.read(matchId, 'serial', deadline))
 
@@ -57,7 +59,7 @@ export class TimerReminders implements ReminderHandler {
   }
 
   #reminderFor(match: Match): Reminder | undefined {
-    if (!isRunningWithRules(match) || match.timerAtMs === undefined) return undefined
+    if (!isRunningWithRules(match) || match.isAsync || match.timerAtMs === undefined) return undefined
     if (currentMembers(match).every((member) => this.#isConnected(member))) return undefined
 
     // A later pause only makes the reminder early, and it is then renewed.

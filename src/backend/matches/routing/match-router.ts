@@ -15,6 +15,8 @@ export interface MatchRouterDeps extends MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerName' | 'send'>
   readonly peers: Pick<PeerMonitor, 'hasStoppedRenewing'>
   readonly players: Pick<Players, 'seatChanged'>
+  /** Notifies every server, including this one, of a change to a member's asynchronous match. */
+  readonly notifyWatchers: (userId: string, matchId: string, version: number) => void
   readonly log: Logger
 }
 
@@ -23,6 +25,7 @@ export class MatchRouter {
   readonly #discovery: MatchRouterDeps['discovery']
   readonly #peers: MatchRouterDeps['peers']
   readonly #players: MatchRouterDeps['players']
+  readonly #notifyWatchers: MatchRouterDeps['notifyWatchers']
   readonly #sender: MatchSender
   readonly #invalidRowWarning: Throttle
 
@@ -30,6 +33,7 @@ export class MatchRouter {
     this.#discovery = deps.discovery
     this.#peers = deps.peers
     this.#players = deps.players
+    this.#notifyWatchers = deps.notifyWatchers
     this.#sender = new MatchSender(deps)
     this.#invalidRowWarning = new Throttle(deps.runtime, WARNING_INTERVAL_MS, () =>
       deps.log.warn('another server sent an invalid match; reading it from the store instead', {
@@ -81,6 +85,8 @@ export class MatchRouter {
 
   #send(match: Match, previous: Match | undefined, content: 'row' | 'versions'): void {
     const recipients = this.#recipients(match, previous)
+    if (match.isAsync) return this.#sendAsync(match, previous, recipients)
+
     // A player can have a socket here that the row does not name.
     for (const member of recipients) this.#players.seatChanged(...memberChange(match, member))
 
@@ -97,6 +103,12 @@ export class MatchRouter {
       if (name === undefined) this.#sender.broadcast([update])
       else this.#sender.send(name, update)
     }
+  }
+
+  /** The row names no servers. A ticket needs an event only when it gets its seat. */
+  #sendAsync(match: Match, previous: Match | undefined, recipients: readonly Member[]): void {
+    for (const member of match.members.slice(previous?.members.length)) this.broadcast(match, member)
+    for (const { userId } of recipients) this.#notifyWatchers(userId, match.matchId, match.version)
   }
 
   /** A member who has switched servers is listed for both, so that the old server learns that it gets no more rows. */

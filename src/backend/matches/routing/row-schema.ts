@@ -20,9 +20,9 @@ const member = z.object({
   lobbyUpdate: z.object({ version: z.int(), refilledAtMs: time }).optional(),
   partyKey: z.string().optional(),
   ticketVersion: z.int(),
+  ticketNumber: z.int(),
   queuedAtMs: time,
   joinedAtMs: time,
-  previousMatchId: z.string().optional(),
   server: z.string().optional(),
   connectedAtMs: time.optional(),
   previousConnection: z.object({ server: z.string(), connectedAtMs: time }).optional(),
@@ -40,6 +40,7 @@ const clock = z.object({
   settledAtMs: time,
   localPausedMs: z.number(),
   failoverPausedMs: z.record(z.string(), z.number()).optional(),
+  downtimeMs: z.number().optional(),
 } satisfies Shape<ClockState>)
 
 const lobby = z.object({
@@ -71,6 +72,7 @@ const fields = z.object({
   version: z.int(),
   queue: z.string(),
   pool: z.string(),
+  isAsync: z.undefined().optional(),
   regions: z.array(z.string()),
   teams: seats,
   teamSize: seats,

@@ -30,24 +30,45 @@ export function expiryTimeMs({ expiresAtMs, clock }: RulesMatch): number {
   return expiresAtMs - clock.pausedMs
 }
 
-/** Converts wall time to match time, which stands still during this server's outages and the members' failovers. */
+export interface ClusterDowntime {
+  readonly totalMs: number | undefined
+  /** Returns false if `totalMs` may be out of date. */
+  confirm(): boolean
+}
+
+const NO_DOWNTIME: ClusterDowntime = { totalMs: 0, confirm: () => true }
+
+/**
+ * Converts wall time to match time. In a live match, it stands still during this server's outages and the members'
+ * failovers. In an asynchronous match, it stands still only while the whole cluster is down.
+ */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
   readonly #peers: Pick<PeerMonitor, 'failures' | 'surges'>
   readonly #runtime: Pick<Runtime, 'wallNowMs'>
+  readonly #downtime: ClusterDowntime
 
   constructor(
     monitor: { readonly outages: readonly Outage[] },
     peers: Pick<PeerMonitor, 'failures' | 'surges'>,
     runtime: Pick<Runtime, 'wallNowMs'>,
+    downtime = NO_DOWNTIME,
   ) {
     this.#monitor = monitor
     this.#peers = peers
     this.#runtime = runtime
+    this.#downtime = downtime
+  }
+
+  /** Returns false while no event may be applied, because this server may not know of the cluster's latest downtime. */
+  confirm(match: Match): boolean {
+    return !match.isAsync || match.status !== 'running' || this.#downtime.confirm()
   }
 
   /** Advances the match's clock to the wall time `atMs`, and credits the pauses that began before then. */
   settle(match: RulesMatch, atMs: number): RulesMatch {
+    if (match.isAsync) return creditDowntime(match, this.#downtime.totalMs, atMs)
+
     const before = this.#rebaseIfAhead(match)
     // A match that started after a recovery needs no grace period.
     const outages = [...this.#monitor.outages, ...this.#peers.surges].filter(
@@ -84,6 +105,14 @@ export class MatchClock {
 
     const settled = this.settle(match, atMs)
     return settled.clock.pausedMs > match.clock.pausedMs ? settled : match
+  }
+
+  /** Returns the wall time at which the timer is due, or the match's expiry if that is earlier. */
+  deadlineAtMs(match: RulesMatch): number | undefined {
+    const { timerAtMs, clock, expiresAtMs } = this.settle(match, this.#runtime.wallNowMs())
+    return timerAtMs === undefined
+      ? undefined
+      : Math.max(0, Math.min(timerAtMs + clock.pausedMs, expiresAtMs))
   }
 
   /** Returns the wall time that remains until the match's timer is due. It is negative if the timer is overdue. */
@@ -125,6 +154,21 @@ export class MatchClock {
     const aheadMs = clock.settledAtMs - this.#runtime.wallNowMs()
     if (aheadMs <= MAX_AHEAD_MS) return clock
     return { ...clock, settledAtMs: clock.settledAtMs - aheadMs, pausedMs: clock.pausedMs - aheadMs }
+  }
+}
+
+/** Credits the downtime since the match was last settled. */
+function creditDowntime(match: RulesMatch, totalMs: number | undefined, atMs: number): RulesMatch {
+  const { clock, expiresAtMs } = match
+  const downtimeMs = totalMs ?? clock.downtimeMs
+  const addedMs = downtimeMs === undefined ? 0 : downtimeMs - (clock.downtimeMs ?? downtimeMs)
+
+  const pausedMs = clock.pausedMs + addedMs
+  const settledAtMs = Math.max(clock.settledAtMs + addedMs, atMs)
+  return {
+    ...match,
+    clock: { ...clock, pausedMs, settledAtMs, downtimeMs },
+    expiresAtMs: expiresAtMs + addedMs,
   }
 }
 

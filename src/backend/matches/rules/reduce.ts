@@ -5,6 +5,7 @@ import { closeMatch } from '../life-cycle.ts'
 import { appendToLog, truncateLog } from '../log/match-log.ts'
 import { type Match, type RulesMatch, withState } from '../match.ts'
 import { currentMembers, isNonmember, leaveMatch } from '../roster.ts'
+import { nextVersion } from '../versioned-rows.ts'
 import { matchTimeMs } from './match-clock.ts'
 import type { QueueRules } from './queue-rules.ts'
 import type { RandomSeed } from './rules-runner.ts'
@@ -66,7 +67,8 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
   let next: Match = {
     ...withState(match, state, ''),
     ...(presenceStream && { presenceEventCount: (match.presenceEventCount ?? 0) + 1 }),
-    backfill,
+    backfill: backfill && !match.isAsync,
+    ...(match.isAsync && parsed.data.turn && { openTurn: { version: nextVersion(match), atMs: nowMs } }),
     failedTimers: event.type === 'timer' || timerAtMs !== undefined ? undefined : match.failedTimers,
     timerAtMs:
       timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),

@@ -1,5 +1,6 @@
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { postponeExpiry } from '../async/async-match.ts'
 import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
 import { closeMatch } from '../life-cycle.ts'
 import type { MatchConfigs } from '../match-config.ts'
@@ -15,6 +16,8 @@ import type { RulesEvent } from './rules.ts'
 
 const TIMER_RETRY_MS = 10_000
 const MAX_FAILED_TIMERS = 3
+/** An asynchronous match retries until it expires, so that a bad deployment ends no game. */
+const ASYNC_TIMER_RETRY_MS = 3_600_000
 const TIMER_WARNING_INTERVAL_MS = 10 * 60_000
 const TIMER: RulesEvent = { type: 'timer' }
 const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
@@ -71,6 +74,8 @@ export class RulesEngine {
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
+    if (!this.#clock.confirm(match))
+      throw new RulesThrottledError('The server is recovering from an outage. Try again.')
     // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.
     if (
       (event.type === 'move' || event.type === 'back') &&
@@ -80,7 +85,8 @@ export class RulesEngine {
       throw new RulesThrottledError()
 
     const settled = this.#clock.settle(match, nowMs)
-    const next = this.#run(match, event, (rules) => reduce(rules, settled, event, nowMs))
+    const current = 'userId' in event ? postponeExpiry(settled) : settled
+    const next = this.#run(match, event, (rules) => reduce(rules, current, event, nowMs))
     this.#warnOfUnreachableTimer(next)
     return closeIfEmpty(next, nowMs)
   }
@@ -113,7 +119,7 @@ export class RulesEngine {
   }
 
   isTimerDue(match: Match, nowMs: number): boolean {
-    if (!isRunningWithRules(match) || !this.#canFireTimer(match)) return false
+    if (!isRunningWithRules(match) || !this.#canFireTimer(match) || !this.#clock.confirm(match)) return false
     const settled = this.#clock.settle(match, nowMs)
     const { timerAtMs = Infinity } = settled
     return timerAtMs <= Math.min(matchTimeMs(settled), expiryTimeMs(settled))
@@ -155,7 +161,9 @@ export class RulesEngine {
     this.#log.warn('a timer cannot fire, because its match expires first', {
       match_id: matchId,
       queue,
-      remedy: "raise the queue's max_minutes above the longest possible game, or shorten the timer",
+      remedy: match.isAsync
+        ? "shorten the timer: an asynchronous match expires 30 days after a player's last event"
+        : "raise the queue's max_minutes above the longest possible game, or shorten the timer",
     })
   }
 
@@ -196,6 +204,7 @@ export class RulesEngine {
 /** The timer is postponed in the row, so that no server retries it in a busy loop. */
 function failTimer(match: RulesMatch, nowMs: number): Match {
   const failedTimers = (match.failedTimers ?? 0) + 1
+  if (match.isAsync) return { ...match, failedTimers, timerAtMs: matchTimeMs(match) + ASYNC_TIMER_RETRY_MS }
   if (failedTimers >= MAX_FAILED_TIMERS) return closeMatch(match, 'rules_failed', nowMs)
   return { ...match, failedTimers, timerAtMs: matchTimeMs(match) + TIMER_RETRY_MS }
 }

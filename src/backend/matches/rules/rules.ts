@@ -73,7 +73,7 @@ export type RulesOutcome<State = unknown, Result = unknown, LogData = unknown, S
       readonly remove?: readonly string[] | undefined
       /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */
       readonly log?: readonly RulesLogEntry<LogData>[] | undefined
-      /** The user IDs of the members who must act. Omit it to keep its value. */
+      /** The user IDs of the members who must act. Omit it to keep its value. In an asynchronous match, returning it sends `match.turn`. */
       readonly turn?: readonly string[] | undefined
       /** Up to 256 bytes of JSON that every member may see, such as the score. Omit it to keep its value. */
       readonly summary?: Summary | undefined

@@ -5,7 +5,7 @@ import type { LocalMatches } from '../local-matches.ts'
 import { isActive } from '../match.ts'
 import type { MatchStore } from '../ports.ts'
 import type { ReminderHandler } from '../reminders/reminder-sweep.ts'
-import { addReminder } from '../reminders/reminders.ts'
+import { addReminder, type DueReminder } from '../reminders/reminders.ts'
 import { nextRetryMs, resultReminder } from './result-schedule.ts'
 import { isUndelivered, type ResultSender } from './result-sender.ts'
 
@@ -21,7 +21,7 @@ export interface ResultRemindersDeps {
   readonly runtime: Runtime
 }
 
-/** Renews a match's reminder until its result has been delivered. */
+/** Renews a live match's reminder until its result has been delivered. */
 export class ResultReminders implements ReminderHandler {
   readonly topics: readonly string[]
   readonly lagMs = LAG_MS
@@ -31,12 +31,12 @@ export class ResultReminders implements ReminderHandler {
   constructor(deps: ResultRemindersDeps) {
     this.#deps = deps
     this.topics = [...deps.queues.values()]
-      .filter(({ webhook }) => webhook !== undefined)
+      .filter(({ webhook, isAsync }) => webhook !== undefined && !isAsync)
       .map(({ name }) => name)
   }
 
   /** Reading the match ends it if it has expired. */
-  async check(matchId: string): Promise<void> {
+  async check({ matchId }: DueReminder): Promise<void> {
     const { store, localMatches, sender, tasks } = this.#deps
     const match = await tasks.withTimeout('normal', (deadline) =>
       localMatches.read(matchId, 'serial', deadline),
@@ -49,7 +49,7 @@ export class ResultReminders implements ReminderHandler {
       await remindAt(Math.max(match.expiresAtMs, this.#nowMs()))
     } else if (isUndelivered(match)) {
       const needsRetry = await sender.send(match)
-      if (needsRetry) await remindAt(nextRetryMs(match, this.#nowMs()))
+      if (needsRetry) await remindAt(nextRetryMs(matchId, match.endedAtMs, this.#nowMs()))
     }
   }
 

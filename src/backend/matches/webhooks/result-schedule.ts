@@ -1,12 +1,17 @@
 import { fnv1a } from '../../../base/rng.ts'
-import { type EndedMatch, isActive, type Match } from '../match.ts'
+import { isActive, type Match } from '../match.ts'
+import type { DeliveryOutcome } from '../ports.ts'
 import type { Reminder } from '../reminders/reminders.ts'
 
+/** The timeout is short, because shutdown waits for the deliveries in flight. */
+export const DELIVERY_TIMEOUT_MS = 5_000
 /** Leaves time for the write that ends the match, and for the delivery that follows it. */
 const AFTER_END_MS = 5_000
 const FIRST_RETRY_MS = 10_000
 const RETRY_FACTOR = 1.5
 const MAX_RETRY_INTERVAL_MS = 900_000
+const OVERDUE_AFTER_MS = 300_000
+const GIVE_UP_AFTER_MS = 24 * 3_600_000
 
 /** The topic of a queue's results is the queue's name. */
 export function resultReminder({ queue, matchId }: Match, dueAtMs: number): Reminder {
@@ -27,9 +32,15 @@ export function reminderBefore(previous: Match | undefined, next: Match): number
  * Returns the first time after `nowMs` on the match's retry schedule. The schedule is fixed, so that the retries that
  * start from a match's different reminders merge. Its jitter comes from the match ID.
  */
-export function nextRetryMs({ matchId, endedAtMs }: EndedMatch, nowMs: number): number {
+export function nextRetryMs(matchId: string, eventAtMs: number, nowMs: number): number {
   let delayMs = FIRST_RETRY_MS * (1 + (fnv1a(matchId) % 1_000) / 1_000)
-  while (endedAtMs + delayMs <= nowMs)
+  while (eventAtMs + delayMs <= nowMs)
     delayMs += Math.min(MAX_RETRY_INTERVAL_MS, delayMs * (RETRY_FACTOR - 1))
-  return endedAtMs + delayMs
+  return eventAtMs + delayMs
+}
+
+/** Classifies a failed delivery by the age of its event. */
+export function failureOutcome(ageMs: number): DeliveryOutcome {
+  if (ageMs >= GIVE_UP_AFTER_MS) return 'dropped'
+  return ageMs < OVERDUE_AFTER_MS ? 'failed' : 'overdue'
 }

@@ -6,16 +6,13 @@ import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import type { LocalMatches } from '../local-matches.ts'
-import { currentRegion, type EndedMatch, type Match } from '../match.ts'
+import { currentRegion, type EndedMatch, isPrivate, type Match } from '../match.ts'
 import type { MatchMetrics, WebhookClient } from '../ports.ts'
 import { departedUserIds, groupByTeam, participants } from '../roster.ts'
+import { DELIVERY_TIMEOUT_MS, failureOutcome } from './result-schedule.ts'
 
-/** The timeout is short, because shutdown waits for the deliveries in flight. */
-const DELIVERY_TIMEOUT_MS = 5_000
 /** While a queue has this many deliveries in flight, a match that ends waits for its reminder. */
 const MAX_IN_FLIGHT = 100
-const OVERDUE_AFTER_MS = 300_000
-const GIVE_UP_AFTER_MS = 24 * 3_600_000
 const ID_HASH_LENGTH = 32
 
 export interface ResultSenderDeps {
@@ -80,14 +77,13 @@ export class ResultSender {
 
   #recordFailure({ matchId, queue, endedAtMs }: EndedMatch, error: unknown): boolean {
     const { metrics, runtime, log } = this.#deps
-    const ageMs = runtime.wallNowMs() - runtime.clockUncertaintyMs() - endedAtMs
+    const outcome = failureOutcome(runtime.wallNowMs() - runtime.clockUncertaintyMs() - endedAtMs)
     const fields = { match_id: matchId, queue, error: errorMessage(error) }
-    if (ageMs < GIVE_UP_AFTER_MS) {
-      metrics?.webhookSent(queue, ageMs < OVERDUE_AFTER_MS ? 'failed' : 'overdue')
+    metrics?.webhookSent(queue, outcome)
+    if (outcome !== 'dropped') {
       log.warn('failed to deliver a match result; the webhook will be retried', fields)
       return true
     }
-    metrics?.webhookSent(queue, 'dropped')
     const remedy = `read the result with: gamemesh matches show ${matchId}`
     log.error('gave up on delivering a match result after 24 hours', { ...fields, remedy })
     return false
@@ -118,7 +114,7 @@ function matchEndedJson(match: EndedMatch): string {
       match_id: match.matchId,
       queue: match.queue,
       pool: match.pool,
-      private: match.lobby !== undefined,
+      private: isPrivate(match),
       region: currentRegion(match),
       settings: new SerializedJson(match.settingsJson ?? 'null'),
       started_at: new Date(startedAtMs).toISOString(),

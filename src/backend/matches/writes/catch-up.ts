@@ -27,7 +27,8 @@ export function needsCatchUp(deps: CatchUpDeps, match: Match, atMs: number): boo
 
 /** Returns how much longer a due timer must wait. Otherwise, a player could cut off an opponent's last move with any request. */
 export function remainingGraceMs({ runId, clock }: CatchUpDeps, match: Match): number {
-  if (!isRunningWithRules(match) || connectedMembers(match).every(({ server }) => server === runId)) return 0
+  if (!isRunningWithRules(match)) return 0
+  if (!match.isAsync && connectedMembers(match).every(({ server }) => server === runId)) return 0
 
   const delayMs = clock.timerDelayMs(match)
   return delayMs > 0 ? 0 : Math.max(0, delayMs + TIMER_GRACE_MS)
@@ -35,5 +36,6 @@ export function remainingGraceMs({ runId, clock }: CatchUpDeps, match: Match): n
 
 /** Only the expiry allows for the clock's uncertainty. If timers did, a clock jump would stall them for minutes. */
 function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
+  if (!clock.confirm(match)) return match
   return expireMatch(clock.settleIfUrgent(match, atMs), atMs - runtime.clockUncertaintyMs())
 }

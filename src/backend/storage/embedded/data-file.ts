@@ -8,7 +8,7 @@ import { StoreUnavailableError } from '../../sessions/errors.ts'
  * The version of the table layout. Raise it when existing data would be misread. A new table or a new optional field
  * needs no new format.
  */
-export const FORMAT = 12
+export const FORMAT = 13
 
 /** The format is part of the name, because LMDB writes to a folder as soon as it opens a file there. */
 export const DATA_FILE = `data-v${FORMAT}.mdb`

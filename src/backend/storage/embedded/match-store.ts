@@ -3,6 +3,7 @@ import {
   type Entry,
   ENTRY_TTL_MS,
   type EntryTable,
+  type Expiring,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
@@ -44,11 +45,11 @@ export class EmbeddedMatchStore implements MatchStore {
     table: MatchTable,
     key: string,
     expected: number | undefined,
-    row: VersionedRow,
+    { ttlMs = ROW_TTL_MS, ...row }: VersionedRow & Expiring,
     deadline: Deadline,
   ): Promise<boolean> {
     return this.#writeIfVersion(`the write to ${table}`, [table, key], expected, deadline, (stored) =>
-      this.#put([table, key], stored, row, ROW_TTL_MS),
+      this.#put([table, key], stored, row, ttlMs),
     )
   }
 
@@ -57,8 +58,9 @@ export class EmbeddedMatchStore implements MatchStore {
     return this.#writeIfVersion('the ticket deletion', key, expected, deadline, () => this.#remove(key))
   }
 
-  async putEntry(table: EntryTable, partition: string, { key, value }: Entry, deadline: Deadline) {
-    const write = () => this.#putData([table, partition, key], value, ENTRY_TTL_MS[table])
+  async putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline) {
+    const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
+    const write = () => this.#putData([table, partition, key], value, ttlMs)
     await this.#commits.submit(`the write to ${table}`, deadline, () => ({ write }))
   }
 

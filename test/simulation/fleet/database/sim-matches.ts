@@ -28,6 +28,7 @@ const STATEMENT_NAMES = {
   tickets: { read: 'read ticket' },
   matches: { read: 'read match' },
   match_cursors: { read: 'read cursor' },
+  match_values: { read: 'read cursor' },
   match_heartbeats: { read: 'read heartbeats', write: 'write heartbeat' },
   match_reminders: { read: 'read reminders', write: 'write reminder' },
   match_log: { read: 'read log', write: 'write log chunk' },
@@ -230,7 +231,7 @@ async function write<T>(name: StatementName, deadline: Deadline, send: () => Pro
 // Each write is named after its effect, so that a crash can target each step of the protocol.
 
 function writeName(table: MatchTable, row: VersionedRow, previous: VersionedRow | undefined): StatementName {
-  if (table === 'match_cursors') return 'write cursor'
+  if (table === 'match_cursors' || table === 'match_values') return 'write cursor'
   return table === 'tickets' ? ticketStatementName(row) : matchStatementName(row, previous)
 }
 

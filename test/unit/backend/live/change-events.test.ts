@@ -23,6 +23,7 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
       sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsRelocated: () => {},
       ticketChanged: () => {},
+      matchChanged: () => {},
       writeDelayed: () => {},
       playerRemoved: (id, timestamp) => received.removed.set(id, timestamp),
     })
@@ -65,6 +66,7 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"removed":[["a"
         playerRemoved: fail,
         sessionsRelocated: fail,
         ticketChanged: fail,
+        matchChanged: fail,
         writeDelayed: fail,
       }),
     ).not.toThrow()

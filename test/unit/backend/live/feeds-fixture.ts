@@ -91,6 +91,7 @@ export async function createFeeds(
   const players = new PlayerService(memoryPlayers(), runtime, listeners)
   const feeds = new LiveFeeds({
     moves: NO_MOVES,
+    watchers: { watch: () => {} },
     viewer: memoryMatchmaking(runtime).matches.viewer,
     store,
     generation: 0,

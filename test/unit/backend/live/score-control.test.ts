@@ -30,6 +30,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
       sessionChanged: () => {},
       sessionsRelocated: () => {},
       ticketChanged: () => {},
+      matchChanged: () => {},
       writeDelayed: () => {},
       playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
     })

@@ -145,6 +145,9 @@ export function createCluster(
           writeDelayed(notice) {
             if (!faults.dropsEvents) (self === 'main' ? regional : main).matches.writeArbiter.receive(notice)
           },
+          matchChanged(...change) {
+            if (!faults.dropsEvents) (self === 'main' ? regional : main).matches.watchers.changed(...change)
+          },
           ticketChanged(userId, position) {
             sent.broadcasts.push(userId)
             if (!faults.dropsEvents)
@@ -224,7 +227,7 @@ export function createCluster(
     }
     let unfollow = followedTickets?.addFeed(
       userId,
-      new PlayerFeed(feed, userId, { moves: NO_MOVES, viewer, runtime }),
+      new PlayerFeed(feed, userId, { moves: NO_MOVES, watchers: regional.matches.watchers, viewer, runtime }),
     )
     return {
       latest: () => client.messages.at(-1),

@@ -4,6 +4,7 @@ import {
   type Entry,
   ENTRY_TTL_MS,
   type EntryTable,
+  type Expiring,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
@@ -25,6 +26,7 @@ export const KEY_COLUMNS: Readonly<Record<MatchTable, string>> = {
   tickets: 'user_id',
   matches: 'match_id',
   match_cursors: 'shard',
+  match_values: 'name',
 }
 
 interface MatchStoreDeps {
@@ -62,11 +64,17 @@ export class CassandraMatchStore implements MatchStore {
     table: MatchTable,
     key: string,
     expected: number | undefined,
-    { version, data }: VersionedRow,
+    { version, data, ttlMs = ROW_TTL_MS }: VersionedRow & Expiring,
     deadline: Deadline,
   ): Promise<boolean> {
     // Cassandra treats the version of a missing row as null, so the same statement can create or update a row.
-    const params = [BigInt(version), data, key, expected === undefined ? null : BigInt(expected)]
+    const params = [
+      toSeconds(ttlMs),
+      BigInt(version),
+      data,
+      key,
+      expected === undefined ? null : BigInt(expected),
+    ]
     return this.#writeIf(table, { query: this.#cql[table].write, params }, deadline)
   }
 
@@ -75,8 +83,9 @@ export class CassandraMatchStore implements MatchStore {
     return this.#writeIf('tickets', statement, deadline)
   }
 
-  putEntry(table: EntryTable, partition: string, { key, value }: Entry, deadline: Deadline): Promise<void> {
-    const statement = { query: this.#cql[table].write, params: [partition, key, value] }
+  putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline): Promise<void> {
+    const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
+    const statement = { query: this.#cql[table].write, params: [partition, key, value, toSeconds(ttlMs)] }
     return this.#runCall(`writing to ${table}`, deadline, (call) =>
       call.write(async () => void (await this.#execute(statement, this.#deps.levels.global))),
     )
@@ -142,19 +151,24 @@ export class CassandraMatchStore implements MatchStore {
   }
 }
 
+function toSeconds(ms: number): number {
+  return Math.ceil(ms / 1_000)
+}
+
 function statements(keyspace: string) {
   const versioned = (table: MatchTable) => ({
     read: `SELECT version, data FROM ${keyspace}.${table} WHERE ${KEY_COLUMNS[table]} = ?`,
-    write: `UPDATE ${keyspace}.${table} USING TTL ${ROW_TTL_MS / 1_000} SET version = ?, data = ? WHERE ${KEY_COLUMNS[table]} = ? IF version = ?`,
+    write: `UPDATE ${keyspace}.${table} USING TTL ? SET version = ?, data = ? WHERE ${KEY_COLUMNS[table]} = ? IF version = ?`,
   })
   const entries = (table: EntryTable) => ({
     read: `SELECT key, value FROM ${keyspace}.${table} WHERE bucket = ? AND key > ? LIMIT ?`,
-    write: `INSERT INTO ${keyspace}.${table} (bucket, key, value) VALUES (?, ?, ?) USING TTL ${ENTRY_TTL_MS[table] / 1_000}`,
+    write: `INSERT INTO ${keyspace}.${table} (bucket, key, value) VALUES (?, ?, ?) USING TTL ?`,
   })
   return {
     tickets: versioned('tickets'),
     matches: versioned('matches'),
     match_cursors: versioned('match_cursors'),
+    match_values: versioned('match_values'),
     match_heartbeats: entries('match_heartbeats'),
     match_reminders: entries('match_reminders'),
     match_log: entries('match_log'),

@@ -5,7 +5,7 @@ import { SESSION_CQL } from '../sessions/session-columns.ts'
  * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
  * is tagged, edit the one step below and raise this number instead of adding a step.
  */
-export const FORMAT = 11
+export const FORMAT = 12
 
 /**
  * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
@@ -119,6 +119,8 @@ function matchTables(keyspace: string): string[] {
     `CREATE TABLE IF NOT EXISTS ${keyspace}.matches (match_id text PRIMARY KEY, version bigint, data text) ` +
       `WITH ${TTL_ONLY}`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.match_cursors (shard text PRIMARY KEY, version bigint, data text) ` +
+      `WITH ${TTL_ONLY}`,
+    `CREATE TABLE IF NOT EXISTS ${keyspace}.match_values (name text PRIMARY KEY, version bigint, data text) ` +
       `WITH ${TTL_ONLY}`,
     ...['match_heartbeats', 'match_reminders', 'match_log'].map(
       (table) =>

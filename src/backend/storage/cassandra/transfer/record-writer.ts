@@ -1,6 +1,7 @@
 import { assertNever } from '../../../../base/errors.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
-import { hashId, REMOVAL_TTL_SECONDS } from '../../../players/player-row.ts'
+import { LONG_TTL_MS } from '../../../matches/async/async-match.ts'
+import { hashId } from '../../../players/player-row.ts'
 import type { ClusterValues } from '../../../regions/cluster-secret.ts'
 import type { SessionSettings } from '../../../sessions/session.ts'
 import {
@@ -31,7 +32,7 @@ import type { BulkClient } from './bulk-client.ts'
 /** Every write of a server overrides this timestamp, even if the importing machine's clock is ahead. */
 const LOWEST_TIMESTAMP_US = BigInt(INSERT_TIMESTAMP_US)
 /** No row lives longer than this. A stamp from a wrong clock could otherwise exceed Cassandra's maximum TTL. */
-const MAX_TTL_SECONDS = 2 * REMOVAL_TTL_SECONDS
+const MAX_TTL_SECONDS = LONG_TTL_MS / 1_000
 
 type Columns = Readonly<Record<string, unknown>>
 
@@ -97,7 +98,8 @@ export class RecordWriter {
         return put('protected_metadata', { player_hash: record.playerHash }, { value: record.json })
       case 'tickets':
       case 'matches':
-      case 'match_cursors': {
+      case 'match_cursors':
+      case 'match_values': {
         const { kind, key, version, data } = record
         return put(kind, { [KEY_COLUMNS[kind]]: key }, { version: BigInt(version), data })
       }

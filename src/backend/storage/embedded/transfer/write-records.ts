@@ -50,7 +50,8 @@ function writeRecord(environment: Environment, sessions: SessionTables, record: 
       return protectedMetadata.putSync(record.playerHash, record.json)
     case 'tickets':
     case 'matches':
-    case 'match_cursors': {
+    case 'match_cursors':
+    case 'match_values': {
       const { kind, key, ...row } = record
       return putMatchRow(environment, [kind, key], row)
     }

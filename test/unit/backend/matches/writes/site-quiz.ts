@@ -50,6 +50,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
         },
         publisher: {
           ticketChanged: (...change) => broadcast(site, (peer) => peer.followedTickets?.changed(...change)),
+          matchChanged: () => {},
           writeDelayed: (notice) => {
             notices.push(notice)
             broadcast(site, (peer) => peer.matches.writeArbiter.receive(notice))
@@ -71,7 +72,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
     const client = new Client()
     const { followedTickets, matches } = servers[site]
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
-    const deps = { moves: NO_MOVES, viewer: matches.viewer, runtime }
+    const deps = { moves: NO_MOVES, watchers: matches.watchers, viewer: matches.viewer, runtime }
     followedTickets?.addFeed(String(index), new PlayerFeed(feed, String(index), deps))
     return client
   })

@@ -1,0 +1,126 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+import { stringifyJson } from '../../base/serialized-json.ts'
+import { guardSocket } from '../../platform/http/sockets.ts'
+import type { Match, RulesMatch } from '../matches/match.ts'
+import type { MatchFeed } from '../matches/ports.ts'
+import { isCurrentMember } from '../matches/roster.ts'
+import { lobbyViewKey } from '../schemas/lobby-view.ts'
+import { clockView, matchDetailsView, type MatchViewer, playView } from '../schemas/match-views.ts'
+import type { Feed } from './feed.ts'
+import { BUSY_MESSAGE, CLOSE } from './protocol.ts'
+
+const VIEW_RETRY_MS = 500
+
+export interface MatchFeedDeps {
+  readonly viewer: MatchViewer
+  readonly runtime: Runtime
+}
+
+/** Identifies a match as the socket has delivered it. */
+interface SentMatch {
+  readonly matchId: string
+  readonly version: number
+  readonly lobbyKey: string
+  /** Changes with every field that a `state` message lacks, except those that `lobbyKey` covers. */
+  readonly detailsKey: string
+}
+
+/** One match at a time on one socket. Skips what that socket already has. */
+export class SocketMatchFeed implements MatchFeed {
+  readonly #feed: Feed
+  readonly #userId: string
+  readonly #deps: MatchFeedDeps
+  #sent: SentMatch | undefined
+  /** The version of the last state that the socket delivered for that match. */
+  #sentStateVersion = 0
+
+  constructor(feed: Feed, userId: string, deps: MatchFeedDeps) {
+    this.#feed = feed
+    this.#userId = userId
+    this.#deps = deps
+  }
+
+  /** Builds a message only for a new version, because building it runs the rules' `view`. */
+  sendMatch(match: Match): void {
+    if (match.version > (this.#sent?.version ?? 0)) this.guard(() => this.#sendMatch(match))
+  }
+
+  sendClock(match: RulesMatch, isInOutage: boolean): void {
+    const clock = clockView(this.#deps.viewer.clock.read(match))
+    const message = JSON.stringify({ type: 'clock', match_id: match.matchId, ...clock, outage: isInOutage })
+    this.guard(() => this.#feed.send('clock', message))
+  }
+
+  sendBusy(): void {
+    this.guard(() => this.#feed.send('busy', BUSY_MESSAGE))
+  }
+
+  confirmAlive(): boolean {
+    return this.#feed.confirmAlive(this.#deps.runtime.monotonicNowMs())
+  }
+
+  disconnect(): void {
+    this.guard(() =>
+      this.#feed.close(CLOSE.restart, 'the server cannot reach the store; connect to another server'),
+    )
+  }
+
+  /** Starts over with the match that another message has delivered, if any. */
+  protected restartFrom(match: Match | undefined, hasState: boolean): void {
+    this.#sent = undefined
+    this.#sentStateVersion = 0
+    if (match) this.#recordSent(match, this.#identify(match), hasState)
+  }
+
+  protected hasSent({ matchId, version }: Match): boolean {
+    return this.#sent?.matchId === matchId && this.#sent.version >= version
+  }
+
+  #sendMatch(match: Match): void {
+    const { viewer } = this.#deps
+    const { matchId, version } = match
+    const next = this.#identify(match)
+    // A slow feed keeps only a match's latest message, so that message must be complete. An asynchronous
+    // match changes rarely, so a client needs to apply partial messages only to its one live match.
+    const isRepeat = !this.#feed.isSlow && !match.isAsync && this.#sent?.lobbyKey === next.lobbyKey
+    const play = playView(match, this.#userId, viewer, isRepeat ? this.#sentStateVersion : 0)
+
+    const message =
+      isRepeat && 'state' in play && this.#sent?.detailsKey === next.detailsKey
+        ? { type: 'state', match_id: matchId, version, ...play }
+        : { type: 'match', match: { ...matchDetailsView(match, this.#userId, viewer, isRepeat), ...play } }
+    this.#feed.send(`match ${matchId}`, stringifyJson(message))
+    this.#recordSent(match, next, 'state' in play)
+  }
+
+  #identify(match: Match): SentMatch {
+    const details = matchDetailsView(match, this.#userId, this.#deps.viewer, true)
+    return {
+      matchId: match.matchId,
+      version: match.version,
+      lobbyKey: lobbyViewKey(match),
+      detailsKey: JSON.stringify({ ...details, version: 0 }),
+    }
+  }
+
+  #recordSent(match: Match, sent: SentMatch, hasState: boolean): void {
+    this.#sent = sent
+    if (hasState) this.#sentStateVersion = match.stateVersion
+    if (!hasState && !match.hosting && isCurrentMember(match, this.#userId))
+      this.guard(() => this.#sendLateView(match))
+  }
+
+  /** A message has no state while the rules are throttled. */
+  async #sendLateView(match: Match): Promise<void> {
+    const sent = this.#sent
+    for (;;) {
+      await this.#deps.runtime.sleep(VIEW_RETRY_MS)
+      if (this.#sent !== sent || !this.#feed.isOpen) return
+      if (this.#deps.viewer.state(match, this.#userId) !== undefined) return this.#sendMatch(match)
+    }
+  }
+
+  protected guard(work: () => unknown): void {
+    guardSocket(this.#deps.runtime, this.#feed, work)
+  }
+}

@@ -1,0 +1,27 @@
+// An asynchronous match lasts for weeks, and no server follows it unless a member has it open. This file has its limits.
+// `async-reminders.ts` wakes it up, `downtime.ts` keeps its clock, and `match-watchers.ts` delivers its changes.
+import type { RulesMatch } from '../match.ts'
+
+const DAY_MS = 24 * 3_600_000
+
+/** A player can have this many open seats, including those in lobbies. */
+export const MAX_OPEN_SEATS = 50
+/** How long a lobby or a rematch offer lasts. */
+export const ASYNC_LOBBY_MS = 14 * DAY_MS
+/** A match expires this long after a player's last event. */
+export const MAX_IDLE_MS = 30 * DAY_MS
+const MAX_DURATION_MS = 365 * DAY_MS
+
+/** How long the store keeps a match after its last write, and a reminder after its due time. */
+export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
+/** For rows that must outlive the longest match although they are not rewritten with it, such as tickets and log chunks. */
+export const LONG_TTL_MS = 460 * DAY_MS
+
+/** Restarts the time until an asynchronous match expires. Its clock must be settled. */
+export function postponeExpiry(match: RulesMatch): RulesMatch {
+  if (!match.isAsync) return match
+
+  const { startedAtMs, clock } = match
+  const latestMs = startedAtMs + clock.pausedMs + MAX_DURATION_MS
+  return { ...match, expiresAtMs: Math.min(clock.settledAtMs + MAX_IDLE_MS, latestMs) }
+}

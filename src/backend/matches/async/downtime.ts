@@ -1,0 +1,88 @@
+import { jittered } from '../../../base/rng.ts'
+import { type Deadline, every, type Runtime } from '../../../base/runtime-port.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MatchStore } from '../ports.ts'
+import { readRow, tryWriteRow, type Versioned } from '../versioned-rows.ts'
+import { LONG_TTL_MS } from './async-match.ts'
+
+export const DOWNTIME_KEY = 'downtime'
+const RENEW_INTERVAL_MS = 60_000
+/** A shorter gap between two renewals is not downtime. */
+const MAX_GAP_MS = 5 * 60_000
+const MIN_RETRY_MS = 1_000
+
+export interface DowntimeRow extends Versioned {
+  /** The wall time of the last renewal by any server. */
+  readonly aliveAtMs: number
+  readonly downMs: number
+}
+
+export interface DowntimeDeps {
+  readonly store: MatchStore
+  readonly tasks: BackgroundTasks
+  readonly runtime: Runtime
+}
+
+/** The total time for which no server could use the store. The clocks of asynchronous matches leave it out. */
+export class Downtime {
+  readonly #deps: DowntimeDeps
+  #row: DowntimeRow | undefined
+  #renewal: Promise<void> | undefined
+  #renewedAtMs = -Infinity
+
+  constructor(deps: DowntimeDeps) {
+    this.#deps = deps
+  }
+
+  /** Undefined until the row has been read. */
+  get totalMs(): number | undefined {
+    return this.#row?.downMs
+  }
+
+  start(): void {
+    const { tasks, runtime } = this.#deps
+    const intervalMs = () => jittered(runtime.random('downtime'), RENEW_INTERVAL_MS, 0.25)
+    void every(runtime, tasks.stopped, () => this.renew(), intervalMs)
+  }
+
+  /** Returns false if `totalMs` may lack a gap. It then starts a renewal, so that a later call can succeed. */
+  confirm(): boolean {
+    const { runtime } = this.#deps
+    if (this.#row && Math.abs(runtime.wallNowMs() - this.#row.aliveAtMs) <= MAX_GAP_MS) return true
+
+    if (runtime.monotonicNowMs() >= this.#renewedAtMs + MIN_RETRY_MS) void this.renew()
+    return false
+  }
+
+  /** Makes one attempt, which concurrent callers share. Never rejects. */
+  renew(): Promise<void> {
+    const { tasks, runtime } = this.#deps
+    this.#renewal ??= tasks
+      .run(() => tasks.withTimeout('high', (deadline) => this.#renew(deadline)))
+      .then(() => {
+        this.#renewal = undefined
+        this.#renewedAtMs = runtime.monotonicNowMs()
+      })
+    return this.#renewal
+  }
+
+  async #renew(deadline: Deadline): Promise<void> {
+    const { store, runtime } = this.#deps
+    const read = () => readRow<DowntimeRow>(store, 'match_values', DOWNTIME_KEY, 'serial', deadline)
+    const previous = await read()
+
+    const next = renewed(previous, runtime.wallNowMs())
+    const write = { table: 'match_values', key: DOWNTIME_KEY, previous, next, ttlMs: LONG_TTL_MS } as const
+    this.#row = next === previous ? next : ((await tryWriteRow(store, write, deadline)) ?? (await read()))
+  }
+}
+
+/** A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected. */
+function renewed(row: DowntimeRow | undefined, nowMs: number): DowntimeRow {
+  if (!row) return { version: 0, aliveAtMs: nowMs, downMs: 0 }
+
+  const gapMs = nowMs - row.aliveAtMs
+  if (Math.abs(gapMs) > MAX_GAP_MS) return { ...row, aliveAtMs: nowMs, downMs: row.downMs + gapMs }
+  // However many servers there are, the row gets only a few writes per interval.
+  return gapMs < RENEW_INTERVAL_MS / 2 ? row : { ...row, aliveAtMs: nowMs }
+}

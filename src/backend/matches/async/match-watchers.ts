@@ -1,0 +1,160 @@
+import { backoffMs } from '../../../base/rng.ts'
+import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
+import type { BackgroundTasks } from '../background-tasks.ts'
+import type { LocalMatches } from '../local-matches.ts'
+import { isVisible, type Match } from '../match.ts'
+import type { MatchFeed } from '../ports.ts'
+import { isNonmember } from '../roster.ts'
+
+const FIRST_RETRY_MS = 1_000
+/** The poll interval of an open match, so that a failing store gets no more reads than a healthy one. */
+const MAX_RETRY_MS = 30_000
+/** After these attempts to read a change, the polls take over. */
+const MAX_CHANGE_ATTEMPTS = 3
+
+/** A player's socket. */
+export interface WatchFeed {
+  createMatchFeed(): MatchFeed
+  /** Sends the match's entry in the player's list. */
+  sendSummary(match: Match): void
+}
+
+export interface WatchRequest {
+  /** The matches that the player has open. */
+  readonly ids: readonly string[]
+  readonly list: boolean
+}
+
+interface Watch {
+  isListWatched: boolean
+  readonly opened: Map<string, OpenedMatch>
+}
+
+interface OpenedMatch {
+  readonly feed: MatchFeed
+  detach?: () => void
+}
+
+interface PendingChange {
+  version: number
+  readonly userIds: Set<string>
+}
+
+export interface MatchWatchersDeps {
+  readonly localMatches: LocalMatches
+  readonly tasks: BackgroundTasks
+  readonly runtime: Runtime
+}
+
+/** The sockets on this server that watch asynchronous matches. A row does not name them, so every server gets each change. */
+export class MatchWatchers {
+  readonly #deps: MatchWatchersDeps
+  readonly #watches = new Map<string, Map<WatchFeed, Watch>>()
+  /** The changes that are being read, by match ID. */
+  readonly #changes = new Map<string, PendingChange>()
+
+  constructor(deps: MatchWatchersDeps) {
+    this.#deps = deps
+  }
+
+  /** Replaces what the socket watches. */
+  watch(userId: string, feed: WatchFeed, { ids, list }: WatchRequest): void {
+    const watches = this.#watches.get(userId) ?? new Map<WatchFeed, Watch>()
+    const watch = watches.get(feed) ?? { isListWatched: list, opened: new Map<string, OpenedMatch>() }
+    watch.isListWatched = list
+
+    if (list || ids.length > 0) watches.set(feed, watch)
+    else watches.delete(feed)
+    if (watches.size > 0) this.#watches.set(userId, watches)
+    else this.#watches.delete(userId)
+
+    for (const [matchId, { detach }] of watch.opened) {
+      if (ids.includes(matchId)) continue
+      watch.opened.delete(matchId)
+      detach?.()
+    }
+    for (const matchId of ids) if (!watch.opened.has(matchId)) this.#open(userId, feed, watch, matchId)
+  }
+
+  /** Handles a change event from any server. It costs one read, and only if the member is watching here. */
+  changed(userId: string, matchId: string, version: number): void {
+    const watches = this.#watches.get(userId)?.values()
+    if (!watches?.some(({ isListWatched, opened }) => isListWatched || opened.has(matchId))) return
+
+    const pending = this.#changes.get(matchId)
+    const change = pending ?? { version, userIds: new Set<string>() }
+    change.version = Math.max(change.version, version)
+    change.userIds.add(userId)
+    if (pending) return
+
+    this.#changes.set(matchId, change)
+    const forget = () => this.#changes.get(matchId) === change && this.#changes.delete(matchId)
+    const deliver = async (deadline: Deadline) => {
+      const match = await this.#readChange(matchId, change, deadline)
+      forget()
+      if (match) for (const member of change.userIds) this.#deliver(member, match)
+    }
+    void this.#retry(deliver, (attempts) => attempts < MAX_CHANGE_ATTEMPTS).then(forget)
+  }
+
+  /** While the match is active, its `LocalMatch` polls it and fires its timer on time. */
+  #open(userId: string, feed: WatchFeed, watch: Watch, matchId: string): void {
+    const { localMatches } = this.#deps
+    const opened: OpenedMatch = { feed: feed.createMatchFeed() }
+    const isWanted = () => watch.opened.get(matchId) === opened
+    watch.opened.set(matchId, opened)
+
+    const attach = async (deadline: Deadline) => {
+      const row = await localMatches.read(matchId, 'serial', deadline, userId)
+      if (!row || !mayWatch(row, userId) || !isWanted()) return
+
+      const match = localMatches.open(matchId)
+      match.accept(row)
+      opened.detach = match.attach(userId, opened.feed)
+    }
+    void this.#retry(attach, isWanted)
+  }
+
+  /** The version can rise during a read. After an unknown outcome, the store may never reach it. */
+  async #readChange(matchId: string, change: PendingChange, deadline: Deadline): Promise<Match | undefined> {
+    const { localMatches } = this.#deps
+    const hasVersion = (row: Match | undefined) => (row?.version ?? 0) >= change.version
+    let { row } = localMatches.open(matchId)
+    if (!hasVersion(row)) row = await localMatches.open(matchId).read('local', deadline)
+
+    for (let confirmedVersion = 0; !hasVersion(row) && confirmedVersion < change.version;) {
+      confirmedVersion = change.version
+      row = await localMatches.open(matchId).read('serial', deadline)
+    }
+    return row
+  }
+
+  #deliver(userId: string, match: Match): void {
+    if (!mayWatch(match, userId)) return
+
+    for (const [feed, { isListWatched, opened }] of this.#watches.get(userId) ?? []) {
+      opened.get(match.matchId)?.feed.sendMatch(match)
+      if (isListWatched) feed.sendSummary(match)
+    }
+  }
+
+  async #retry(
+    work: (deadline: Deadline) => Promise<void>,
+    shouldTry: (attempts: number) => boolean,
+  ): Promise<void> {
+    const { tasks, runtime } = this.#deps
+    for (let attempts = 0; shouldTry(attempts) && !tasks.stopped.aborted; attempts++) {
+      let hasSucceeded = false
+      await tasks.run(() => tasks.withTimeout('normal', work).then(() => (hasSucceeded = true)))
+      if (hasSucceeded) return
+
+      const delayMs = backoffMs(runtime.random('match-watchers'), attempts + 1, FIRST_RETRY_MS, MAX_RETRY_MS)
+      await runtime.sleep(delayMs, tasks.stopped)
+    }
+  }
+}
+
+/** A live match reaches its members through their tickets. */
+function mayWatch(match: Match, userId: string): boolean {
+  return match.isAsync === true && isVisible(match) && !isNonmember(match, userId)
+}

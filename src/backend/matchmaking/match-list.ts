@@ -1,0 +1,97 @@
+// A player's matches. The ticket has their IDs, so adding one is atomic with the next ticket, and needs no index.
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
+import type { LocalMatches } from '../matches/local-matches.ts'
+import { isActive, isRunningWithRules, type Match } from '../matches/match.ts'
+import type { MatchReadLevel } from '../matches/ports.ts'
+import { currentTurn, findMember, hasOpenSeat, isListed } from '../matches/roster.ts'
+import type { MatchClock } from '../matches/rules/match-clock.ts'
+import type { PlayerHistory, Ticket } from './ticket.ts'
+
+export const MAX_ENDED_MATCHES = 20
+
+export interface MatchListDeps {
+  readonly localMatches: LocalMatches
+  readonly clock: Pick<MatchClock, 'deadlineAtMs'>
+  readonly runtime: Runtime
+}
+
+/** Returns the IDs of the matches in which the player can have a seat, open or ended. */
+export function listedMatchIds({ matchId, closed, history }: Ticket): string[] {
+  const { openMatchIds = [], endedMatchIds = [] } = history ?? {}
+  const current = matchId === undefined || closed ? [] : [matchId]
+  return [...new Set([...current, ...openMatchIds, ...endedMatchIds])]
+}
+
+/** Reads the matches in parallel, and omits those that do not belong in the player's list. */
+export async function readMatches(
+  { localMatches, runtime }: MatchListDeps,
+  userId: string,
+  matchIds: readonly string[],
+  level: MatchReadLevel,
+  deadline: Deadline,
+): Promise<Match[]> {
+  const read = async (matchId: string) => {
+    const row = level === 'local' ? await localMatches.open(matchId).read('local', deadline) : undefined
+    // A stale row must not hide an open seat, or show a match that has expired.
+    const isUsable =
+      row && (!isActive(row) || (hasOpenSeat(row, userId) && runtime.wallNowMs() < row.expiresAtMs))
+    return isUsable ? row : localMatches.read(matchId, 'serial', deadline)
+  }
+
+  const rows = await Promise.all(matchIds.map(read))
+  return rows.filter((row): row is Match => row !== undefined && isListed(row, userId))
+}
+
+/** Lists the player's turns first, then the other open matches, both by deadline, and then the matches that ended last. */
+export function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly Match[]): Match[] {
+  const waitRank = (match: Match) => (currentTurn(match)?.includes(userId) ? 0 : 1)
+  const deadlineMs = (match: Match) =>
+    (isRunningWithRules(match) ? clock.deadlineAtMs(match) : undefined) ?? Number.MAX_SAFE_INTEGER
+  const ticketNumber = (match: Match) => findMember(match, userId)?.ticketNumber ?? 0
+
+  const open = matches
+    .filter((match) => hasOpenSeat(match, userId))
+    .sort(
+      (a, b) =>
+        waitRank(a) - waitRank(b) || deadlineMs(a) - deadlineMs(b) || ticketNumber(b) - ticketNumber(a),
+    )
+  return [...open, ...endedMatches(userId, matches).slice(0, MAX_ENDED_MATCHES)]
+}
+
+/** Records a seat that the player's next ticket leaves behind. */
+export function recordSeat(history: PlayerHistory, match: Match, userId: string): PlayerHistory {
+  if (!isListed(match, userId)) return history
+  if (!hasOpenSeat(match, userId)) return withEnded(history, [match.matchId])
+  return { ...history, openMatchIds: [...new Set([match.matchId, ...(history.openMatchIds ?? [])])] }
+}
+
+/** Makes room for one more seat, or throws. `matches` are the rows of `history.openMatchIds`. */
+export function reserveSeat(
+  history: PlayerHistory,
+  userId: string,
+  matches: readonly Match[],
+): PlayerHistory {
+  const openMatchIds = matches.filter((match) => hasOpenSeat(match, userId)).map(({ matchId }) => matchId)
+  if (openMatchIds.length >= MAX_OPEN_SEATS)
+    throw new MatchRejectedError(
+      'too_many_matches',
+      `A player can have ${MAX_OPEN_SEATS} open matches and lobbies. Finish or leave one first.`,
+    )
+
+  const endedIds = endedMatches(userId, matches).map(({ matchId }) => matchId)
+  return withEnded({ ...history, openMatchIds }, endedIds)
+}
+
+function withEnded(history: PlayerHistory, matchIds: readonly string[]): PlayerHistory {
+  const endedMatchIds = [...new Set([...matchIds, ...(history.endedMatchIds ?? [])])]
+  return { ...history, endedMatchIds: endedMatchIds.slice(0, MAX_ENDED_MATCHES) }
+}
+
+/** Returns the matches in which the player's seat has ended, most recent first. */
+function endedMatches(userId: string, matches: readonly Match[]): Match[] {
+  const endMs = (match: Match) =>
+    findMember(match, userId)?.departure?.atMs ?? (match.status === 'ended' ? match.endedAtMs : 0)
+  return matches.filter((match) => !hasOpenSeat(match, userId)).sort((a, b) => endMs(b) - endMs(a))
+}

@@ -1,0 +1,67 @@
+// In an asynchronous queue, a player who finds nobody waits in a lobby instead of online. Each pool has one such lobby.
+import type { Runtime } from '../../base/runtime-port.ts'
+import { ASYNC_LOBBY_MS, ASYNC_MATCH_TTL_MS } from '../matches/async/async-match.ts'
+import { closeMatch, draftMatch, openLobby } from '../matches/life-cycle.ts'
+import type { Attempt } from '../matches/match-rows.ts'
+import type { Match } from '../matches/match.ts'
+import { MAX_MEMBERS } from '../matches/roster.ts'
+import type { Versioned } from '../matches/versioned-rows.ts'
+import type { Queue } from './queue.ts'
+import { isClaimable, type TicketRequest, type TicketState } from './ticket.ts'
+
+/** How long the matcher can look for players of similar skill. */
+export const WAITING_LOBBY_AFTER_MS = 3_000
+
+interface PoolRow extends Versioned {
+  readonly matchId: string
+}
+
+export function poolKey({ queue, pool }: Pick<TicketRequest, 'queue' | 'pool'>): string {
+  return `lobby ${queue} ${pool}`
+}
+
+export function needsWaitingLobby(state: TicketState, nowMs: number): boolean {
+  const { request, createdAtMs } = state.ticket
+  if (!request?.isAsync || request.lobby !== undefined) return false
+  return isClaimable(state) && Math.abs(nowMs - createdAtMs) >= WAITING_LOBBY_AFTER_MS
+}
+
+export function isWaitingLobby(match: Match, request: TicketRequest): boolean {
+  return match.status === 'lobby' && match.lobby.isPublic === true && poolKey(match) === poolKey(request)
+}
+
+/** Returns the pool's lobby, and replaces it if it has closed. A new one is stored empty, as that of a rematch is. */
+export async function openWaitingLobby(
+  attempt: Attempt,
+  queue: Queue,
+  pool: string,
+  regions: readonly string[],
+  runtime: Runtime,
+): Promise<Match> {
+  const key = poolKey({ queue: queue.name, pool })
+  let row = await attempt.readRow<PoolRow>('match_values', key)
+
+  const current = row && (await attempt.readMatch(row.matchId))
+  if (current?.status === 'lobby') {
+    if (current.members.length < MAX_MEMBERS) return current
+    // Players who join and leave in a loop must not block the pool.
+    await attempt.writeMatch(current, closeMatch(current, 'expired', runtime.wallNowMs()))
+  }
+
+  if (!row || current) {
+    const next = { version: 0, matchId: runtime.newId() }
+    row = await attempt.writeRow({
+      table: 'match_values',
+      key,
+      previous: row,
+      next,
+      ttlMs: ASYNC_MATCH_TTL_MS,
+    })
+  }
+  const lobby = openLobby(draftMatch(row.matchId, queue, pool, regions, []), {
+    isPublic: true,
+    expiresAtMs: runtime.wallNowMs() + ASYNC_LOBBY_MS,
+    admitsStrangers: false,
+  })
+  return attempt.writeMatch(undefined, lobby)
+}
