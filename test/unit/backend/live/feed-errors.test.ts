@@ -19,7 +19,10 @@ it('[LIVE-5] a server without PLAYER_KEY closes its feeds once the cluster is pr
 
 describe('an invalid message', () => {
   it.each([
-    [{ type: 'dance' }, 'the message must be a JSON object whose type is token, move, score, watch or ping'],
+    [
+      { type: 'dance' },
+      'the message must be a JSON object whose type is token, move, score, watch, watch_matches or ping',
+    ],
     [{ type: 'score', score: 1.5 }, 'score must be a whole number'],
     [{ type: 'score', score: 1, write: -1 }, 'write must be an integer from 0 to 9007199254740991'],
     [{ type: 'score', score: 1, metadata: [] }, 'metadata must be a JSON object'],

@@ -97,12 +97,12 @@ describe('a slow feed', () => {
     const feed = connect('ann')
     const visitLobby = async (hostId: string) => {
       const visited = await lobby(hostId, 'ann')
-      await advance(500)
+      await advance(100)
       await visited.leave('ann')
     }
 
     feed.stall()
-    for (let count = 0; count < 15; count++) await visitLobby(`host${count}`)
+    for (let count = 0; count < 63; count++) await visitLobby(`host${count}`)
     expect(feed.closed()).toBeUndefined()
     await visitLobby('bob')
     expect(feed.closed()).toMatchObject({ code: 1013 })

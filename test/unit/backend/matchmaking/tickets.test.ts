@@ -230,7 +230,7 @@ describe('expiry', () => {
   })
 })
 
-it('[MATCH-98] a player’s history lists the last 20 matches that started, newest first', async () => {
+it('[MATCH-98] a player’s history lists the current match and the 20 that ended last, newest first', async () => {
   const { play, put, cancel, history, advance } = createCluster()
   expect(await history('ann')).toEqual([])
   const ids = []
@@ -239,8 +239,9 @@ it('[MATCH-98] a player’s history lists the last 20 matches that started, newe
     await cancel('ann')
     const match = await play('ann', `opponent-${round}`)
     ids.unshift(match.matchId)
-    expect((await history('ann')).map(({ matchId }) => matchId)).toEqual(ids.slice(0, 20))
+    expect((await history('ann')).map(({ matchId }) => matchId)).toEqual(ids.slice(0, 21))
     await match.end(player('ann'), round)
+    expect((await history('ann')).map(({ matchId }) => matchId)).toEqual(ids.slice(0, 20))
     await advance(10_000)
   }
   expect(await history('opponent-3')).toMatchObject([{ resultJson: '3' }])
