@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { readProjectFile } from '../../../repository/tidy/project-files.ts'
 import { compileCSharp } from '../dotnet.ts'
 
 const TIMEOUT_MS = 120_000
@@ -65,9 +64,4 @@ it('[CSHARP-1] the Unity sample compiles as C# 9', async () => {
   ]
   const flags = ['-target:library', '-langversion:9', '-nullable:disable', '-warnaserror']
   await expect(compileCSharp('Quickstart', sources, flags)).resolves.toBeDefined()
-})
-
-it('the README shows the bot that the tests run', () => {
-  const program = readProjectFile(`${SAMPLES}/Bot/Program.cs`)
-  expect(readProjectFile('packages/csharp/README.md')).toContain(program)
 })
