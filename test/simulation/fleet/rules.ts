@@ -123,6 +123,7 @@ type LogRule =
   | 'a log entry is out of order'
 
 type MatchRule =
+  | 'a write of a row expires before an earlier one'
   | 'a report replaced a live game server'
   | 'a match stopped waiting for a game server too early'
   | 'a request was rejected for no reason'

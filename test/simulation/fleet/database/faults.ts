@@ -140,6 +140,9 @@ export type StatementName =
   | 'reopen lobby'
   | 'read log'
   | 'write log chunk'
+  | 'read value'
+  | 'write downtime'
+  | 'write pool'
   | PlayerStatement
 
 /**

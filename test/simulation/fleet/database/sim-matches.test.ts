@@ -115,4 +115,30 @@ describe('the simulated match store', () => {
     expect(await near.read('matches', 'm')).toBeUndefined()
     expect(await near.write('matches', 'm', undefined, row(1))).toBe(true)
   })
+
+  it('[SIM-10] keeps a row or an entry for the TTL of its write', async () => {
+    const { near, stores, runtime, settle, heartbeats, tables } = openSites()
+    const [store, ttlMs] = [stores[0], 2 * ROW_TTL_MS]
+    const entry = { key: 'k', value: '1' }
+    await settle(
+      store.compareAndSet('matches', 'm', undefined, { ...row(1), ttlMs }, runtime.deadline(1_000)),
+    )
+    await settle(store.putEntry('match_heartbeats', 'm', { ...entry, ttlMs }, runtime.deadline(1_000)))
+
+    tables.skippedMs = ROW_TTL_MS
+    expect([await near.read('matches', 'm'), await heartbeats()]).toEqual([row(1), [entry]])
+    tables.skippedMs = ttlMs
+    expect([await near.read('matches', 'm'), await heartbeats()]).toEqual([undefined, []])
+  })
+
+  it('[SIM-10] reports a write that expires before an earlier one', async () => {
+    const { near, stores, runtime, settle, tables } = openSites()
+    const longLived = { ...row(2), ttlMs: 2 * ROW_TTL_MS }
+    await near.write('tickets', 'ann', undefined, row(1))
+    await settle(stores[0].compareAndSet('tickets', 'ann', 1, longLived, runtime.deadline(1_000)))
+    expect([...tables.revivableRows]).toEqual([])
+
+    await near.write('tickets', 'ann', 2, row(3))
+    expect([...tables.revivableRows]).toEqual(['tickets ann'])
+  })
 })

@@ -1,11 +1,13 @@
 import { errorMessage } from '../../../../src/base/errors.ts'
 import { tryParseJson } from '../../../../src/base/exact-json.ts'
 import { type Deadline, within } from '../../../../src/base/runtime-port.ts'
+import { DOWNTIME_KEY } from '../../../../src/backend/matches/async/downtime.ts'
 import { currentEpoch, type Match } from '../../../../src/backend/matches/match.ts'
 import {
   type Entry,
   ENTRY_TTL_MS,
   type EntryTable,
+  type Expiring,
   type MatchReadLevel,
   type MatchStore,
   type MatchTable,
@@ -23,12 +25,13 @@ import type { Consistency } from './sites.ts'
 import { nowhere } from './user-partition.ts'
 
 type ExpiringRow = VersionedRow & { readonly expiresAtMs: number }
+type CommitListener = (row: ExpiringRow | undefined, previous: ExpiringRow | undefined) => void
 
 const STATEMENT_NAMES = {
   tickets: { read: 'read ticket' },
   matches: { read: 'read match' },
   match_cursors: { read: 'read cursor' },
-  match_values: { read: 'read cursor' },
+  match_values: { read: 'read value' },
   match_heartbeats: { read: 'read heartbeats', write: 'write heartbeat' },
   match_reminders: { read: 'read reminders', write: 'write reminder' },
   match_log: { read: 'read log', write: 'write log chunk' },
@@ -43,11 +46,11 @@ class PaxosRow {
    * serial statement commits the write.
    */
   accepted: { readonly row: ExpiringRow | undefined } | undefined
-  readonly #onCommit: (row: VersionedRow | undefined) => void
+  readonly #onCommit: CommitListener
   #lastCommit: number[] = []
   #ballot = 0
 
-  constructor(onCommit: (row: VersionedRow | undefined) => void) {
+  constructor(onCommit: CommitListener) {
     this.#onCommit = onCommit
   }
 
@@ -58,11 +61,12 @@ class PaxosRow {
 
   /** Deletes the row if `row` is undefined. */
   commit(row: ExpiringRow | undefined, nowMs: number, visibleAtMs: number[]): void {
+    const previous = this.latest
     this.accepted = undefined
     this.latest = row
     this.#lastCommit = visibleAtMs
     this.replicas.add({ timestampUs: ++this.#ballot, visibleAtMs, ...(row && { cells: { ...row } }) }, nowMs)
-    this.#onCommit(row)
+    this.#onCommit(row, previous)
   }
 }
 
@@ -78,12 +82,18 @@ export class MatchTables {
    */
   skippedMs = 0
   onCommit: (table: MatchTable, key: string, row: VersionedRow | undefined) => void = () => {}
+  /** The rows that got a write which expires before an earlier one. Cassandra could then revive the earlier write. */
+  readonly revivableRows = new Set<string>()
   readonly #rows = new Map<string, PaxosRow>()
 
   row(table: MatchTable, key: string): PaxosRow {
-    const row =
-      this.#rows.get(`${table} ${key}`) ?? new PaxosRow((written) => this.onCommit(table, key, written))
-    this.#rows.set(`${table} ${key}`, row)
+    const name = `${table} ${key}`
+    const onCommit: CommitListener = (written, previous) => {
+      if (written && previous && written.expiresAtMs < previous.expiresAtMs) this.revivableRows.add(name)
+      this.onCommit(table, key, written)
+    }
+    const row = this.#rows.get(name) ?? new PaxosRow(onCommit)
+    this.#rows.set(name, row)
     return row
   }
 }
@@ -123,12 +133,12 @@ export class SimMatchStore implements MatchStore {
     table: MatchTable,
     key: string,
     expected: number | undefined,
-    row: VersionedRow,
+    { ttlMs = ROW_TTL_MS, ...row }: VersionedRow & Expiring,
     deadline: Deadline,
   ) {
-    const expiresAtMs = this.#nowMs + ROW_TTL_MS
+    const expiresAtMs = this.#nowMs + ttlMs
     const previous = expected === undefined ? undefined : this.#deps.tables.row(table, key).latest
-    const name = writeName(table, row, previous)
+    const name = writeName(table, key, row, previous)
     return this.#decide(name, table, key, expected, { ...row, expiresAtMs }, deadline)
   }
 
@@ -136,17 +146,18 @@ export class SimMatchStore implements MatchStore {
     return this.#decide('delete ticket', 'tickets', userId, expected, undefined, deadline)
   }
 
-  putEntry(table: EntryTable, partition: string, entry: Entry, deadline: Deadline): Promise<void> {
+  putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline): Promise<void> {
     const { tables, clock } = this.#deps
     const name = STATEMENT_NAMES[table].write
     // The driver's timestamps always increase within one process, even if the clock jumps back.
     const timestampUs = Math.max(this.#lastTimestampUs + 1, Math.floor(clock.wallMs() * 1_000))
     this.#lastTimestampUs = timestampUs
-    const cells = { ...entry, expiresAtMs: this.#nowMs + ENTRY_TTL_MS[table] }
+    const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
+    const cells = { key, value, expiresAtMs: this.#nowMs + ttlMs }
     const row: RowWrite = {
       hintTtlMs: Infinity,
       store: (visibleAtMs, nowMs) =>
-        tables.entries[table].put(partition, entry.key, { timestampUs, cells, visibleAtMs }, nowMs),
+        tables.entries[table].put(partition, key, { timestampUs, cells, visibleAtMs }, nowMs),
     }
     return write(name, deadline, () => this.#coordinator.write(name, 'QUORUM', [row], timestampUs))
   }
@@ -230,8 +241,14 @@ async function write<T>(name: StatementName, deadline: Deadline, send: () => Pro
 
 // Each write is named after its effect, so that a crash can target each step of the protocol.
 
-function writeName(table: MatchTable, row: VersionedRow, previous: VersionedRow | undefined): StatementName {
-  if (table === 'match_cursors' || table === 'match_values') return 'write cursor'
+function writeName(
+  table: MatchTable,
+  key: string,
+  row: VersionedRow,
+  previous: VersionedRow | undefined,
+): StatementName {
+  if (table === 'match_cursors') return 'write cursor'
+  if (table === 'match_values') return key === DOWNTIME_KEY ? 'write downtime' : 'write pool'
   return table === 'tickets' ? ticketStatementName(row) : matchStatementName(row, previous)
 }
 
