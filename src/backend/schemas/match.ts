@@ -251,7 +251,7 @@ export const matchEndedEvent = z
 export const matchTurnEvent = z
   .object({
     type: z.literal('match.turn'),
-    timestamp: timestamp.meta({ description: 'When the turn began.' }),
+    timestamp,
     data: z.object({
       match_id: matchFields.match_id,
       queue: matchFields.queue,

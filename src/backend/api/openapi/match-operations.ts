@@ -31,6 +31,7 @@ import {
   matchEndedEvent,
   matchListResponse,
   matchResponse,
+  matchTurnEvent,
   noTicketResponse,
   stateProblem,
   ticketProblem,
@@ -50,7 +51,9 @@ const INVALID_TICKET = problemResponse(
   'The request is invalid, or `number` is higher than the player’s next ticket number.',
   ticketProblem,
 )
-const NO_TICKET = problemResponse('The player has had no ticket for seven days, so the next `number` is 1.')
+const NO_TICKET = problemResponse(
+  'The player has never had a ticket, or it has expired, so the next `number` is 1.',
+)
 
 const MATCH_ROUTE = { tags: ['matches'], requestParams: { path: matchParams } }
 
@@ -80,17 +83,20 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'createTicket',
     summary: 'Enter a matchmaking queue, a lobby or a rematch',
     description:
-      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. An attempt to join a lobby counts as ten requests against the rate limit.',
+      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. A seat in an asynchronous match does not hold the ticket, so the next `number` can be used at once. An attempt to join a lobby counts as nine more requests against the rate limit, and so does a ticket in an asynchronous queue.',
     requestBody: jsonBody(ticketRequest),
     responses: {
-      201: jsonResponse('The ticket. A retry returns its current state.', ticketResponse),
+      201: jsonResponse(
+        'The ticket. A retry returns its current state. If the player already has a seat in the asynchronous match that the request leads to, this is the earlier ticket that took the seat, and `number` is not used up.',
+        ticketResponse,
+      ),
       ...BODY_ERRORS,
       400: INVALID_TICKET,
       404: problemResponse(
         'No lobby has this code in this queue and pool (`lobby_not_found`), or the player was never in the match in `rematch_of` (`match_not_found`).',
       ),
       409: problemResponse(
-        'The player is already waiting or playing (`ticket_open`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`). A rematch needs a match that was played to its end (`match_not_started`, `match_not_ended`) by enough players (`not_enough_players`).',
+        'The player is already waiting or in a live match (`ticket_open`), has 50 open asynchronous matches (`too_many_matches`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`). A rematch needs a match that was played to its end (`match_not_started`, `match_not_ended`) by enough players (`not_enough_players`).',
         ticketProblem,
       ),
       429: retryableResponse(
@@ -136,7 +142,9 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     method: 'get',
     path: '/game/players/{player_id}/matches',
     operationId: 'listPlayerMatches',
-    summary: 'List a player’s last 20 matches of the past seven days',
+    summary: 'List a player’s open matches, and the 20 that ended last',
+    description:
+      'The list has live and asynchronous matches, and counts as 21 requests against the rate limit.',
     responses: {
       200: jsonResponse('The matches.', matchListResponse),
       400: problemResponse('The player ID is invalid.'),
@@ -374,6 +382,20 @@ export const MATCH_WEBHOOKS: ZodOpenApiPathsObject = {
         202: { description: 'The game server is starting, and will call `ready`.' },
         400: { description: 'These tickets cannot be served. 422 means the same.' },
         429: { description: 'The region has no capacity. 503 means the same. `Retry-After` is honored.' },
+      },
+    },
+  },
+  'match.turn': {
+    post: {
+      tags: ['matches'],
+      summary: 'Notify the queue’s `webhook` of a turn in an asynchronous match',
+      description: `${SIGNED} It is sent 10 to 30 s after the rules return \`turn\`, if that turn is still open. \`timestamp\` is when the turn began. The event is delivered at least once, and every delivery for a turn has the same \`webhook-id\`.`,
+      requestBody: jsonBody(matchTurnEvent),
+      responses: {
+        '2XX': {
+          description:
+            'The event was received. Any other response is retried for 24 hours, or until the turn is over.',
+        },
       },
     },
   },
