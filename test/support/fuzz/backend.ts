@@ -159,16 +159,14 @@ function liveMessage(
   }
 }
 
-/** The type check fails if a message type has no sample. A move needs a match, so its target is in `matches.ts`. */
-const liveMessages: Record<`live ${Exclude<ClientMessage['type'], 'move'>}`, Target<Backend>> = {
+/** The type check fails if a message type has no sample. Those that need a match have their targets in `matches.ts`. */
+const liveMessages: Record<
+  `live ${Exclude<ClientMessage['type'], 'move' | 'watch_matches'>}`,
+  Target<Backend>
+> = {
   'live token': liveMessage((token) => ({ type: 'token', token })),
   'live score': liveMessage(() => ({ type: 'score', ...PLAYER, write: 1 })),
   'live watch': liveMessage((_token, id) => ({ type: 'watch', players: [id] })),
-  'live watch_matches': liveMessage(() => ({
-    type: 'watch_matches',
-    ids: ['6f1d3c52-8a47-4e0b-9b65-2c7e5d90a1f3'],
-    list: true,
-  })),
   'live ping': liveMessage(() => ({ type: 'ping' })),
 }
 

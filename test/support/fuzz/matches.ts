@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import type { moveMessage, ticketRequest } from '../../../src/backend/schemas/match-requests.ts'
-import { logPageResponse, matchResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
+import {
+  logPageResponse,
+  matchListResponse,
+  matchResponse,
+  ticketResponse,
+} from '../../../src/backend/schemas/match.ts'
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
+import { WAITING_LOBBY_AFTER_MS } from '../../../src/backend/matchmaking/waiting-lobby.ts'
 import type { Match } from '../../../src/backend/matches/match.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
 import { readRow } from '../../../src/backend/matches/versioned-rows.ts'
@@ -11,9 +17,12 @@ import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 import { serveInMemory } from '../../simulation/world/sim-http.ts'
 import { bearer, JSON_HEADERS, type LogLine, upgrade } from '../../unit/backend/api/fixture.ts'
-import { matchServer, OPERATOR } from '../../unit/backend/api/match-fixture.ts'
+import { matchServer, OPERATOR, QUEUES } from '../../unit/backend/api/match-fixture.ts'
 import { vacancy } from '../../unit/backend/matchmaking/matcher/support.ts'
+import { directRules } from '../direct-rules.ts'
 import { manualRuntime } from '../manual-runtime.ts'
+import { testQueues } from '../memory-matches.ts'
+import * as secretRules from '../secret-rules.ts'
 import type { Suite, Target } from './harness.ts'
 import { toJson, toQuery } from './mutations.ts'
 import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
@@ -22,6 +31,8 @@ import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './pr
 const MATCH_DELAY_MS = 300
 /** Long enough for a server to check each match that it follows. */
 const FOLLOW_TICK_MS = 500
+/** Long enough for the poll of a waiting ticket that seats it in its pool's waiting lobby. */
+const WAITING_LOBBY_DELAY_MS = 2 * WAITING_LOBBY_AFTER_MS
 
 interface UnusedMatch {
   readonly userId: string
@@ -34,7 +45,8 @@ interface UnusedMatch {
  * each time.
  */
 async function startServer() {
-  const server = matchServer()
+  const asyncQueues = testQueues({ name: 'daily', isAsync: true, rules: directRules(secretRules) })
+  const server = matchServer('protected', { queues: new Map([...QUEUES, ...asyncQueues]) })
   const { advance, app, lines } = server
   await advance(0)
 
@@ -61,6 +73,8 @@ async function startServer() {
     request,
     enter,
     readTicket,
+    listMatches: async (userId: string) =>
+      matchListResponse.parse(bodyOf(await request(`GET /game/players/${userId}/matches`))).matches,
     readStored: (matchId: string) =>
       withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
         readRow<Match>(server.store, 'matches', matchId, 'serial', deadline),
@@ -105,6 +119,12 @@ async function newLoggedMatch(server: Server, userId: string): Promise<UnusedMat
   return match
 }
 
+/** Returns an asynchronous match, and starts another one for the player `<userId>-stranger`. */
+async function newMatchAmongStrangers(server: Server, userId: string): Promise<UnusedMatch> {
+  await server.newMatch(`${userId}-stranger`, 'daily')
+  return server.newMatch(userId, 'daily')
+}
+
 /** Sends a body to an unused match in the queue, or to a full lobby. `verify` checks an accepted body, and a rejected body must change nothing. */
 function matchWrite(
   [method, action]: [string, string],
@@ -142,7 +162,7 @@ function hostRequest(action: string, createSample: (match: Exact) => object): Ta
   }
 }
 
-/** Sends a message on a new socket of the player. Returns the responses to moves, and the close code and reason. */
+/** Sends a message on a new socket of the player. Returns the messages that follow it, and the close code and reason. */
 async function sendOnSocket({ app, request, advance }: Server, userId: string, message: string) {
   const session = bodyOf(await request('POST /game/start', toJson({ user_id: userId })))
   const { accept } = await upgrade(app, `/game/sessions/${session.session_id}/live`, bearer(OPERATOR))
@@ -158,10 +178,11 @@ async function sendOnSocket({ app, request, advance }: Server, userId: string, m
   })
 
   await advance(0)
+  received.length = 0
   await listener?.message(message)
   await advance(0)
   listener?.closed()
-  return { responses: received.filter(({ type }) => type.startsWith('move_')), close }
+  return { received, close }
 }
 
 const targets: Record<string, Target<Server>> = {
@@ -238,6 +259,31 @@ const targets: Record<string, Target<Server>> = {
     }
     return isCreated
   },
+  async 'a ticket in an asynchronous queue'({ request, listMatches, advance }, mutate, id) {
+    const body = toJson(mutate({ queue: 'daily', number: 1, pool: id, party: [id], data: 'mage' }))
+    const isCreated = isAccepted(await request(`PUT ${ticketPath(id)}`, body))
+    if (isCreated) await advance(WAITING_LOBBY_DELAY_MS)
+
+    const seats = (await listMatches(id)).map((match) => [match.queue, match.ticket_number])
+    assert.deepEqual(seats, isCreated ? [['daily', 1]] : [])
+    return isCreated
+  },
+  async 'a ticket for an asynchronous lobby in which the player has a seat'(
+    { request, listMatches },
+    mutate,
+    id,
+  ) {
+    const { match } = bodyOf(await request(`PUT ${ticketPath(id)}`, toJson({ queue: 'daily', lobby: 'new' })))
+    const before = await listMatches(id)
+
+    const body = toJson(mutate({ queue: 'daily', lobby: match.code, team: 1, number: 2 }))
+    const isCreated = isAccepted(await request(`PUT ${ticketPath(id)}`, body))
+    assert.deepEqual(
+      (await listMatches(id)).filter(({ match_id }) => match_id === match.match_id),
+      before,
+    )
+    return isCreated
+  },
   async 'a ticket for a rematch'(server, mutate, id) {
     const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, 'duel'))
     await server.request(`POST ${path}/end`, '{}')
@@ -311,7 +357,8 @@ const targets: Record<string, Target<Server>> = {
       move: { card: ['7♣'] },
     }
     const message = toJson(mutate(sample))
-    const { responses, close } = await sendOnSocket(server, userId, message)
+    const { received, close } = await sendOnSocket(server, userId, message)
+    const responses = received.filter(({ type }) => type.startsWith('move_'))
     const stored = bodyOf(await server.request(`GET ${path}`))
 
     const [{ type, problem } = {}] = responses
@@ -331,6 +378,22 @@ const targets: Record<string, Target<Server>> = {
     if (type) assert(!isAccepted({ status: problem.status, headers, body: toJson(problem) }))
     assert.deepEqual(stored, view)
     return false
+  },
+  async 'live watch_matches'(server, mutate, id) {
+    const { userId, view } = (server.unusedMatch ??= await newMatchAmongStrangers(server, id))
+    const [strangers] = await server.listMatches(`${userId}-stranger`)
+    const message = toJson(
+      mutate({ type: 'watch_matches', ids: [view.match_id, strangers?.match_id], list: true }),
+    )
+    const { received, close } = await sendOnSocket(server, userId, message)
+
+    assert.match(close, /^$|^4400 \S/)
+    const isWatched = close === '' && JSON.parse(message).ids?.includes(view.match_id)
+    assert.deepEqual(
+      received.filter(({ type }) => type === 'match').map(({ match }) => match.match_id),
+      isWatched ? [view.match_id] : [],
+    )
+    return close === ''
   },
   'PUT /game/matches/:match_id/backfill': matchWrite(
     ['PUT', 'backfill'],

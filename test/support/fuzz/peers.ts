@@ -328,6 +328,7 @@ const targets: Record<string, Target<Main>> = {
       sessions: [[main.sessionId, 1]],
       removed: [[`removed ${id}`, '1']],
       tickets: [['watcher', [1, 1]]],
+      matches: [['watcher', '00000000-0000-4000-8000-000000000000', 1]],
       writes: [['00000000-0000-4000-8000-000000000000', 1.5, true]],
       relocations: [['eu', 'us', 1]],
     })

@@ -23,7 +23,7 @@ export const OPERATOR = clusterCredentials().issue('operator', 'olga')
 export const READER = clusterCredentials().issue('reader', 'rita')
 export const GAME_SERVER = clusterCredentials().issue('game-server', 'arena')
 
-const QUEUES = testQueues(
+export const QUEUES = testQueues(
   {},
   { name: 'trios', teamSize: 3, minPlayers: 6 },
   { name: 'ranked', ticketsBy: 'operator', allowsLobbies: false },
