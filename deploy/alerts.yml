@@ -160,6 +160,22 @@ groups:
         annotations:
           summary: 'Gamemesh gave up on delivering match results of the queue {{ $labels.queue }} after 24 hours'
 
+      # A healthy sweep stays 5 to 13 seconds behind, and catches up on a burst of deadlines within a few minutes.
+      - alert: GamemeshDeadlinesLate
+        expr: max by (queue) (gamemesh_deadline_delay_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Deadlines in the queue {{ $labels.queue }} are {{ $value | humanizeDuration }} late'
+
+      - alert: GamemeshTurnsUndelivered
+        expr: sum by (queue) (increase(gamemesh_turn_notifications_total{outcome=~"overdue|dropped"}[20m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Turn notifications of the queue {{ $labels.queue }} have been undelivered for over 5 minutes'
+
       - alert: GamemeshEventLoopLate
         expr: nodejs_eventloop_lag_p99_seconds{server_region!=""} > 0.2
         for: 5m

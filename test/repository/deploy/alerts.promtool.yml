@@ -1,6 +1,6 @@
 # Run with: promtool test rules test/repository/deploy/alerts.promtool.yml
 # Series have one sample per minute. Each scenario lists every alert that is firing.
-rule_files: [../../deploy/alerts.yml]
+rule_files: [../../../deploy/alerts.yml]
 tests:
   - name: a region dies while main forwards starts to it
     input_series:
@@ -295,3 +295,28 @@ tests:
         eval_time: 55m
         exp_samples: [{ labels: '{alertname="GamemeshWebhooksDropped",queue="arena"}', value: 1 }]
       - { expr: *stalled, eval_time: 110m, exp_samples: [] }
+
+  - name: one server's deadlines fall behind, and another queue catches up after a restart
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x30 }
+      - { series: 'gamemesh_deadline_delay_seconds{queue="words",instance="eu"}', values: 9+60x10 9x19 }
+      - { series: 'gamemesh_deadline_delay_seconds{queue="words",instance="us"}', values: 9x30 }
+      - { series: 'gamemesh_deadline_delay_seconds{queue="chess",instance="eu"}', values: 9x4 3600 900 13x23 }
+    promql_expr_test:
+      - { expr: *stalled, eval_time: 5m, exp_samples: [] }
+      - expr: *stalled
+        eval_time: 6m
+        exp_samples: [{ labels: '{alertname="GamemeshDeadlinesLate",queue="words"}', value: 1 }]
+      - { expr: *stalled, eval_time: 12m, exp_samples: [] }
+
+  - name: one turn notification is retried every 15 minutes, and another queue's failures are brief
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x60 }
+      - { series: 'gamemesh_turn_notifications_total{queue="words",outcome="overdue"}', values: 0 1x14 2x44 }
+      - { series: 'gamemesh_turn_notifications_total{queue="chess",outcome="failed"}', values: 0+1x60 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 1m
+        exp_samples: &turns [{ labels: '{alertname="GamemeshTurnsUndelivered",queue="words"}', value: 1 }]
+      - { expr: *stalled, eval_time: 30m, exp_samples: *turns }
+      - { expr: *stalled, eval_time: 40m, exp_samples: [] }

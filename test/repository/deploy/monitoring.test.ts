@@ -12,7 +12,9 @@ import {
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { get, post } from '../../unit/backend/api/fixture.ts'
 import { newMain } from '../../unit/backend/composed-main.ts'
+import { directRules } from '../../support/direct-rules.ts'
 import { memoryMatchPorts, testQueues } from '../../support/memory-matches.ts'
+import * as secretRules from '../../support/secret-rules.ts'
 import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
 import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
@@ -74,7 +76,8 @@ async function metricsAfterFailures(): Promise<Series[]> {
     put: async () => {},
   }
   const matchMetrics = createMetrics('main')
-  const matchmaking = memoryMatchPorts({ queues: testQueues({}), metrics: matchMetrics.matches })
+  const queues = testQueues({}, { name: 'daily', isAsync: true, rules: directRules(secretRules) })
+  const matchmaking = memoryMatchPorts({ queues, metrics: matchMetrics.matches })
   const main = newMain({}, undefined, { registry, matchmaking, openMesh: async () => MESH_OF_ONE })
   const { app, store } = main
   main.start()
