@@ -1,6 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { EntryTable, MatchStore, MatchTable, VersionedRow } from '../../../src/backend/matches/ports.ts'
+import type {
+  EntryTable,
+  Expiring,
+  MatchStore,
+  MatchTable,
+  VersionedRow,
+} from '../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
 import { OperatingError } from '../../../src/base/errors.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../src/base/runtime-port.ts'
@@ -15,7 +21,7 @@ export interface MatchStoresUnderTest {
 }
 
 const DEADLINE_MS = 60_000
-const TABLES = ['tickets', 'matches'] as const
+const TABLES = ['tickets', 'matches', 'match_values'] as const
 /** Ticket versions start at a timestamp in microseconds. */
 const FIRST_VERSION = 1_800_000_000_000_001
 
@@ -31,12 +37,17 @@ export function matchStoreClient(
   return {
     read: (table: MatchTable, key: string, level: 'local' | 'serial' = 'serial') =>
       call((deadline) => store.read(table, key, level, deadline)),
-    write: (table: MatchTable, key: string, expected: number | undefined, next: VersionedRow) =>
+    write: (table: MatchTable, key: string, expected: number | undefined, next: VersionedRow & Expiring) =>
       call((deadline) => store.compareAndSet(table, key, expected, next, deadline)),
     deleteTicket: (userId: string, expected: number) =>
       call((deadline) => store.deleteTicket(userId, expected, deadline)),
-    put: (partition: string, key: string, value = '', table: EntryTable = 'match_reminders') =>
-      call((deadline) => store.putEntry(table, partition, { key, value }, deadline)),
+    put: (
+      partition: string,
+      key: string,
+      value = '',
+      table: EntryTable = 'match_reminders',
+      ttlMs?: number,
+    ) => call((deadline) => store.putEntry(table, partition, { key, value, ttlMs }, deadline)),
     list: async (partition: string, after = '', limit = 100, table: EntryTable = 'match_reminders') =>
       (await call((deadline) => store.listEntries(table, partition, after, limit, deadline))).map(
         ({ key, value }) => key + value,
@@ -134,6 +145,16 @@ export function matchStoreContract(name: string, open: () => Promise<MatchStores
       expect(await b.write('tickets', key, 1, row(2))).toBe(false)
       expect(await b.write('tickets', key, undefined, row(FIRST_VERSION))).toBe(true)
       expect(await a.read('tickets', key)).toEqual(row(FIRST_VERSION))
+    })
+
+    it('[MATCH-965] accepts a longer TTL for a row or an entry, and does not return it', async () => {
+      const [key, ttlMs] = [randomUUID(), 460 * 86_400_000]
+      await a.write('tickets', key, undefined, row(1))
+      expect(await b.write('tickets', key, 1, { ...row(2), ttlMs })).toBe(true)
+      await b.put(key, '10', ' value', 'match_reminders', ttlMs + 0.5)
+
+      expect(await a.read('tickets', key)).toEqual(row(2))
+      expect(await a.list(key)).toEqual(['10 value'])
     })
 
     it('[MATCH-95] lists a partition’s entries in order and in pages, with the last value of each', async () => {

@@ -1,4 +1,5 @@
 import type { Deadline } from '../../../../src/base/runtime-port.ts'
+import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS } from '../../../../src/backend/matches/async/async-match.ts'
 import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../../../src/backend/matches/ports.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../../../src/backend/players/player.ts'
 import { toDrainRow } from '../../../../src/backend/regions/discovery/server-registry.ts'
@@ -32,6 +33,14 @@ export async function fillStore(store: OpenedStore, deadline: Deadline): Promise
   for (const table of Object.keys(ENTRY_TTL_MS) as EntryTable[])
     for (const value of ['', 'value'])
       await store.matches.putEntry(table, 'partition', { key: `key ${value}`, value }, deadline)
+  await fillLongLived(store, deadline)
+}
+
+async function fillLongLived({ matches }: OpenedStore, deadline: Deadline): Promise<void> {
+  const row = { version: 1, data: '{}' }
+  await matches.compareAndSet('matches', 'async', undefined, { ...row, ttlMs: ASYNC_MATCH_TTL_MS }, deadline)
+  await matches.compareAndSet('match_values', 'async', undefined, { ...row, ttlMs: LONG_TTL_MS }, deadline)
+  await matches.putEntry('match_log', 'async', { key: '0000', value: '[]', ttlMs: LONG_TTL_MS }, deadline)
 }
 
 async function fillSessions(store: OpenedStore, deadline: Deadline): Promise<void> {

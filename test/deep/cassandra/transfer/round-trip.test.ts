@@ -184,6 +184,28 @@ describe('a transfer', () => {
     expect(Number(/"expiresAtMs":(\d+)/.exec(returned)?.[1])).toBeCloseTo(FILLED_AT_MS + ROW_TTL_MS, -5)
   })
 
+  it.each([
+    { table: 'matches', days: 60, query: "SELECT TTL(data) AS ttl FROM KS.matches WHERE match_id = 'async'" },
+    {
+      table: 'match_values',
+      days: 460,
+      query: "SELECT TTL(data) AS ttl FROM KS.match_values WHERE name = 'async'",
+    },
+    {
+      table: 'match_log',
+      days: 460,
+      query: "SELECT TTL(value) AS ttl FROM KS.match_log WHERE bucket = 'async'",
+    },
+  ])('[OPS-700] keeps a row of $table for its $days days', async ({ table, days, query }) => {
+    const expiresAtMs = FILLED_AT_MS + days * 86_400_000
+    const [imported] = await stores.imported.cql(query)
+    const rows = (await readEmbeddedRows(join(folder, 'returned'))).get('match-rows')
+    const returned = rows?.find((row) => row.startsWith(table) && row.includes('async')) ?? ''
+
+    expect(Date.now() + imported?.['ttl'] * 1_000).toBeCloseTo(expiresAtMs, -5)
+    expect(Number(/"expiresAtMs":(\d+)/.exec(returned)?.[1])).toBeCloseTo(expiresAtMs, -5)
+  })
+
   it.each(['embedded', 'Cassandra'])('[OPS-700] leaves data that the %s store can query and change', (kind) =>
     withStore(kind === 'embedded' ? 'imported' : stores.imported, async (store) => {
       const { players, matches } = store
