@@ -94,11 +94,13 @@ export function matchesRouter(
     .route('/game/matches/:match_id')
     .get(allowReader, ...shedLoad, async (req, res) => {
       const { caller, context } = res.locals
-      const { view: viewerId } = validate(matchQuery, req.query)
+      const { view: viewerId, user_id: userId } = validate(matchQuery, req.query)
       // A view reveals hidden state, so it needs a token even when authentication is off.
       if (viewerId !== undefined) authorize(caller, ['operator'], req.method)
+      if (userId !== undefined) checkUser(caller, userId)
 
-      const actor = toActor(req, caller)
+      let actor = toActor(req, caller)
+      if (actor.kind === 'anonymous' && userId !== undefined) actor = { kind: 'player', userId }
       const match = await matches.get(matchId(req, res), actor, context)
       sendJson(
         res,

@@ -125,6 +125,9 @@ export const matchQuery = z.strictObject({
   view: userId.optional().meta({
     description: 'Adds the state as this player receives it. Requires an operator token.',
   }),
+  user_id: userId.optional().meta({
+    description: 'Identifies the player if authentication is off. It must match a player token.',
+  }),
 })
 
 export const logQuery = z.strictObject({

@@ -56,6 +56,20 @@ describe('a player’s view in a match response', () => {
       })
   })
 
+  it('lets `user_id` identify the player only if authentication is off', async () => {
+    const open = matchServer('open')
+    const request = `GET ${await open.startMatch('secrets')}?user_id=`
+    const { body } = await open.send(undefined, `${request}bob`).expect(200)
+    expect(body.state.secret).toEqual(expect.any(Number))
+    await open.send(undefined, `${request}mallory`).expect(404)
+
+    const { send, startMatch } = matchServer()
+    const forBob = `GET ${await startMatch('secrets')}?user_id=bob`
+    await send(BOB, forBob).expect(200)
+    await send(ALICE, forBob).expect(403)
+    await send(undefined, forBob).expect(401)
+  })
+
   it('[CON-646] adds no read to a poll, and runs no rules for a state that it has seen', async () => {
     const view = jest.fn(secretRules.view)
     const { send, startMatch, store } = serverWithView(view)
