@@ -3,125 +3,39 @@ import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import type { GameTypes, LogDataOf, MoveOf, ResultOf, ServerOf, StateOf, SummaryOf } from './game-types.ts'
 import { ATTEMPT_TIMEOUT_MS, newIdempotencyKey, RETRY_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
-import {
-  checkLobbyUpdate,
-  type LobbySnapshot,
-  type LobbyUpdate,
-  type MatchPlayer,
-  toPlayers,
-} from './lobby.ts'
-import type { ClockReading, MatchClock } from './match-clock.ts'
-import { type LogEntry, type LogPage, type LogSnapshot, MatchLog, type ReadLogOptions } from './match-log.ts'
+import { checkLobbyUpdate, type LobbyUpdate, type MatchPlayer, toPlayers } from './lobby.ts'
+import type { MatchClock } from './match-clock.ts'
+import type { MatchEvents } from './match-events.ts'
+import { type LogEntry, type LogPage, MatchLog, type ReadLogOptions } from './match-log.ts'
+import { endReason, type MatchSnapshot, type StateSnapshot, toDate } from './match-snapshot.ts'
 import { newMoveId, type PendingMove, PendingMoves } from './pending-moves.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
 import type { RequestOptions, Server as KnownServer, Servers } from './servers.ts'
 import type { MoveMessage } from './socket-moves.ts'
 
-/** The events that you can listen for with `Match.on()`. Except for `log`, a new listener first receives the current value. */
-export interface MatchEvents<Game extends GameTypes = GameTypes> {
-  /**
-   * The state, `turn` or `pendingMoves` changed, or a member left. With rules, `state` is this player's view. The state
-   * is null in a lobby, and until the first update of a shared state. This event never follows `ended`.
-   */
-  change: { readonly state: StateOf<Game> | null; readonly left: readonly string[] }
-  /**
-   * The rules logged an entry for this player. Each entry arrives once, in order and without gaps. It normally precedes
-   * its `change`, but after a reconnect it can follow that event, or `ended`. For earlier entries, call `readLog()`.
-   */
-  log: LogEntry<LogDataOf<Game>>
-  /** A player joined, left, went away, came back or called `updateLobby()`, or the lobby's start failed. */
-  roster: {
-    /** The user IDs of the current members, by team. */
-    readonly teams: readonly (readonly string[])[]
-    /** See `Match.players`. */
-    readonly players: readonly MatchPlayer[]
-    /** See `Match.settings`. */
-    readonly settings: unknown
-    /** See `Match.away`. */
-    readonly away: readonly string[]
-    /** The host of a private match. */
-    readonly host: string | undefined
-    /** Why the match is a lobby again. The host can call `start()` once more. */
-    readonly startError: 'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left' | undefined
-  }
-  /** The match has started. A lobby fires this event after the host's `start()`, and any other match fires it at once. */
-  started: { readonly region: string }
-  /**
-   * The game should connect to this game server. The event fires again after a failover. If a call to
-   * `reportUnreachable()` does not trigger a failover, the event fires again 2 s after that call.
-   */
-  server: { readonly server: ServerOf<Game>; readonly joinToken: string; readonly epoch: number }
-  /** The match is waiting for a game server, after a lobby's start or a failure. `capacity` means that none is free yet. */
-  placing: { readonly waitingFor: 'server' | 'capacity' }
-  /**
-   * The match is over for this player. `reason` is one of:
-   *
-   * - `finished`: a member, the rules or the game server ended the match. Only this reason can have a `result`.
-   * - `left`: this player left the match, which may continue for the other members.
-   * - `removed`: the host, the rules or the game server removed this player.
-   * - `expired`: the match reached the queue's `max_minutes`, or the lobby did not start within 30 minutes.
-   * - `server_lost`: no game server could take over the match.
-   * - `rules_failed`: the rules failed on three timers in a row.
-   */
-  ended: {
-    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed'
-    readonly result: ResultOf<Game> | null
-  }
-  /**
-   * After the end, other players have offered a rematch or withdrawn. `userIds` lists those who are waiting, and is
-   * empty if all of them have withdrawn. Call `rematch()` to accept.
-   */
-  rematch: { readonly userIds: readonly string[] }
-}
-
-interface StateSnapshot {
-  readonly state_version?: number
-  readonly state?: unknown
-}
-
-export interface MatchSnapshot extends StateSnapshot, LobbySnapshot, LogSnapshot, ClockReading {
-  readonly match_id: string
-  readonly version: number
-  readonly status: 'lobby' | 'placing' | 'running' | 'ended'
-  readonly queue: string
-  readonly region: string
-  readonly settings_version?: number
-  readonly left: readonly string[]
-  readonly away: readonly string[]
-  readonly turn?: readonly string[]
-  readonly summary?: unknown
-  readonly log_truncated?: boolean
-  readonly applied_update_ids?: readonly string[]
-  readonly removed?: boolean
-  readonly code?: string
-  readonly host?: string
-  readonly start_error?: MatchEvents['roster']['startError']
-  readonly rematch_of?: string
-  readonly rematch_accepted?: readonly string[]
-  readonly started_at?: string
-  readonly epoch?: number
-  readonly waiting_for?: MatchEvents['placing']['waitingFor']
-  readonly server?: unknown
-  readonly join_token?: string
-  readonly end_reason?: MatchEvents['ended']['reason']
-  readonly result?: unknown
-}
-
-export interface MatchDeps {
+/** What all matches of a session share. */
+export interface SharedMatchDeps {
   readonly userId: string
-  readonly ticketVersion: number
   readonly request: Servers['request']
   /** Returns undefined unless a socket to that server can take the move. */
   readonly sendMove: (server: KnownServer, move: MoveMessage) => Promise<unknown> | undefined
   readonly onRecovery: OnRecovery
-  readonly clock: MatchClock
   /** Aborts when the session's client stops. */
   readonly stopped: AbortSignal
+  readonly rematch: (matchId: string) => Promise<Match>
+  /** Receives the match's latest snapshot, which can come from the response to a write. */
+  readonly updated: (snapshot: MatchSnapshot) => void
+}
+
+export interface MatchDeps extends SharedMatchDeps {
+  /** Returns the version of the ticket that took the player's seat, if the client knows it. */
+  readonly ticketVersion: () => number | undefined
+  readonly clock: MatchClock
   /** Registers the function that receives subsequent snapshots of the match, and of its rematch's lobby. */
   subscribe(apply: (snapshot: MatchSnapshot) => void): void
   /** Clears `GameSession.match` once the game has been notified that the match ended. */
-  readonly release: () => void
-  readonly rematch: (matchId: string) => Promise<Match>
+  readonly release?: () => void
+  readonly close?: () => void
 }
 
 const MAX_STATE_LENGTH = 16 * 1024
@@ -138,18 +52,15 @@ const MAX_REPORT_INTERVAL_MS = 30_000
 const MOVE_TIMEOUT_MS = 120_000
 const NO_USER_IDS: readonly string[] = []
 
-/** A player who left a lobby is in neither `left` nor `teams`. */
-export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, userId: string): boolean {
-  return left.includes(userId) || !teams.flat().includes(userId)
-}
-
 /**
- * A match that the player is a member of. Get one from `play()`, `createLobby()`, `joinLobby()` or `match` on a
- * `GameSession`.
+ * A match that the player is a member of. Get one from `play()`, `createLobby()`, `joinLobby()`, `open()` or
+ * `match` on a `GameSession`.
  */
 export class Match<Game extends GameTypes = GameTypes> {
   readonly id: string
   readonly queue: string
+  /** True if the queue is asynchronous. Such a match can last for weeks, and a player can have 50 at once. */
+  readonly isAsync: boolean
   /** The code with which friends join a private match, such as `K7Q2-9XMA`. A rematch has none. */
   readonly code: string | undefined
   /** In a rematch, the ID of the previous match. */
@@ -192,6 +103,7 @@ export class Match<Game extends GameTypes = GameTypes> {
   constructor(snapshot: MatchSnapshot, deps: MatchDeps) {
     this.id = snapshot.match_id
     this.queue = snapshot.queue
+    this.isAsync = !!snapshot.async
     this.code = snapshot.code
     this.rematchOf = snapshot.rematch_of
     this.#deps = deps
@@ -272,6 +184,11 @@ export class Match<Game extends GameTypes = GameTypes> {
     return (this.#snapshot.summary ?? null) as SummaryOf<Game> | null
   }
 
+  /** When the rules' timer is due in an asynchronous match, by the server's clock. Undefined if no timer is set. */
+  get deadlineAt(): Date | undefined {
+    return toDate(this.#snapshot.deadline_at)
+  }
+
   /** True once the log has reached its size limit. The match continues, but logs nothing more. */
   get isLogTruncated(): boolean {
     return !!this.#snapshot.log_truncated
@@ -294,7 +211,7 @@ export class Match<Game extends GameTypes = GameTypes> {
   /** Adds an event listener and returns a function that removes it. */
   on<K extends keyof MatchEvents>(kind: K, listener: (event: MatchEvents<Game>[K]) => unknown): () => void {
     check(typeof listener === 'function', 'listener', 'be a function')
-    if (kind === 'ended' && this.#current.ended) queueMicrotask(this.#deps.release)
+    if (kind === 'ended' && this.#current.ended) queueMicrotask(() => this.#deps.release?.())
     const trackJoin = async (event: MatchEvents<Game>[K]) => {
       const join = { epoch: (event as MatchEvents['server']).epoch }
       this.#joins.add(join)
@@ -409,16 +326,24 @@ export class Match<Game extends GameTypes = GameTypes> {
 
   /** Leaves the match or the lobby. The match ends when its last member leaves. */
   async leave(): Promise<void> {
-    const body = { user_id: this.#deps.userId, ticket_version: this.#deps.ticketVersion }
+    const body = { user_id: this.#deps.userId, ticket_version: this.#deps.ticketVersion() }
     await this.#enqueue(() => this.#send('POST', 'leave', { body }))
+  }
+
+  /**
+   * Stops following an asynchronous match. The player keeps the seat, and `GameSession.open()` returns a new object.
+   * This method has no effect on the player's current live match.
+   */
+  close(): void {
+    this.#deps.close?.()
   }
 
   /**
    * Offers or accepts a rematch, and resolves to the new match without waiting for the others. That match starts when
    * everyone who stayed until the end has accepted. To withdraw, leave it.
    *
-   * Rejects with the code `ticket_open` if the player is in another match, `not_enough_players` if too many left, and
-   * `lobby_closed` 30 minutes after the end.
+   * Rejects with the code `ticket_open` if the player is in a live match, `not_enough_players` if too many left, and
+   * `lobby_closed` 30 minutes after the end, or 14 days if the match is asynchronous.
    */
   rematch(): Promise<Match<Game>> {
     // After a reload, a player who withdraws has only the lobby, so it stands in for the ended match.
@@ -556,20 +481,19 @@ export class Match<Game extends GameTypes = GameTypes> {
     const { version, profiles, ready, settings } = this.#snapshot
     if (next.version >= version) this.#snapshot = { profiles, ready, settings, ...next }
     this.#log.apply(next)
+    this.#deps.updated(this.#snapshot)
     if (current.ended) return
     const {
       status,
-      removed,
       region,
       started_at,
       epoch = 0,
       server,
       join_token: joinToken,
       waiting_for: waitingFor,
-      end_reason,
     } = this.#snapshot
     const result = (this.#snapshot.result ?? null) as ResultOf<Game> | null
-    const reason = removed ? 'removed' : hasLeft(this.#snapshot, this.#deps.userId) ? 'left' : end_reason
+    const reason = endReason(this.#snapshot, this.#deps.userId)
     if (reason) this.#pendingMoves.clear()
     else this.#pendingMoves.removeApplied(next.applied_update_ids)
 

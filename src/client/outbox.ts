@@ -10,7 +10,7 @@ const BURST_MS = 25 * MS_PER_UNIT
 const MIN_MS_PER_MESSAGE = 100
 /** The number of leaderboard rows that the server charges for when a client watches the top or all players. */
 const LEADERBOARD_ROWS = 100
-const PLAYERS_PER_UNIT = 5
+const ROWS_PER_UNIT = 5
 const BYTES_PER_UNIT = 1024
 
 export interface ScoreMessage {
@@ -25,7 +25,13 @@ export interface WatchMessage {
   readonly players: 'top' | 'all' | readonly string[]
 }
 
-type Message = ScoreMessage | WatchMessage
+interface WatchMatchesMessage {
+  readonly type: 'watch_matches'
+  readonly ids: readonly string[]
+  readonly list: boolean
+}
+
+type Message = ScoreMessage | WatchMessage | WatchMatchesMessage
 
 /** Throttles messages to stay within the server's rate limit. Only the latest queued message of each type is sent. */
 export class Outbox {
@@ -70,8 +76,6 @@ export class Outbox {
 function messageCost(message: Message): number {
   const units = 1 + Math.floor(jsonBytes(message) / BYTES_PER_UNIT)
   if (message.type === 'score') return units
-  const { players } = message
-  return (
-    units + Math.ceil((typeof players === 'string' ? LEADERBOARD_ROWS : players.length) / PLAYERS_PER_UNIT)
-  )
+  const rows = message.type === 'watch' ? message.players : message.ids
+  return units + Math.ceil((typeof rows === 'string' ? LEADERBOARD_ROWS : rows.length) / ROWS_PER_UNIT)
 }

@@ -1,18 +1,22 @@
-import { checkPlayers } from './arguments.ts'
+import { checkMatchId, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import type { GameTypes } from './game-types.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
-import type { Match, MatchSnapshot } from './match.ts'
+import type { Match, SharedMatchDeps } from './match.ts'
 import type { ClockReading } from './match-clock.ts'
+import { type MatchEntry, MatchList, type SummaryMessage } from './match-list.ts'
+import type { MatchSnapshot } from './match-snapshot.ts'
+import { OpenMatches } from './open-matches.ts'
 import { Outbox, type WatchMessage } from './outbox.ts'
 import type { Recovery } from './pending-write.ts'
 import { type ScoreResponse, Scores } from './scores.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 import type { MoveResponse } from './socket-moves.ts'
-import { type LobbyOptions, type PlayOptions, type Ticket, Tickets } from './tickets.ts'
+import type { LobbyOptions, PlayOptions, Ticket } from './ticket-request.ts'
+import { Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface PlayerScore {
@@ -31,11 +35,16 @@ export interface SessionEvents<Game extends GameTypes = GameTypes> {
   /** A watched player's score was deleted, or the player left the top 100 that you watch. */
   removed: { readonly userId: string }
   /**
-   * The player is in a match. The match may have been started by `play()` or a lobby, by this page before a reload, by another
+   * The player is in a live match. The match may have been started by `play()` or a lobby, by this page before a reload, by another
    * device or by an operator. If `GameSession.match` is set, a new listener receives that match first.
    * After a reload, a rematch offer also fires this event, with the match that has ended.
    */
   match: Match<Game>
+  /**
+   * The list that `matches()` returns has changed. A new listener first receives the current list. The client keeps the
+   * list current only while this event has a listener.
+   */
+  matches: readonly MatchEntry<Game>[]
   /**
    * The server rejected a score, for example because only game servers can write scores. The client does not resend the
    * score.
@@ -131,9 +140,12 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     'connection',
     'ended',
     'match',
+    'matches',
   ])
   readonly #recoveries = new Emitter<{ recovered: Recovery }>(['recovered'])
   readonly #tickets: Tickets
+  readonly #list: MatchList
+  readonly #openMatches: OpenMatches
   #state: SessionState
   #connectionEvent: SessionEvents['connection'] | undefined
   #endReason: SessionEvents['ended']['reason'] | undefined
@@ -153,7 +165,8 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     this.#state = state
     this.id = state.session_id
     this.userId = state.user_id
-    this.#tickets = new Tickets({
+
+    const shared: SharedMatchDeps & { readonly budget: RetryBudget } = {
       userId: this.userId,
       stopped: this.#stop.signal,
       budget: this.#budget,
@@ -169,10 +182,30 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       },
       sendMove: (server, move) => this.#connection.sendMove(server, move),
       onRecovery: (listener) => this.#recoveries.on('recovered', listener),
+      rematch: (matchId) => this.#tickets.play({ rematch_of: matchId }, {}),
+      updated: (snapshot) => this.#list.update(snapshot),
+    }
+    const watchChanged = () => this.#sendMatchWatch()
+    this.#list = new MatchList({
+      ...shared,
+      watchChanged,
+      emit: (list) => this.#events.emit('matches', list),
+    })
+    this.#openMatches = new OpenMatches({
+      ...shared,
+      watchChanged,
+      list: this.#list,
+      tickets: () => this.#tickets,
+    })
+    this.#tickets = new Tickets({
+      ...shared,
       servers,
+      list: this.#list,
+      openMatches: this.#openMatches,
       matched: (match) => this.#events.emit('match', match),
     })
     if (ticket) this.#tickets.apply(ticket)
+
     this.#connection = new Connection(servers, this.#budget, {
       region: () => this.region,
       path: () =>
@@ -198,7 +231,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   }
 
   /**
-   * The match that the player is in, or undefined. After a page reload, the match is available as soon as `start()`
+   * The live match that the player is in, or undefined. After a page reload, the match is available as soon as `start()`
    * resolves. If the match ended during the reload, it stays available until an `ended` listener receives the result.
    * In a new tab or process, this property is not set until the `match` event fires.
    */
@@ -207,17 +240,31 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   }
 
   /**
-   * Fetches the match of the player's latest ticket, even if it has ended, for example to show its result after a reload.
-   * After the player offers a rematch, that is the rematch's lobby. Resolves to undefined if the ticket has no match.
+   * Fetches the player's live and asynchronous matches. The matches in which the player must act come first, and then
+   * the other open ones, both by deadline. The 20 that ended last follow.
    */
-  lastMatch(): Promise<Match<Game> | undefined> {
-    return this.#tickets.lastMatch()
+  matches<QueueGame extends GameTypes = Game>(): Promise<readonly MatchEntry<QueueGame>[]> {
+    return this.#list.fetch()
+  }
+
+  /**
+   * Returns one of the player's matches, even if it has ended, and follows it until `Match.close()`. Until then, the same
+   * ID returns the same object. Rejects with the code `match_not_found` or `session_ended`.
+   *
+   * A session follows up to 50 matches. To make room, it closes one that has ended, or rejects with `too_many_matches`.
+   */
+  async open<QueueGame extends GameTypes = Game>(matchId: string): Promise<Match<QueueGame>> {
+    checkMatchId(matchId)
+    return this.#openMatches.open(matchId)
   }
 
   /**
    * Joins a matchmaking queue and resolves when the match starts. If the player is already waiting or playing in this
    * queue, for example after a reload, the existing ticket is resumed. Rejects with the code `cooldown`,
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
+   *
+   * In an asynchronous queue, the method resolves within seconds, with a lobby if nobody else is waiting. It rejects
+   * with `too_many_matches` if the player has 50 open matches.
    */
   play<QueueGame extends GameTypes = Game>(
     queue: string,
@@ -228,7 +275,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
 
   /**
    * Creates a private match that friends can join with its `code`. This player is its host. If the player is already
-   * in a private match in this queue, for example after a reload, the method returns that match.
+   * in a private live match in this queue, for example after a reload, the method returns that match.
    */
   createLobby<QueueGame extends GameTypes = Game>(
     queue: string,
@@ -255,11 +302,18 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents<Game>[K]) => void): () => void {
     const current: { [Kind in keyof SessionEvents]?: SessionEvents[Kind] | undefined } = {
       match: this.#tickets.currentMatch,
+      matches: this.#list.current,
       connection: this.#isStopped ? undefined : this.#connectionEvent,
     }
     const remove = this.#events.on(kind, listener, current[kind])
     if (kind === 'player' && !this.#watch) this.watch('top')
-    return remove
+    if (kind !== 'matches') return remove
+
+    this.#list.setWatched(true)
+    return () => {
+      remove()
+      this.#list.setWatched(this.#events.hasListener('matches'))
+    }
   }
 
   /**
@@ -343,6 +397,8 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   #handleOpen(): void {
     this.#tickets.distrustFeed()
     this.#sendWatch()
+    this.#list.markStale()
+    if (this.#list.isWatched || this.#openMatches.watchedIds.length > 0) this.#sendMatchWatch()
     this.#sendScore()
     if (this.#connectionEvent?.status === 'live') return
     this.#reconnectedAtMs = Date.now()
@@ -370,7 +426,10 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       case 'ticket':
         return this.#tickets.applyTicketMessage(message as Message & Ticket)
       case 'match':
+        if (message.match.async) return this.#openMatches.apply(message.match)
         return this.#tickets.applyMatchMessage(message.match)
+      case 'match_summary':
+        return this.#list.applySummary(message as Message & SummaryMessage)
       case 'state':
         return this.#tickets.applyStateMessage(message as Message & Partial<MatchSnapshot>)
       case 'move_applied':
@@ -448,6 +507,14 @@ export class GameSession<Game extends GameTypes = GameTypes> {
 
   #sendWatch(): void {
     if (this.#watch && !this.#isStopped) this.#outbox.add('watch', () => this.#watch)
+  }
+
+  #sendMatchWatch(): void {
+    if (this.#isStopped) return
+    this.#outbox.add('watch_matches', () => {
+      this.#list.fetchIfStale()
+      return { type: 'watch_matches', ids: this.#openMatches.watchedIds, list: this.#list.isWatched }
+    })
   }
 
   #markEnded(reason: SessionEvents['ended']['reason']): void {

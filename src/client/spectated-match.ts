@@ -4,7 +4,7 @@ import type { GameTypes, ResultOf, SpectatedStateOf } from './game-types.ts'
 import { retryDelayMs, sleep } from './http.ts'
 import { type LobbySnapshot, type MatchPlayer, toPlayers } from './lobby.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
-import type { MatchSnapshot } from './match.ts'
+import type { MatchSnapshot } from './match-snapshot.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 

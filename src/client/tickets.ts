@@ -2,51 +2,27 @@ import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
 import { checkProfile } from './lobby.ts'
-import { hasLeft, Match, type MatchDeps, type MatchSnapshot } from './match.ts'
+import { Match, type MatchDeps, type SharedMatchDeps } from './match.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
+import type { MatchList } from './match-list.ts'
+import { hasLeft, type MatchSnapshot } from './match-snapshot.ts'
+import type { OpenMatches } from './open-matches.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 import { loadItem, saveItem } from './storage.ts'
-
-export interface PlayOptions {
-  /** The player's rating, an integer from 0 to 1,000,000. */
-  readonly skill?: number
-  /**
-   * Players are matched only with players in the same pool, such as a game build or a map. A player who joins a lobby
-   * can omit the pool.
-   */
-  readonly pool?: string
-  /**
-   * The user IDs of players who want to be on the same team, including this player. Every party member must pass the
-   * same list.
-   */
-  readonly party?: readonly string[]
-  /** Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character. Other players cannot see it. */
-  readonly data?: unknown
-  /** Up to 256 bytes of JSON that every member and spectator sees, such as the player's name. */
-  readonly profile?: unknown
-  /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
-  readonly signal?: AbortSignal
-}
-
-export interface LobbyOptions extends Omit<PlayOptions, 'party'> {
-  /** The index of the team to join. The default is the smallest team. */
-  readonly team?: number
-}
-
-/** A queue to wait in, a queue to create a lobby in, the code of a lobby to join, or a match to play again. */
-type Target =
-  | { readonly queue: string; readonly lobby?: 'new' }
-  | { readonly code: string }
-  | { readonly rematch_of: string }
-
-/** One call of `play`. */
-interface TicketRequest {
-  readonly target: Target
-  /** A copy, because the game may reuse its object. */
-  readonly options: PlayOptions & LobbyOptions
-  readonly canceled: AbortSignal
-}
+import {
+  isFor,
+  isLobby,
+  isSamePool,
+  isSameRequest,
+  isSeatFor,
+  type LobbyOptions,
+  type PlayOptions,
+  type Target,
+  type Ticket,
+  ticketBody,
+  type TicketRequest,
+} from './ticket-request.ts'
 
 /** One attempt to create a ticket. */
 interface Attempt {
@@ -56,22 +32,9 @@ interface Attempt {
   readonly canRetry: boolean
 }
 
-export interface Ticket {
-  readonly number: number
-  readonly version: number
-  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
-  readonly reason?: string
-  readonly queue?: string
-  readonly pool?: string
-  readonly party_size?: number
-  readonly from_backend?: boolean
-  readonly match?: MatchSnapshot
-}
-
-interface TicketsDeps extends Omit<
-  MatchDeps,
-  'ticketVersion' | 'clock' | 'subscribe' | 'release' | 'rematch'
-> {
+interface TicketsDeps extends SharedMatchDeps {
+  readonly list: Pick<MatchList, 'applyTicket' | 'findSeat'>
+  readonly openMatches: Pick<OpenMatches, 'add' | 'open'>
   readonly budget: RetryBudget
   readonly servers: Pick<Servers, 'confirmLatencies' | 'latencies'>
   matched(match: Match): void
@@ -99,14 +62,17 @@ export function rememberedTicket(userId: string): number {
   return Number(loadItem(ticketPath(userId)) ?? 0)
 }
 
-/** Tracks a player's latest ticket and its match, from both HTTP responses and the live feed. */
+/**
+ * Tracks a player's latest ticket and its live match, from both HTTP responses and the live feed. An asynchronous match
+ * does not hold the ticket, so `OpenMatches` follows it instead.
+ */
 export class Tickets {
   /** See `GameSession.match`. */
   currentMatch: Match | undefined
   readonly #deps: TicketsDeps
   readonly #path: string
   #ticket: Ticket | undefined
-  /** The latest ticket's match, even if that match has ended. */
+  /** The latest ticket's live match, even if that match has ended. */
   #match: Match | undefined
   #clock: MatchClock | undefined
   #applyToMatch: ((snapshot: MatchSnapshot) => void) | undefined
@@ -164,10 +130,17 @@ export class Tickets {
     }
   }
 
-  /** See `GameSession.lastMatch()`. */
-  async lastMatch(): Promise<Match | undefined> {
-    await this.#fetchLastTicket()
-    return this.#match
+  /** Returns the latest ticket's live match if it has this ID. */
+  knownMatch(matchId: string): Match | undefined {
+    return this.#match?.id === matchId ? this.#match : undefined
+  }
+
+  /** Avoids a 404 for a new player, which a browser would log as an error. A later PUT reports any permanent error. */
+  async fetchLastTicket(): Promise<Ticket | undefined> {
+    const ticket = await this.#request('GET', '?allow_missing=true').catch((error: GamemeshError) => {
+      if (isTemporary(error)) throw error
+    })
+    return ticket ? this.#ticket : undefined
   }
 
   /** Cancels the ticket of a pending `play` call. Never rejects. */
@@ -181,18 +154,20 @@ export class Tickets {
    * ignored. `requestedAtMs` is the monotonic time of the HTTP request.
    */
   apply(ticket: Ticket, requestedAtMs?: number): void {
+    this.#deps.list.applyTicket(ticket)
     const known = this.#ticket
     const age = known ? known.version - ticket.version || matchVersion(known) - matchVersion(ticket) : 0
     if (age > 0) return
     // An HTTP response with a newer version shows that the feed is behind.
     if (age < 0 && requestedAtMs !== undefined) this.#isFeedTrusted = false
     this.#ticket = ticket
+    const live = ticket.match?.async ? undefined : ticket.match
     // A player who rejoins a match gets a new `Match`, because the previous one has emitted `ended`.
-    if (this.#match && known?.number === ticket.number && this.#match.id === ticket.match?.match_id)
-      this.#applyToMatch?.(ticket.match)
-    else this.#replaceMatch(ticket)
-    if (ticket.match) this.#clock?.apply(ticket.match, requestedAtMs)
-    if (ticket.match) this.#applyRematchOffer(ticket.match)
+    if (live && known?.number === ticket.number && this.#match?.id === live.match_id)
+      this.#applyToMatch?.(live)
+    else this.#replaceMatch(ticket, live)
+    if (live) this.#clock?.apply(live, requestedAtMs)
+    if (live) this.#applyRematchOffer(live)
     if (this.#isOpen) this.#remember(ticket.number)
     else this.#forget(ticket.number)
     this.#schedulePoll()
@@ -254,6 +229,8 @@ export class Tickets {
     const { canceled } = request
     const { stopped } = this.#deps
     const number = await this.#openTicket(request)
+    if (number instanceof Match) return number
+
     const isWaiting = () => this.#ticket?.number === number && this.#ticket.status === 'waiting'
     while (isWaiting() && !canceled.aborted) {
       stopped.throwIfAborted()
@@ -262,6 +239,10 @@ export class Tickets {
     if (canceled.aborted) await this.#delete(number)
     const ticket = this.#ticket?.number === number ? this.#ticket : undefined
     if (ticket && this.#match) return this.#match
+    if (ticket?.match) return this.#deps.openMatches.add(ticket.match)
+    const seat = !ticket && (await this.#findSeat(request, number))
+    if (seat) return seat
+
     canceled.throwIfAborted()
     if (ticket?.status === 'timed_out')
       throw new GamemeshError('ticket_timed_out', 'No match was found in time. Call play() to try again.')
@@ -275,11 +256,11 @@ export class Tickets {
 
   /**
    * Creates or resumes a ticket, and returns its number. If the `canceled` signal aborts, the returned ticket may never
-   * have been created.
+   * have been created. Returns the match instead if the player already has the seat in an asynchronous match.
    */
-  async #openTicket(request: TicketRequest): Promise<number> {
+  async #openTicket(request: TicketRequest): Promise<number | Match> {
     const measuring = this.#deps.servers.confirmLatencies()
-    let last = await this.#fetchLastTicket()
+    let last = await this.fetchLastTicket()
 
     for (let retries = 0; ; retries++) {
       const open = this.#isOpen && isFor(last, request.target) ? last : undefined
@@ -297,34 +278,52 @@ export class Tickets {
     }
   }
 
-  /** Avoids a 404 for a new player, which a browser would log as an error. The PUT reports any permanent error. */
-  #fetchLastTicket(): Promise<Ticket | void> {
-    return this.#request('GET', '?allow_missing=true').catch((error: GamemeshError) => {
-      if (isTemporary(error)) throw error
-    })
-  }
-
-  /** Makes one attempt, and returns the number of the ticket to wait for unless another attempt is needed. */
-  async #createTicket(request: TicketRequest, attempt: Attempt): Promise<number | 'retry'> {
+  /** Makes one attempt, and returns what `#openTicket` does unless another attempt is needed. */
+  async #createTicket(request: TicketRequest, attempt: Attempt): Promise<number | Match | 'retry'> {
     const { target, canceled } = request
     const { number, open, canRetry } = attempt
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
     const body = ticketBody(request, number, this.#deps.servers.latencies)
     this.#remember(number)
 
+    let ticket: Ticket | undefined
     try {
-      const ticket = await this.#request('PUT', '', body, signal)
-      // If a server crashed while it was seating the player, the ticket has been canceled.
-      return isLobby(target) && ticket?.status === 'canceled' && canRetry ? 'retry' : number
+      ticket = await this.#request('PUT', '', body, signal)
     } catch (thrown) {
       const error = thrown as GamemeshError
       if (signal.aborted) return number
       // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
       if (open && !isLobby(target) && error.code === 'forbidden') return open.number
 
+      const seat = this.#mayHaveSeat(error, request, number) && (await this.#findSeat(request, number))
+      if (seat) return seat
+
       await this.#resolveConflict(error, target, attempt)
       return 'retry'
     }
+
+    // If the player already had the seat, the response is that seat's older ticket, and the number is still unused.
+    if (ticket?.match?.async) {
+      this.#forget(number)
+      return this.#deps.openMatches.add(ticket.match)
+    }
+    // If a server crashed while it was seating the player, the ticket has been canceled.
+    return isLobby(target) && this.#ticket?.status === 'canceled' && canRetry ? 'retry' : number
+  }
+
+  /** Returns true if an earlier copy of the request, or another tab, may have taken an asynchronous seat with this number. */
+  #mayHaveSeat({ code }: GamemeshError, { options }: TicketRequest, number: number): boolean {
+    if (code !== 'ticket_number_used') return code === 'ticket_not_found'
+
+    const ticket = this.#ticket
+    return ticket?.number !== number || (!!ticket.match?.async && isSamePool(ticket, options))
+  }
+
+  /** Opens the asynchronous match that a ticket led to, so that a call whose ticket was overtaken starts no second game. */
+  async #findSeat({ target }: TicketRequest, number: number): Promise<Match | undefined> {
+    const { list, openMatches, userId } = this.#deps
+    const seat = await list.findSeat(number)
+    return seat?.async && isSeatFor(seat, target, userId) ? openMatches.open(seat.match_id) : undefined
   }
 
   /** Makes room for the next attempt, or throws the error if that attempt cannot help. */
@@ -347,7 +346,7 @@ export class Tickets {
     })
   }
 
-  /** Returns undefined if the player has no ticket. */
+  /** Returns the response, which can be older than the latest ticket, or undefined if the player has no ticket. */
   async #request(
     method: string,
     query = '',
@@ -361,7 +360,7 @@ export class Tickets {
       if (ticket.number === 0) return undefined
 
       this.apply(ticket, requestedAtMs)
-      return this.#ticket ?? ticket
+      return ticket
     } catch (error) {
       const ticket = (error as GamemeshError | undefined)?.problem?.['ticket']
       if (ticket) this.apply(ticket as Ticket, requestedAtMs)
@@ -369,7 +368,7 @@ export class Tickets {
     }
   }
 
-  #replaceMatch({ number, version: ticketVersion, match: snapshot }: Ticket): void {
+  #replaceMatch({ number, version }: Ticket, snapshot: MatchSnapshot | undefined): void {
     const { userId, request, stopped } = this.#deps
     // The feed can skip from a running match straight to the next ticket, so fetch the previous match to learn how it
     // ended.
@@ -384,10 +383,10 @@ export class Tickets {
       this.#forget(number)
     }
     const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
-    const rematch = (matchId: string) => this.play({ rematch_of: matchId }, {})
+    const ticketVersion = () => version
     const clock = (this.#clock = new MatchClock(() => this.#poll()))
     const match = (this.#match =
-      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, clock, subscribe, release, rematch }))
+      snapshot && new Match(snapshot, { ...this.#deps, ticketVersion, clock, subscribe, release }))
     // Expose a finished match only if this tab has not yet seen it end, for example because the page was reloading.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.#expose(match)
@@ -431,56 +430,6 @@ export class Tickets {
   #forget(number: number): void {
     if (rememberedTicket(this.#deps.userId) <= number) saveItem(this.#path, undefined)
   }
-}
-
-/** Returns true if the ticket may lead to the target. Only the server knows which lobby a waiting ticket is for. */
-function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
-  const { queue, match } = ticket ?? {}
-  if ('code' in target)
-    return match
-      ? normalizeCode(match.code ?? '') === normalizeCode(target.code)
-      : !!ticket && !ticket.from_backend
-  if ('rematch_of' in target)
-    return match ? match.rematch_of === target.rematch_of : !!ticket && !ticket.from_backend
-  if (queue !== target.queue) return false
-  if (target.lobby) return match ? match.code !== undefined : !ticket?.from_backend
-  // The caller of `play` expects a match that has started.
-  return !match || match.started_at !== undefined
-}
-
-/** A ticket does not show its party members, data or profile, so this is false for a request that has any of them. */
-function isSameRequest(ticket: Ticket, { target, options }: TicketRequest): boolean {
-  const { pool, party, data, profile } = options
-  const isPlain = !isLobby(target) && !party && data === undefined && profile === undefined
-  return isPlain && !ticket.party_size && (ticket.pool ?? '') === (pool ?? '')
-}
-
-function isLobby(target: Target): boolean {
-  return !('queue' in target) || 'lobby' in target
-}
-
-function ticketBody(
-  { target, options }: TicketRequest,
-  number: number,
-  latencies: Servers['latencies'],
-): object {
-  const { team, skill, pool, party, data, profile } = options
-  const targetFields = 'code' in target ? { lobby: target.code } : target
-  return {
-    ...targetFields,
-    team,
-    skill,
-    pool,
-    party,
-    data,
-    profile,
-    latencies_ms: Object.fromEntries(latencies),
-    number,
-  }
-}
-
-function normalizeCode(code: string): string {
-  return code.toUpperCase().replace(/[-\s]/g, '').replace(/[IL]/g, '1').replaceAll('O', '0')
 }
 
 function matchVersion({ match }: Ticket): number {

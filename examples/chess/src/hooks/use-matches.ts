@@ -8,8 +8,7 @@ const SHOWN_GAME_KEY = `chess game ${seat}`
 /** Returns the game that this tab showed before a reload. The `match` event does not repeat a game that has ended. */
 export async function findShownGame(session: ChessSession): Promise<ChessMatch | undefined> {
   const id = storage('sessionStorage')?.getItem(SHOWN_GAME_KEY)
-  const match = id ? await session.lastMatch().catch(() => undefined) : undefined
-  return match?.id === id ? match : undefined
+  return id ? session.open(id).catch(() => undefined) : undefined
 }
 
 /** Follows the player's lobby and latest game. While they wait for a rematch, they have both. */

@@ -61,15 +61,15 @@ it('[LOBBY-2] twelve friends race for three seats through three servers', async 
 
 it('[LOBBY-864] a new client finds the ended match, and accepts its rematch', async () => {
   const [host, friend] = [await start(), await start()]
-  expect(await host.lastMatch()).toBeUndefined()
+  expect(await host.matches()).toEqual([])
   const lobby = await host.createLobby('shared')
   const friendsMatch = await friend.joinLobby(lobby.code ?? '')
   await lobby.start()
   await lobby.end('draw')
 
-  const ended = await (await start(host.userId)).lastMatch()
-  if (!ended) throw new Error('the match was not found')
-  expect(ended.id).toBe(lobby.id)
+  const returned = await start(host.userId)
+  expect(await returned.matches()).toMatchObject([{ id: lobby.id, isOpen: false, result: 'draw' }])
+  const ended = await returned.open(lobby.id)
   expect(await next(ended, 'ended')).toEqual({ reason: 'finished', result: 'draw' })
 
   const rematch = await friendsMatch.rematch()
