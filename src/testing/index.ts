@@ -4,7 +4,7 @@ import { type MatchOptions, TestMatch } from './test-match.ts'
 
 export type { EndReason } from '../backend/matches/match.ts'
 export { RulesBugError } from './rules-bug.ts'
-export type { MatchOptions, TestLogEntry, TestMatch, TestPlayer } from './test-match.ts'
+export type { MatchOptions, TestLogEntry, TestMatch, TestNotification, TestPlayer } from './test-match.ts'
 
 /** Loads a rules module as a server does, and starts a match. A relative path starts at the working directory. */
 export async function startMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown>(

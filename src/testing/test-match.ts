@@ -1,3 +1,5 @@
+import { MAX_DURATION_MS, MAX_IDLE_MS } from '../backend/matches/async/async-match.ts'
+import { MIN_AHEAD_MS } from '../backend/matches/async/async-reminders.ts'
 import { MatchRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
 import {
@@ -41,13 +43,14 @@ const START_MS = Date.UTC(2030, 0, 1)
 /** A game is stuck only after this much match time and, if its timers continue, this many timers. */
 const STUCK_AFTER_MS = 10 * 60_000
 const STUCK_AFTER_TIMERS = 1_000
+const DAY_MS = 24 * 3_600_000
 
 /** The most permissive queue. The settings for game servers have no effect. */
 const QUEUE = {
   name: 'test',
   teamSize: MAX_MATCH_PLAYERS,
   minPlayers: 1,
-  maxDurationMs: 24 * 3_600_000,
+  maxDurationMs: DAY_MS,
   awayMs: 0,
   backfill: false,
   backfillsPrivate: false,
@@ -69,6 +72,12 @@ export interface TestLogEntry<Data = unknown> {
   readonly nowMs: number
 }
 
+/** What a `match.turn` event has. */
+export interface TestNotification {
+  readonly userIds: string[]
+  readonly summary: unknown
+}
+
 export interface MatchOptions {
   /** By default, each player is on a separate team. */
   readonly players: readonly TestPlayer[]
@@ -78,6 +87,8 @@ export interface MatchOptions {
   readonly previousSummary?: unknown
   /** The same seed gives the same random numbers. Defaults to 1. */
   readonly seed?: number
+  /** Starts an asynchronous match, as the queue setting does. */
+  readonly async?: boolean
   /** Starts the match with backfill on, as the queue setting does. */
   readonly backfill?: boolean
   /** `assertNotStuck` counts on backfill only while a seat is free. Defaults to the number of players. */
@@ -101,6 +112,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
   #nowMs = START_MS
   #match: Match
   #views = new Map<string, string | undefined>()
+  #notifications: readonly TestNotification[] = []
 
   constructor(
     rules: TestRules,
@@ -109,6 +121,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
       settings = null,
       previousSummary = null,
       seed = 1,
+      async: isAsync = false,
       backfill = false,
       seats = players.length,
     }: MatchOptions,
@@ -117,6 +130,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     const members = players.map((player, seat) => toMember(player, seat, START_MS))
     if (members.length === 0 || new Set(members.map(({ userId }) => userId)).size < members.length)
       throw new TypeError('players must list at least one player, and each user ID only once')
+    if (isAsync && backfill) throw new TypeError('an asynchronous match has no backfill')
 
     this.#rules = rules
     this.#seats = seats
@@ -126,6 +140,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     })
     this.#queue = {
       ...QUEUE,
+      isAsync: isAsync || undefined,
       teams: Math.max(...members.map(({ team }) => team + 1)),
       rules: { digest: rules.digest, createRunner: () => this.#runner },
     }
@@ -185,6 +200,11 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
   /** Null until the rules have returned a summary. */
   get summary(): unknown {
     return parseWithEscapedKeys(this.#match.summaryJson ?? 'null')
+  }
+
+  /** The `match.turn` events so far. A server sends one for each turn of an asynchronous match that lasts 10 seconds. */
+  get notifications(): readonly TestNotification[] {
+    return this.#notifications
   }
 
   get backfill(): boolean {
@@ -272,11 +292,11 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
     const endMs = this.#nowMs + ms
     while (this.timerAtMs !== undefined && this.timerAtMs <= Math.min(endMs, this.#match.expiresAtMs)) {
-      this.#nowMs = Math.max(this.#nowMs, this.timerAtMs)
+      this.#waitUntil(Math.max(this.#nowMs, this.timerAtMs))
       this.#commit((engine, match) => engine.fireTimer(match, this.#nowMs))
     }
 
-    this.#nowMs = endMs
+    this.#waitUntil(endMs)
     this.#match = expireMatch(this.#match, endMs)
   }
 
@@ -287,9 +307,12 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
   /**
    * Throws if the pending timer is too long to fire in a queue with this `max_minutes`. A shorter timer passes even if it is
-   * due after the limit, because every timer is if the game lasts long enough.
+   * due after the limit, because every timer is if the game lasts long enough. An asynchronous match has no `max_minutes`.
    */
-  assertTimerFits(maxMinutes: number): void {
+  assertTimerFits(maxMinutes?: number): void {
+    if (this.#match.isAsync) return this.#assertTimerPrecedesExpiry()
+    if (maxMinutes === undefined) throw new TypeError("maxMinutes must be the queue's max_minutes")
+
     const { timerAtMs = 0 } = this
     const maxDurationMs = maxMinutes * 60_000
     const delayMs = timerAtMs - this.#nowMs
@@ -302,19 +325,51 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
   /** Throws if waiting neither ends the match nor lets anyone join or make one of their `moves`. Leaves the match unchanged. */
   assertNotStuck(): void {
-    const saved = { match: this.#match, views: this.#views, nowMs: this.#nowMs }
+    const saved = {
+      match: this.#match,
+      views: this.#views,
+      nowMs: this.#nowMs,
+      notifications: this.#notifications,
+    }
     try {
       if (this.#canProgress()) return
 
-      const minutes = Math.round((this.#nowMs - saved.nowMs) / 60_000)
+      const waitedMs = this.#nowMs - saved.nowMs
+      const waited =
+        waitedMs < 2 * DAY_MS
+          ? `${Math.round(waitedMs / 60_000)} minutes`
+          : `${Math.round(waitedMs / DAY_MS)} days`
       throw new RulesBugError(
-        `the game is stuck: after ${minutes} minutes of waiting, it has no result and no player can move`,
+        `the game is stuck: after ${waited} of waiting, it has no result and no player can move`,
       )
     } finally {
       this.#match = saved.match
       this.#views = saved.views
       this.#nowMs = saved.nowMs
+      this.#notifications = saved.notifications
     }
+  }
+
+  /** A timer that is due after the one-year limit passes, because every timer is if the game lasts long enough. */
+  #assertTimerPrecedesExpiry(): void {
+    const { timerAtMs = 0 } = this
+    const { expiresAtMs } = this.#match
+    if (timerAtMs <= expiresAtMs || expiresAtMs >= START_MS + MAX_DURATION_MS) return
+
+    const days = Math.ceil((timerAtMs - expiresAtMs + MAX_IDLE_MS) / DAY_MS)
+    throw new RulesBugError(
+      `a timer is due ${days} days after a player's last event, but an asynchronous match expires without a result after ${MAX_IDLE_MS / DAY_MS} days; shorten the timer`,
+    )
+  }
+
+  /** No event may occur before `endMs`, so a turn that is open now stays open until then. */
+  #waitUntil(endMs: number): void {
+    const openedAtMs = isRunningWithRules(this.#match) ? this.#match.openTurn?.atMs : undefined
+    const notifyAtMs = (openedAtMs ?? Infinity) + MIN_AHEAD_MS
+    if (this.#nowMs < notifyAtMs && notifyAtMs <= endMs && this.turn.length > 0)
+      this.#notifications = [...this.#notifications, { userIds: this.turn, summary: this.summary }]
+
+    this.#nowMs = endMs
   }
 
   /** Returns true as soon as the rules accept a move, wait for a new player or end the match. */
@@ -329,7 +384,8 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
       // Rules can make a player wait without setting a timer.
       const { timerAtMs } = this
-      this.advance(timerAtMs === undefined ? STUCK_AFTER_MS : timerAtMs - this.#nowMs)
+      const patienceMs = this.#match.isAsync ? this.#match.expiresAtMs - 1 - this.#nowMs : STUCK_AFTER_MS
+      this.advance(timerAtMs === undefined ? Math.max(0, patienceMs) : timerAtMs - this.#nowMs)
       if (timerAtMs === undefined) return this.#tryAnyMove()
     }
     return false
@@ -342,6 +398,8 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
   }
 
   #changePresence(change: PresenceChange): void {
+    if (this.#match.isAsync) throw new TypeError('an asynchronous match has no away and back events')
+
     this.#checkMember(change.userId)
     this.#act((rules, match) => changePresence({ rules, clock: this.#clock }, match, change, this.#nowMs))
   }

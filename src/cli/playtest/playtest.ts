@@ -64,6 +64,10 @@ export function playtest(argv: readonly string[]): Promise<number> {
           `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues, --data, --profile and --settings`,
         )
       if (rules.listMoves && report.findings.length === 0) checkSomeMoveAccepted(report.games)
+      if (queue.isAsync && report.findings.length === 0 && !report.games.some(({ hadTurn }) => hadTurn))
+        printNotice(
+          `${path} never returns "turn", so no player is notified or sees a match as their turn; see docs/async-matches.md`,
+        )
 
       process.stdout.write(formatReport(report, path))
       if (report.findings.length > 0) status = EXIT_FAILED
@@ -95,7 +99,10 @@ function chooseQueues(
   const matching = [...queues.values()].filter((queue) => queue.rules?.digest === rules.digest)
   if (matching.length === 0)
     return [[`with two players, because no queue in ${path} uses these rules`, TWO_PLAYERS]]
-  return matching.map((queue) => [`the queue "${queue.name}" of ${path}`, queue])
+  return matching.map((queue) => [
+    `the ${queue.isAsync ? 'asynchronous ' : ''}queue "${queue.name}" of ${path}`,
+    queue,
+  ])
 }
 
 function findQueueFile(folder: string): string | undefined {

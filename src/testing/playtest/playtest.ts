@@ -72,7 +72,7 @@ function drawMatchOptions(
   { queue, data, profile, settings }: PlaytestOptions,
   random: RandomStream,
 ): MatchOptions {
-  const { teams, teamSize, minPlayers, backfill } = queue
+  const { teams, teamSize, minPlayers, backfill, isAsync } = queue
   const seats = teams * teamSize
   const length = minPlayers + integerBelow(random, seats - minPlayers + 1)
   // The matcher lists the players team by team.
@@ -87,6 +87,7 @@ function drawMatchOptions(
     players,
     ...(settings !== undefined && { settings }),
     seed: integerBelow(random, 1_000_000),
+    ...(isAsync && { async: true }),
     ...(backfill && { backfill }),
     ...(length < seats && { seats }),
   }

@@ -12,12 +12,15 @@ const MAX_HOSTILE_ONLY_TURNS = 30
 const MIN_TURN_MS = 200
 /** How long the players wait if no timer is set. */
 const IDLE_WAIT_MS = 60_000
+const ASYNC_IDLE_WAIT_MS = 24 * 3_600_000
+/** In an asynchronous match, a player can sleep through warnings before the timer that ends the turn. */
+const MAX_MISSED_TIMERS = 3
 /** The probabilities per turn in a hostile game. */
 const PROBABILITIES = { hostileMove: 0.4, timeout: 0.05, presence: 0.05, leave: 0.03, join: 0.2 }
 
 export type PlaytestQueue = Pick<
   MatchConfig,
-  'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs'
+  'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs' | 'isAsync'
 >
 
 export interface GameSettings {
@@ -37,6 +40,8 @@ export interface PlayedGame {
   /** The number of listed moves that the rules accepted. */
   readonly moveCount: number
   readonly firstRejection: string | undefined
+  /** Whether the rules ever named a player in `turn`. */
+  readonly hadTurn: boolean
   readonly isEndedByTimer: boolean
   readonly isFinished: boolean
   readonly result: unknown
@@ -53,6 +58,7 @@ export class RandomGame {
   readonly #settings: GameSettings
   readonly #playedMoves: unknown[] = []
   #firstRejection: string | undefined
+  #hadTurn = false
   #isEndedByTimer = false
 
   constructor(match: TestMatch, act: Act, settings: GameSettings) {
@@ -64,12 +70,13 @@ export class RandomGame {
   play(): PlayedGame {
     const { queue, hasMoves, isHostile, random } = this.#settings
     const maxTurns = hasMoves ? MAX_TURNS : MAX_HOSTILE_ONLY_TURNS
-    const expiresAtMs = this.#match.nowMs + queue.maxDurationMs
+    const expiresAtMs = queue.isAsync ? Infinity : this.#match.nowMs + queue.maxDurationMs
     const playerCount = this.#match.players.length
     let wasIdle = false
 
     this.#checkTimer()
     for (let turn = 0; turn < maxTurns && this.#match.nowMs < expiresAtMs; turn++) {
+      this.#hadTurn ||= this.#match.turn.length > 0
       this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
       if (isHostile) this.#disturb()
       if (this.#match.endReason) break
@@ -88,6 +95,7 @@ export class RandomGame {
       playerCount,
       moveCount: this.#playedMoves.length,
       firstRejection: this.#firstRejection,
+      hadTurn: this.#hadTurn,
       isEndedByTimer: this.#isEndedByTimer,
       isFinished: this.#isFinished,
       result: this.#match.result,
@@ -105,12 +113,14 @@ export class RandomGame {
   }
 
   #checkTimer(): void {
-    const maxMinutes = this.#settings.queue.maxDurationMs / 60_000
+    const { maxDurationMs, isAsync } = this.#settings.queue
+    const maxMinutes = maxDurationMs / 60_000
     try {
       this.#match.assertTimerFits(maxMinutes)
     } catch (error) {
       // Only a call that fails belongs in the recording.
-      this.#record('assertTimerFits', maxMinutes)
+      if (isAsync) this.#record('assertTimerFits')
+      else this.#record('assertTimerFits', maxMinutes)
       throw error
     }
   }
@@ -144,7 +154,7 @@ export class RandomGame {
     if (!player) return
 
     if (happens(PROBABILITIES.hostileMove)) this.#sendHostileMove(player.userId)
-    if (happens(PROBABILITIES.timeout)) this.#waitForTimer()
+    if (happens(PROBABILITIES.timeout)) this.#missTurn()
     if (player.isAway) this.#act('back', player.userId)
     else if (queue.awayMs !== undefined && happens(PROBABILITIES.presence)) this.#act('away', player.userId)
     if (happens(PROBABILITIES.leave)) this.#act('leave', player.userId)
@@ -174,9 +184,16 @@ export class RandomGame {
     if (team !== undefined) this.#act('join', { userId, team, data, profile })
   }
 
+  #missTurn(): void {
+    const { queue, random } = this.#settings
+    const timers = queue.isAsync ? 1 + integerBelow(random, MAX_MISSED_TIMERS) : 1
+    for (let missed = 0; missed < timers; missed++) this.#waitForTimer()
+  }
+
   #waitForTimer(): void {
     const { timerAtMs, nowMs } = this.#match
-    this.#advance(timerAtMs === undefined ? IDLE_WAIT_MS : Math.ceil(timerAtMs - nowMs))
+    const idleWaitMs = this.#settings.queue.isAsync ? ASYNC_IDLE_WAIT_MS : IDLE_WAIT_MS
+    this.#advance(timerAtMs === undefined ? idleWaitMs : Math.ceil(timerAtMs - nowMs))
   }
 
   #listMoves(userId: string): unknown[] {

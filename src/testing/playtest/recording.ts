@@ -9,7 +9,7 @@ export type Action =
   | readonly [method: 'join', player: TestPlayer]
   | readonly [method: 'advance', ms: number]
   | readonly [method: 'assertTimerFits', maxMinutes: number]
-  | readonly [method: 'assertNotStuck' | 'assertNoModuleState']
+  | readonly [method: 'assertTimerFits' | 'assertNotStuck' | 'assertNoModuleState']
 
 export interface Step {
   readonly action: Action

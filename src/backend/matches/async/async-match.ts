@@ -10,7 +10,7 @@ export const MAX_OPEN_SEATS = 50
 export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */
 export const MAX_IDLE_MS = 30 * DAY_MS
-const MAX_DURATION_MS = 365 * DAY_MS
+export const MAX_DURATION_MS = 365 * DAY_MS
 
 /** How long the store keeps a match after its last write, and a reminder after its due time. */
 export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
