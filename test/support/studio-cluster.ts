@@ -9,13 +9,16 @@ import { InProcessCluster } from './cluster.ts'
 import { eventually } from './eventually.ts'
 
 const RULES = 'export const reduce = () => ({ state: 0, backfill: true }), view = () => null'
+const DAILY_RULES = `export const view = () => null
+export const reduce = (_state, _event, { players, nowMs }) =>
+  ({ state: 0, turn: [players[0].userId], timerAtMs: nowMs + 86_400_000 })`
 
 export type StudioCluster = Awaited<ReturnType<typeof startStudioCluster>>
 
 /**
  * Starts a loopback server without authentication, and a studio's allocator and webhook receiver. The allocator fails the
  * first epoch of every match. The queue `scarce` has no capacity for a failover, and its webhook always fails. The queue
- * `full` never has capacity, and `cards` has rules that open backfill.
+ * `full` never has capacity, `cards` has rules that open backfill, and the asynchronous `daily` gives its host a day to move.
  */
 export async function startStudioCluster() {
   const serverTokens = new Map<string, string>()
@@ -40,6 +43,7 @@ export async function startStudioCluster() {
   }
   const cluster = new InProcessCluster({ MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64') })
   writeFileSync(join(cluster.folder, 'rules.mjs'), RULES)
+  writeFileSync(join(cluster.folder, 'daily.mjs'), DAILY_RULES)
   const { url } = await cluster.addServer({
     MATCH_QUEUES: {
       arena: hosted,
@@ -47,6 +51,7 @@ export async function startStudioCluster() {
       scarce: { ...hosted, webhook: `${studioUrl}/broken` },
       full: hosted,
       cards: { teams: 4, team_size: 1, min_players: 2, rules: join(cluster.folder, 'rules.mjs') },
+      daily: { teams: 2, team_size: 1, async: true, rules: join(cluster.folder, 'daily.mjs') },
       duel: { teams: 2, team_size: 1 },
       blitz: { teams: 2, team_size: 1, timeout_seconds: 1 },
     },

@@ -61,7 +61,8 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
         <h2>
           {title} <span class="number session-id">{match.match_id}</span>
         </h2>
-        {match.queue} · {match.region} · {match.private && `${labels.private} · `}
+        {match.queue} · {match.region} · {match.async && `${labels.async} · `}
+        {match.private && `${labels.private} · `}
         <MatchStatus match={match} />
       </div>
       <LoadError error={error} />
@@ -90,6 +91,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
       <dl class="match-fields">
         {code && <Field name={labels.code} value={code} />}
         {match.started_at && <Field name={labels.started} value={formatDateTime(match.started_at)} />}
+        {match.deadline_at && <Field name={labels.deadline} value={formatDateTime(match.deadline_at)} />}
         {isActive && match.backfill && <Field name={labels.backfill} value={labels.backfillOpen} />}
         {hasEnded && <Field name={labels.ended} value={formatDateTime(match.ended_at)} />}
         {hasEnded && webhook && <Field name={labels.webhook} value={labels.webhookState[webhook]} />}

@@ -13,8 +13,8 @@ import { LoadError, ShortId, Table } from './table.tsx'
 
 const labels = strings.players
 const SESSIONS_PER_PAGE = '10'
-/** The history is polled rarely, because it costs a store read for each match. */
-const MATCH_HISTORY_INTERVAL_MS = 10_000
+/** The list is polled rarely, because it costs a store read for each match. */
+const MATCH_LIST_INTERVAL_MS = 10_000
 
 interface Profile {
   readonly score?: Score
@@ -25,7 +25,7 @@ interface Profile {
 interface Ticket {
   readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out' | 'rejected'
   readonly queue?: string
-  readonly match?: Pick<Match, 'match_id' | 'status' | 'teams' | 'left'>
+  readonly match?: Pick<Match, 'match_id' | 'status' | 'teams' | 'left' | 'async'>
 }
 
 export function Player({ argument: userId, query }: Route) {
@@ -80,14 +80,15 @@ export function Player({ argument: userId, query }: Route) {
           {chosenId !== undefined && <SessionHistory key={chosenId} id={chosenId} />}
         </div>
       )}
-      {match && (
+      {/* The ticket's asynchronous match is only one of many, so it belongs in the list. */}
+      {match && !match.async && (
         <MatchDetails
           key={match.match_id}
           id={match.match_id}
           title={isPlaying(userId, match) ? labels.currentMatch : labels.lastMatch}
         />
       )}
-      {player && <MatchHistory userId={userId} latest={match} />}
+      {player && <MatchList userId={userId} latest={match} />}
       <Metadata title={labels.metadata} value={metadata} />
       <Metadata title={labels.protectedMetadata} value={protectedMetadata} />
     </>
@@ -117,7 +118,7 @@ function playerStats(
   const regions = [...new Set(active.map(({ region }) => region))].join(', ')
   const queue = ticket?.queue ?? ''
   const activity =
-    ticket?.match && isPlaying(userId, ticket.match)
+    ticket?.match && !ticket.match.async && isPlaying(userId, ticket.match)
       ? { value: ticket.match.status === 'lobby' ? labels.inLobby : labels.inMatch, note: queue }
       : ticket?.status === 'waiting' || (ticket?.status === 'matched' && !ticket.match)
         ? { value: labels.inQueue, note: queue }
@@ -130,29 +131,51 @@ function playerStats(
 }
 
 /** Reloads at once when the player's latest match starts, fails over or ends. */
-function MatchHistory({ userId, latest }: { readonly userId: string; readonly latest: Ticket['match'] }) {
+function MatchList({ userId, latest }: { readonly userId: string; readonly latest: Ticket['match'] }) {
   const { data, error } = usePolling(
     JSON.stringify([userId, latest?.match_id, latest?.status]),
     () => callApi<{ matches: Match[] }>('GET', `game/players/${encodeURIComponent(userId)}/matches`),
-    MATCH_HISTORY_INTERVAL_MS,
+    MATCH_LIST_INTERVAL_MS,
   )
   if (!data?.matches.length) return <LoadError error={error} />
   return (
     <section class="panel scrolls" tabIndex={0}>
-      <h2>{labels.matchHistory}</h2>
+      <h2>{labels.matches}</h2>
       <Table
         columns={labels.matchColumns}
+        wide={[labels.turn]}
         rows={data.matches.map((match) => ({
           key: match.match_id,
           cells: [
             <ShortId key="id" id={match.match_id} href={`#matches/${match.match_id}`} />,
-            match.queue,
-            <MatchStatus key="status" match={match} />,
+            <span key="queue">
+              {match.queue} {match.async && <span class="quiet">({strings.matches.async})</span>}
+            </span>,
+            <span key="status">
+              <MatchStatus match={match} />
+              {match.left.includes(userId) && <span class="quiet"> {strings.matches.left}</span>}
+            </span>,
+            <Turn key="turn" match={match} userId={userId} />,
+            formatDateTime(match.deadline_at),
             formatDateTime(match.started_at),
           ],
         }))}
       />
     </section>
+  )
+}
+
+/** Highlights the page's own player. */
+function Turn({ match: { turn = [] }, userId }: { readonly match: Match; readonly userId: string }) {
+  if (turn.length === 0) return <>-</>
+  return (
+    <div>
+      {turn.map((member) => (
+        <div key={member} class={member === userId ? 'good' : undefined}>
+          <bdi>{member}</bdi>
+        </div>
+      ))}
+    </div>
   )
 }
 

@@ -89,6 +89,7 @@ export class QueueMonitor implements MatchListener, TicketListener {
     const queues = [...this.#deps.queues.values()].map((queue) => ({
       name: queue.name,
       mode: queueMode(queue),
+      isAsync: queue.isAsync,
       ...this.#size(queue.name),
       totals: sumTotals([...this.#minutes.values()].flatMap((totals) => totals.get(queue.name) ?? [])),
     }))

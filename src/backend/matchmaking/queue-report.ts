@@ -35,6 +35,7 @@ const queueReport = z.object({
     z.object({
       name: z.string(),
       mode: z.enum(QUEUE_MODES),
+      isAsync: z.literal(true).optional(),
       waiting: count,
       oldestWaitMs: milliseconds,
       totals: queueTotals,

@@ -11,6 +11,7 @@ const server = z.strictObject({ name: z.string(), region: z.string().optional() 
 const queue = z.strictObject({
   queue: z.string(),
   mode: z.enum(QUEUE_MODES),
+  async: z.literal(true).optional().describe('Present if the queue is asynchronous.'),
   matcher: server.nullable().describe('The server that matches the tickets. Null if none is available.'),
   waiting: count.nullable().describe('The size of the queue. Null if the matcher did not respond.'),
   oldest_wait_ms: count.nullable().describe('The age of the oldest waiting ticket, if there is one.'),
@@ -51,9 +52,10 @@ export function queueListView({ queues, matches, unresponsive }: QueueOverview):
     ...(descriptor && { region: descriptor.region }),
   })
   return {
-    queues: queues.map(({ name, mode, matcher, size, totals }) => ({
+    queues: queues.map(({ name, mode, isAsync, matcher, size, totals }) => ({
       queue: name,
       mode,
+      ...(isAsync && { async: true }),
       matcher: matcher ? serverView(matcher) : null,
       waiting: size?.waiting ?? null,
       oldest_wait_ms: size?.waiting ? Math.round(size.oldestWaitMs) : null,

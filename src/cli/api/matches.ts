@@ -16,18 +16,20 @@ import { findTarget } from './target.ts'
 
 const matchView = matchResponse.loose()
 type Match = z.infer<typeof matchView>
+type Status = Pick<Match, 'status' | 'waiting_for' | 'end_reason'>
 
 const logPage = logPageResponse.loose()
 type LogEntry = z.infer<typeof logPage>['entries'][number]
 
 /** The longest log has fewer than 20 pages. */
 const MAX_LOG_PAGES = 100
+const LIST_COLUMNS = ['MATCH', 'QUEUE', 'REGION', 'STARTED', 'STATUS']
 
 const LIST = {
   name: 'matches list',
-  description: "Lists the cluster's last 20 matches, or one player's, newest first.",
+  description: "Lists the cluster's last 20 matches, or one player's matches and lobbies.",
   flags: {
-    user: { ...USER_FLAG, description: "list this player's matches of the past seven days" },
+    user: { ...USER_FLAG, description: "list this player's open matches, and the 20 that ended last" },
     ...COMMON_FLAGS,
   },
   notes: EXIT_STATUS_HELP,
@@ -35,17 +37,11 @@ const LIST = {
 
 const list = subcommand(LIST, async ({ flags }) => {
   const target = await findTarget(flags)
-  const listed = await (flags.user === undefined ? listRecent(target) : listHistory(target, flags.user))
-  const rows = listed.map((match) => [
-    match.match_id,
-    match.queue,
-    match.region,
-    formatTime(match.started_at ?? '-'),
-    describeStatus(match),
-  ])
-  const table = alignColumns([['MATCH', 'QUEUE', 'REGION', 'STARTED', 'STATUS'], ...rows])
-  printResult(flags.json, { matches: listed }, rows.length === 0 ? [] : table)
-  if (rows.length === 0 && !flags.json) printNotice('no matches found')
+  const { listed, table } = await (flags.user === undefined
+    ? listRecent(target)
+    : listOfPlayer(target, flags.user))
+  printResult(flags.json, { matches: listed }, listed.length === 0 ? [] : table)
+  if (listed.length === 0 && !flags.json) printNotice('no matches found')
   return EXIT_OK
 })
 
@@ -53,15 +49,39 @@ async function listRecent(target: Target) {
   const overview = await callApi(target, { path: '/api/queues' }, queueList.loose())
   const missing = overview.unresponsive_servers.map(({ name }) => printable(name)).join(', ')
   if (missing !== '') printNotice(`no response from ${missing}; the list may be incomplete`)
-  return overview.recent_matches
+
+  const listed = overview.recent_matches
+  return { listed, table: alignColumns([LIST_COLUMNS, ...listed.map(listCells)]) }
 }
 
-async function listHistory(target: Target, userId: string) {
+async function listOfPlayer(target: Target, userId: string) {
   const path = `/game/players/${encodeURIComponent(userId)}/matches`
-  return (await callApi(target, { path }, z.object({ matches: z.array(matchView) }))).matches
+  const { matches: listed } = await callApi(target, { path }, z.object({ matches: z.array(matchView) }))
+  const rows = listed.map((match) => [
+    ...listCells(match),
+    match.deadline_at ? formatTime(match.deadline_at) : '-',
+    match.turn?.length ? match.turn.join(', ') : '-',
+  ])
+  return { listed, table: alignColumns([[...LIST_COLUMNS, 'DEADLINE', 'TURN'], ...rows]) }
 }
 
-function describeStatus(match: Pick<Match, 'status' | 'waiting_for' | 'end_reason'>): string {
+function listCells(
+  match: Pick<Match, 'match_id' | 'queue' | 'async' | 'region' | 'started_at'> & Status,
+): string[] {
+  return [
+    match.match_id,
+    describeQueue(match),
+    match.region,
+    match.started_at ? formatTime(match.started_at) : '-',
+    describeStatus(match),
+  ]
+}
+
+function describeQueue(match: Pick<Match, 'queue' | 'async'>): string {
+  return match.async ? `${match.queue} (async)` : match.queue
+}
+
+function describeStatus(match: Status): string {
   const detail = match.end_reason ?? (match.waiting_for && `waiting for ${match.waiting_for}`)
   return detail === undefined ? match.status : `${match.status} (${detail})`
 }
@@ -101,7 +121,7 @@ function describeMatch(match: Match): string[] {
   const optional = (label: string, value: string | undefined) => (value === undefined ? [] : [[label, value]])
   return alignColumns([
     ['Match:', match.match_id],
-    ['Queue:', match.queue],
+    ['Queue:', describeQueue(match)],
     ['Status:', describeStatus(match)],
     ['Region:', match.region],
     ...optional(
@@ -114,6 +134,7 @@ function describeMatch(match: Match): string[] {
     ...match.teams.flatMap((team, index) => team.map((userId) => [`Team ${index + 1}:`, userId])),
     ...match.left.map((userId) => ['Left:', userId]),
     ...(match.turn ?? []).map((userId) => ['Turn:', userId]),
+    ...optional('Deadline:', match.deadline_at && formatTime(match.deadline_at)),
     ...optional('Summary:', JSON.stringify(match.summary)),
     ...optional('Log:', describeLog(match)),
     ...optional('Started:', match.started_at && formatTime(match.started_at)),

@@ -159,3 +159,30 @@ it('[MATCH-112, MATCH-113] shows a queue with rules and open backfill, and reque
   await page.getByLabel('Operator token').waitFor()
   await page.close()
 })
+
+it("[MATCH-991] lists a player's asynchronous matches with the turn and the deadline, and marks their queue", async () => {
+  const [player, opponent] = ['ola', `guest-${crypto.randomUUID()}`]
+  await cluster.openLobby('daily', opponent, player)
+  const { id } = await cluster.openLobby('daily', player, opponent)
+  await cluster.send('PUT', `players/${player}/ticket`, { queue: 'daily', lobby: 'new' })
+
+  const page = await open(`#players/${player}`)
+  const column = (name: string) => page.locator(`td[data-label="${name}"]`).allTextContents()
+  await waitForRow(page, /daily \(asynchronous\) lobby/)
+  expect(await column('Turn')).toEqual([player, opponent, '-'])
+  expect(await column('Deadline')).toEqual([
+    expect.stringMatching(/\d{4}/),
+    expect.stringMatching(/\d{4}/),
+    '-',
+  ])
+  expect(await page.getByText(/Current match|In a lobby/).count()).toBe(0)
+  expect(await pageWidth(page)).toBeLessThanOrEqual(375)
+
+  await page.getByRole('link', { name: id.slice(-8) }).click()
+  await page.getByText('asynchronous · private · running').waitFor()
+  expect(await page.getByRole('term').allTextContents()).toContain('Deadline')
+
+  await page.getByRole('link', { name: 'Matches' }).click()
+  await waitForRow(page, /^daily .* asynchronous main/)
+  await page.close()
+})

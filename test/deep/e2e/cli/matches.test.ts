@@ -30,9 +30,9 @@ it("[MATCH-110] lists the recent matches and a player's history, and shows how a
 
   const history = await run('list', '--user', 'ann/1 & co')
   expect(history.stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
-    ['MATCH', 'QUEUE', 'REGION', 'STARTED', 'STATUS'],
-    [second, 'duel', 'main', expect.any(String), 'running'],
-    [first, 'ranked', 'main', expect.any(String), 'ended (finished)'],
+    ['MATCH', 'QUEUE', 'REGION', 'STARTED', 'STATUS', 'DEADLINE', 'TURN'],
+    [second, 'duel', 'main', expect.any(String), 'running', '-', '-'],
+    [first, 'ranked', 'main', expect.any(String), 'ended (finished)', '-', '-'],
     [''],
   ])
   expect(JSON.parse((await run('list', '--json')).stdout).matches.slice(0, 2)).toMatchObject([
@@ -106,4 +106,30 @@ it('[MATCH-110, MATCH-111] shows that backfill is open, and ends a match with ru
   await cluster.send('POST', `matches/${id}/start`, { user_id: 'lea' })
   expect((await run('show', id)).stdout).toMatch(/Status: +running\n.*Backfill: +open\n/s)
   expect((await run('end', id)).stdout).toMatch(/Status: +ended(?!.*Backfill)/s)
+})
+
+it("[MATCH-990] lists a player's asynchronous matches with the turn and the deadline, next to a live one", async () => {
+  const mine = await cluster.openLobby('daily', 'ola', 'pat')
+  const theirs = await cluster.openLobby('daily', 'pat', 'ola')
+  const { match: lobby } = await cluster.send('PUT', 'players/ola/ticket', { queue: 'daily', lobby: 'new' })
+  const live = await cluster.play('duel', 'ola', 'quin')
+
+  const time = expect.stringMatching(/^\d{4}-.*Z$/)
+  const { stdout } = await run('list', '--user', 'ola')
+  expect(
+    stdout
+      .split('\n')
+      .slice(1, -1)
+      .map((line) => line.split(/ {2,}/)),
+  ).toEqual([
+    [mine.id, 'daily (async)', 'main', time, 'running', time, 'ola'],
+    [theirs.id, 'daily (async)', 'main', time, 'running', time, 'pat'],
+    [live, 'duel', 'main', time, 'running', '-', '-'],
+    [lobby.match_id, 'daily (async)', 'main', '-', 'lobby', '-', '-'],
+  ])
+
+  const shown = (await run('show', mine.id)).stdout
+  const timeOf = (label: string) => Date.parse(new RegExp(`^${label}: +(.+)`, 'm').exec(shown)?.[1] ?? '')
+  expect(shown).toMatch(/Queue: +daily \(async\)\n.*Turn: +ola\n/s)
+  expect((timeOf('Deadline') - timeOf('Started')) / 86_400_000).toBeCloseTo(1)
 })

@@ -26,6 +26,7 @@ export interface MatchesMessages {
   readonly epochColumns: readonly string[]
   readonly epochOutcome: Readonly<Record<'pending' | 'allocated' | 'replaced' | 'failed', string>>
   readonly private: string
+  readonly async: string
   readonly code: string
   readonly host: string
   readonly ready: string
@@ -38,6 +39,7 @@ export interface MatchesMessages {
     Record<'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left', string>
   >
   readonly started: string
+  readonly deadline: string
   readonly ended: string
   readonly state: string
   readonly showState: string
@@ -123,6 +125,7 @@ export const MATCHES_EN: MatchesMessages = {
     failed: 'allocation failed',
   },
   private: 'private',
+  async: 'asynchronous',
   code: 'Code',
   host: '(host)',
   ready: '(ready)',
@@ -138,6 +141,7 @@ export const MATCHES_EN: MatchesMessages = {
     member_left: 'The last start was canceled because a player left.',
   },
   started: 'Started',
+  deadline: 'Deadline',
   ended: 'Ended',
   state: 'State',
   showState: 'Show state',
@@ -223,6 +227,7 @@ export const MATCHES_RU: MatchesMessages = {
     failed: 'не удалось выделить',
   },
   private: 'приватный',
+  async: 'асинхронный',
   code: 'Код',
   host: '(хост)',
   ready: '(готов)',
@@ -238,6 +243,7 @@ export const MATCHES_RU: MatchesMessages = {
     member_left: 'Последний запуск отменён: один из игроков вышел.',
   },
   started: 'Начало',
+  deadline: 'Срок хода',
   ended: 'Окончание',
   state: 'Состояние',
   showState: 'Показать состояние',

@@ -8,8 +8,9 @@ export interface PlayersMessages {
   readonly inMatch: string
   readonly currentMatch: string
   readonly lastMatch: string
-  readonly matchHistory: string
+  readonly matches: string
   readonly matchColumns: readonly string[]
+  readonly turn: string
   readonly noSessions: string
   readonly metadata: string
   readonly protectedMetadata: string
@@ -35,8 +36,9 @@ export const PLAYERS_EN: PlayersMessages = {
   inMatch: 'In a match',
   currentMatch: 'Current match',
   lastMatch: 'Last match',
-  matchHistory: 'Match history',
-  matchColumns: ['Match', 'Queue', 'Status', 'Started'],
+  matches: 'Matches',
+  matchColumns: ['Match', 'Queue', 'Status', 'Turn', 'Deadline', 'Started'],
+  turn: 'Turn',
   noSessions: 'This player has no sessions.',
   metadata: 'Public metadata',
   protectedMetadata: 'Protected metadata',
@@ -62,8 +64,9 @@ export const PLAYERS_RU: PlayersMessages = {
   inMatch: 'В матче',
   currentMatch: 'Текущий матч',
   lastMatch: 'Последний матч',
-  matchHistory: 'История матчей',
-  matchColumns: ['Матч', 'Очередь', 'Статус', 'Начало'],
+  matches: 'Матчи',
+  matchColumns: ['Матч', 'Очередь', 'Статус', 'Ходит', 'Срок хода', 'Начало'],
+  turn: 'Ходит',
   noSessions: 'У этого игрока нет сессий.',
   metadata: 'Публичные метаданные',
   protectedMetadata: 'Защищённые метаданные',
