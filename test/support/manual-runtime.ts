@@ -7,6 +7,8 @@ export interface ManualRuntime {
   readonly runtime: Runtime
   /** Advances time and runs every timer that becomes due. */
   readonly advance: (ms: number) => Promise<void>
+  /** Advances time while the process is suspended, which takes no real time. The next `advance` runs the overdue timers. */
+  readonly freeze: (ms: number) => Promise<void>
   /** Shifts the wall clock without affecting monotonic time. */
   readonly setClock: (byMs: number) => void
 }
@@ -15,9 +17,17 @@ export interface ManualRuntime {
 export function manualRuntime(seed = 1): ManualRuntime {
   const scheduler = new Scheduler()
   const clock = new SimClock(scheduler)
+  const simProcess = new SimProcess('test', scheduler)
+  const advance = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   return {
-    runtime: simRuntime({ scheduler, seed, simProcess: new SimProcess('test', scheduler), clock }),
-    advance: (ms) => scheduler.runUntil(scheduler.nowMs + ms),
+    runtime: simRuntime({ scheduler, seed, simProcess, clock }),
+    advance,
+    async freeze(ms) {
+      await advance(0)
+      simProcess.pause()
+      await advance(ms)
+      simProcess.resume()
+    },
     setClock: (byMs) => clock.jump(byMs),
   }
 }

@@ -146,7 +146,7 @@ export class MatchWatchers {
     for (let attempts = 0; shouldTry(attempts) && !tasks.stopped.aborted; attempts++) {
       let hasSucceeded = false
       await tasks.run(() => tasks.withTimeout('normal', work).then(() => (hasSucceeded = true)))
-      if (hasSucceeded) return
+      if (hasSucceeded || !shouldTry(attempts + 1)) return
 
       const delayMs = backoffMs(runtime.random('match-watchers'), attempts + 1, FIRST_RETRY_MS, MAX_RETRY_MS)
       await runtime.sleep(delayMs, tasks.stopped)

@@ -1,4 +1,4 @@
-import { errorMessage } from '../../../base/errors.ts'
+import { errorMessage, OverloadedError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
@@ -52,13 +52,16 @@ export class Notifications implements ReminderHandler {
   }
 
   async check(reminder: DueReminder): Promise<void> {
-    const { results, tasks } = this.#deps
+    const { results, clock, tasks } = this.#deps
     const match = await tasks.withTimeout('low', (deadline) => this.#read(reminder, deadline))
     if (!match) return
 
     if (isUndelivered(match)) {
       if (await results.send(match)) await this.#retry(match, 0, match.endedAtMs)
     } else if (isRunningWithRules(match) && match.openTurn && isTurnOpen(match, reminder.version)) {
+      // The notification includes the deadline, which the downtime postpones.
+      if (!clock.confirm(match)) throw new OverloadedError("the cluster's downtime has not been read yet")
+
       const turn = match.openTurn
       if (await this.#sendTurn(match, turn)) await this.#retry(match, turn.version, turn.atMs)
     }

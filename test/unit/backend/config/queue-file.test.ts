@@ -116,6 +116,7 @@ describe('the MATCH_QUEUES file', () => {
     ['backfill', 1],
     ['backfill_private', 1],
     ['rules', ''],
+    ['async', 'yes'],
   ])('[MATCH-20] cannot set %s to %j', (key, value) => {
     const errors = errorsFor(environmentWith({ duel: { ...DUEL, [key]: value } }))
     expect(errors).toEqual([expect.stringContaining(key)])
@@ -136,6 +137,17 @@ describe('the MATCH_QUEUES file', () => {
       expect.stringContaining('missing.js cannot be loaded'),
       expect.stringContaining('rules and allocator cannot both be set'),
     ])
+  })
+
+  it('[MATCH-962] needs rules for an async queue, and rejects the settings of live matches there', () => {
+    const live = { backfill: true, backfill_private: true, away_seconds: 10, max_minutes: 60 }
+    expect(errorsFor(environmentWith({ daily: { ...DUEL, async: true, ...live } }))).toEqual([
+      'MATCH_QUEUES: queue "daily": async needs rules',
+      ...Object.keys(live).map(
+        (key) => `MATCH_QUEUES: queue "daily": ${key} does not apply to an async queue; remove it`,
+      ),
+    ])
+    expect(errorsFor(environmentWith({ duel: { ...DUEL, async: false, ...live } }))).toEqual([])
   })
 
   it("[MATCH-20] keeps an allocator's API key out of the printed configuration and out of errors", () => {

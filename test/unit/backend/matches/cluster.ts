@@ -49,7 +49,7 @@ export function createCluster(
   queue: Partial<Queue> | Partial<Queue>[] = {},
   metrics: Record<string, MatchmakingMetrics> = {},
 ) {
-  const { runtime, advance, setClock } = manualRuntime()
+  const { runtime, advance, freeze, setClock } = manualRuntime()
   const queues = testQueues(...[queue].flat())
   const memory = memoryMatchStore()
   const allocations: AllocationRequest[] = []
@@ -216,7 +216,7 @@ export function createCluster(
       ),
   })
   const connect = (
-    { followedTickets, matches: { viewer } }: typeof main,
+    { followedTickets, matches: { viewer, watchers } }: typeof main,
     userId: string,
     query: Partial<FeedQuery> = {},
   ) => {
@@ -225,15 +225,14 @@ export function createCluster(
     client.ping = () => {
       if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
     }
-    let unfollow = followedTickets?.addFeed(
-      userId,
-      new PlayerFeed(feed, userId, { moves: NO_MOVES, watchers: regional.matches.watchers, viewer, runtime }),
-    )
+    const playerFeed = new PlayerFeed(feed, userId, { moves: NO_MOVES, watchers, viewer, runtime })
+    let unfollow = followedTickets?.addFeed(userId, playerFeed)
     return {
       latest: () => client.messages.at(-1),
       messages: client.messages,
       rawMessages: client.rawMessages,
       closed: () => client.closed,
+      watch: (ids: readonly string[], list = false) => playerFeed.watchMatches({ ids, list }),
       /** Stops reading, and returns a function that resumes. */
       stall: () => {
         client.unsentBytes = Infinity
@@ -268,6 +267,7 @@ export function createCluster(
     history: (userId: string) => tickets.listMatches(userId, context()),
     runtime,
     advance,
+    freeze,
     setClock,
     put,
     get,

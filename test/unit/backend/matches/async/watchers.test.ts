@@ -1,0 +1,215 @@
+import { describe, expect, it } from '@jest/globals'
+import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
+import { asyncCluster, forMatches, TURN_MS, unavailable } from './fixture.ts'
+
+/** Moves go to the regional server, and the sockets to the main server. */
+async function watchedMatch() {
+  const cluster = await asyncCluster({ webhook: undefined })
+  const match = await cluster.lobby('ann', 'bob')
+  await cluster.advance(11_000)
+
+  async function watch(userId: string, ids: readonly string[], list = false) {
+    const socket = cluster.connectToMain(userId)
+    await cluster.advance(0)
+    socket.rawMessages.length = 0
+    socket.watch(ids, list)
+    await cluster.advance(0)
+
+    /** Returns the messages that have arrived since the last call. */
+    const take = async (waitMs = 0) => {
+      await cluster.advance(waitMs)
+      return socket.rawMessages.splice(0)
+    }
+    return { ...socket, take }
+  }
+  return { ...cluster, match, matchId: match.matchId, watch }
+}
+
+const withMoves = (moves: number) => ({ type: 'match', match: { state: { moves } } })
+
+describe('an open asynchronous match', () => {
+  it('[LIVE-949] is sent whole at once, and after each change on another server', async () => {
+    const { match, matchId, watch, runtime } = await watchedMatch()
+    const bob = await watch('bob', [matchId])
+    expect(await bob.take()).toMatchObject([{ type: 'match', match: { state: { moves: 0, userId: 'bob' } } }])
+
+    await match.move('ann')
+    const deadline = new Date(runtime.wallNowMs() + TURN_MS).toISOString()
+    expect(await bob.take()).toMatchObject([
+      {
+        type: 'match',
+        match: { async: true, teams: [['ann'], ['bob']], turn: ['bob'], deadline_at: deadline },
+      },
+    ])
+  })
+
+  it('[LIVE-949] reports its end, and then a rematch offer', async () => {
+    const { match, matchId, watch, put } = await watchedMatch()
+    const bob = await watch('bob', [matchId])
+    await match.move('ann', { result: 'won' })
+    expect((await bob.take()).at(-1)).toMatchObject({ match: { result: 'won' } })
+
+    await put('ann', { lobby: 'rematch', rematchOf: matchId })
+    expect(await bob.take()).toMatchObject([{ match: { match_id: matchId, rematch_accepted: ['ann'] } }])
+  })
+
+  it('[LIVE-949] is not sent to a socket that only has its ticket', async () => {
+    const { match, watch } = await watchedMatch()
+    const bob = await watch('bob', [])
+    await match.move('ann')
+    expect(await bob.take(31_000)).toEqual([])
+  })
+
+  it('[LIVE-949] is not sent to a nonmember, and neither is a live or a missing match', async () => {
+    const { match, matchId, watch, play } = await watchedMatch()
+    const live = await play('eve', 'cid')
+    await live.leave('cid')
+    await live.leave('eve')
+    const eve = await watch('eve', [matchId, live.matchId, 'missing'], true)
+    await match.move('ann')
+    expect(await eve.take(31_000)).toEqual([])
+  })
+
+  it('[LIVE-950] causes no write and no presence, and is polled every 30 s', async () => {
+    const { match, matchId, watch, advance, recordStatements } = await watchedMatch()
+    const before = await match.row()
+    const bob = await watch('bob', [matchId])
+    // This stops only the polls of the ticket, which also read its match.
+    bob.close()
+    const statements = recordStatements()
+
+    await advance(61_000)
+    expect(forMatches(statements)).toEqual(['read matches', 'read matches'])
+    bob.watch([])
+    await advance(20_000)
+    expect(await match.row()).toEqual(before)
+  })
+
+  it('[LIVE-950] gets a change within 30 s if its event is lost', async () => {
+    const { match, matchId, watch, faults } = await watchedMatch()
+    const bob = await watch('bob', [matchId])
+    await bob.take()
+    faults.dropsEvents = true
+
+    await match.move('ann')
+    expect(await bob.take(1_000)).toEqual([])
+    expect(await bob.take(29_500)).toMatchObject([withMoves(1)])
+  })
+
+  it('[LIVE-950] fires its timer within a second', async () => {
+    const { match, matchId, watch } = await watchedMatch()
+    const bob = await watch('bob', [matchId])
+    await match.move('ann', { delayMs: 2_000 })
+    expect((await bob.take(3_000)).at(-1)).toMatchObject({ match: { result: 'timeout' } })
+  })
+
+  it('[LIVE-950] is sent once the store has recovered', async () => {
+    const { matchId, watch, faults, memory } = await watchedMatch()
+    faults.store.read = (...args) => (args[0] === 'matches' ? unavailable() : memory.read(...args))
+    const bob = await watch('bob', [matchId])
+    expect(await bob.take(5_000)).toEqual([])
+
+    Object.assign(faults.store, memory)
+    expect(await bob.take(30_000)).toContainEqual(expect.objectContaining({ type: 'match' }))
+  })
+
+  it('[LIVE-950] costs nothing once a later watch has replaced it', async () => {
+    const { match, matchId, watch, lobby, advance, recordStatements } = await watchedMatch()
+    const other = await lobby('cid', 'bob')
+    const bob = await watch('bob', [matchId], true)
+    await bob.take()
+
+    bob.watch([other.matchId])
+    await match.move('ann')
+    expect(await bob.take()).toMatchObject([{ match: { match_id: other.matchId } }])
+
+    bob.watch([])
+    bob.close()
+    const statements = recordStatements()
+    await advance(61_000)
+    expect(forMatches(statements)).toEqual([])
+  })
+})
+
+describe('a watched list', () => {
+  it('[LIVE-951] gets an entry without the state, for one read however many sockets watch', async () => {
+    const { match, matchId, watch, recordStatements } = await watchedMatch()
+    const statements = recordStatements()
+    await match.move('ann')
+    const unwatchedCount = statements.length
+
+    const sockets = [await watch('bob', [], true), await watch('bob', [], true), await watch('ann', [], true)]
+    await sockets[0]?.take(3_000)
+    statements.length = 0
+    const { version } = await match.move('bob')
+
+    for (const socket of sockets) {
+      const messages = await socket.take()
+      expect(messages).toMatchObject([
+        {
+          type: 'match_summary',
+          match_id: matchId,
+          version,
+          match: { turn: ['ann'], summary: 2, ticket_number: 1 },
+        },
+      ])
+      expect(messages[0]).not.toHaveProperty('match.state')
+    }
+    expect(forMatches(statements)).toHaveLength(unwatchedCount + 1)
+  })
+
+  it('[LIVE-951] gains a lobby that the player joins, and loses it when the player leaves', async () => {
+    const { watch, lobby } = await watchedMatch()
+    const bob = await watch('bob', [], true)
+    const summaries = async () => (await bob.take()).filter(({ type }) => type === 'match_summary')
+
+    const { matchId, leave } = await lobby('bob')
+    expect(await summaries()).toMatchObject([{ match_id: matchId, match: { status: 'lobby' } }])
+    await leave('bob')
+    expect(await summaries()).toEqual([{ type: 'match_summary', match_id: matchId, version: 2 }])
+  })
+
+  it('[LIVE-951] gets a change that the local replica lacks', async () => {
+    const { match, matchId, watch, faults, memory, context } = await watchedMatch()
+    const bob = await watch('bob', [], true)
+    const stale = await memory.read('matches', matchId, 'local', context().deadline)
+    faults.store.read = async (...args) =>
+      args[1] === matchId && args[2] === 'local' ? stale : memory.read(...args)
+
+    await match.move('ann')
+    expect(await bob.take()).toMatchObject([{ match: { summary: 1 } }])
+  })
+
+  it('[LIVE-951] gets a change whose write had an unknown outcome', async () => {
+    const { match, watch, faults, memory } = await watchedMatch()
+    const bob = await watch('bob', [], true)
+    faults.store.compareAndSet = async (...args) => {
+      await memory.compareAndSet(...args)
+      throw new OutcomeUnknownError('the write timed out')
+    }
+
+    await expect(match.move('ann')).rejects.toThrow(OutcomeUnknownError)
+    expect(await bob.take()).toMatchObject([{ match: { summary: 1 } }])
+  })
+
+  it('[LIVE-951] gets the next change after the server has given up on reading one', async () => {
+    const { match, watch, faults, memory, advance } = await watchedMatch()
+    const bob = await watch('bob', [], true)
+    let attempts = 0
+    // The reads fail only after the move's write. Those with a low priority are polls of the ticket.
+    faults.store.compareAndSet = (...args) => {
+      faults.store.read = (table, key, level, deadline) => {
+        if (table !== 'matches' || attempts === 3) return memory.read(table, key, level, deadline)
+        if (deadline.priority !== 'low') attempts += 1
+        return unavailable()
+      }
+      return memory.compareAndSet(...args)
+    }
+
+    await match.move('ann')
+    const hasGivenUp = () => attempts === 3
+    for (let step = 0; step < 100 && !hasGivenUp(); step++) await advance(100)
+    await match.move('bob')
+    expect(await bob.take()).toMatchObject([{ match: { summary: 2 } }])
+  })
+})
