@@ -314,10 +314,10 @@ describe('the cluster’s downtime', () => {
     expect(await match.row()).toMatchObject(TIMED_OUT)
   })
 
-  it('[MATCH-958] is added before any event, so the first request after it cannot fire a timer', async () => {
+  it('[MATCH-958] is added before any event, so a request cannot fire a timer or expire the match', async () => {
     const { match, faults, memory, freeze, advance } = await sleepingMatch()
     await match.move('ann', { delayMs: HOUR_MS })
-    await freeze(DAY_MS)
+    await freeze(31 * DAY_MS)
     faults.store.read = (...args) => (args[0] === 'match_values' ? unavailable() : memory.read(...args))
     await advance(SWEPT_MS)
 
