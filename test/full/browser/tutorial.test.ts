@@ -1,12 +1,4 @@
-import {
-  appendFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
@@ -23,27 +15,9 @@ import {
   status,
 } from '../../integration/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
+import { applyDiff } from '../../support/guide-project.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
-
-/** Applies a diff whose hunks are separated by `@@` lines. Each hunk must match exactly one place. */
-function applyDiff(path: string, diff: string): void {
-  let text = readFileSync(path, 'utf8')
-
-  for (const hunk of diff.split('\n@@\n')) {
-    const without = (sign: string) =>
-      hunk
-        .split('\n')
-        .filter((line) => !line.startsWith(sign))
-        .map((line) => line.slice(1))
-        .join('\n')
-    const around = text.split(without('+'))
-    expect(around).toHaveLength(2)
-    text = around.join(without('-'))
-  }
-
-  writeFileSync(path, text)
-}
 
 it('[DOC-20] the commands and code in docs/tutorial.md create a game, change a rule, add a lobby and survive a restart', async () => {
   await using cleanup = new AsyncDisposableStack()

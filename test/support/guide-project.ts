@@ -1,0 +1,60 @@
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+const ROOT = join(import.meta.dirname, '../..')
+
+/** Applies a diff whose hunks are separated by `@@` lines. Each hunk must match exactly one place. */
+export function applyDiff(path: string, diff: string): void {
+  let text = readFileSync(path, 'utf8')
+
+  for (const hunk of diff.split('\n@@\n')) {
+    const without = (sign: string) =>
+      hunk
+        .split('\n')
+        .filter((line) => !line.startsWith(sign))
+        .map((line) => line.slice(1))
+        .join('\n')
+    const around = text.split(without('+'))
+    if (around.length !== 2)
+      throw new Error(`this hunk matches ${around.length - 1} places in ${path}:\n${hunk}`)
+    text = around.join(without('-'))
+  }
+
+  writeFileSync(path, text)
+}
+
+/** Copies the starter, and applies each of a guide's code blocks that names a file. The project imports the built packages. */
+export function followGuide(guide: string): Disposable & { readonly folder: string } {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-guide-')))
+  cpSync(join(ROOT, 'template'), folder, { recursive: true })
+  linkPackages(join(folder, 'node_modules'))
+
+  const blocks = readFileSync(join(ROOT, guide), 'utf8').matchAll(/^```(\w+) title="(.+?)"\n(.*?)\n```$/gms)
+  for (const [, language, name = '', code = ''] of blocks) {
+    if (language === 'diff') applyDiff(join(folder, name), code)
+    else writeFileSync(join(folder, name), code)
+  }
+
+  return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true, maxRetries: 10 }) }
+}
+
+function linkPackages(modules: string): void {
+  const client = join(modules, '@gamemesh/client')
+  mkdirSync(client, { recursive: true })
+  writeFileSync(join(client, 'package.json'), '{"type": "module", "exports": "./dist/index.js"}')
+  symlinkSync(join(ROOT, 'dist/client'), join(client, 'dist'), 'junction')
+
+  symlinkSync(ROOT, join(modules, 'gamemesh'), 'junction')
+  for (const name of ['@types', 'vite'])
+    symlinkSync(join(ROOT, 'node_modules', name), join(modules, name), 'junction')
+}
