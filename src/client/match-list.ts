@@ -98,7 +98,7 @@ export class MatchList {
     // A row that was written during the request can be newer than the response, even if the response lacks it.
     const isListed = (id: string) => matches.some(({ match_id }) => match_id === id)
     const unlisted = [...this.#rows].filter(([id]) => !isListed(id))
-    for (const seat of [...matches].reverse()) {
+    for (const seat of matches.toReversed()) {
       const known = this.#rows.get(seat.match_id)
       this.#append(seat.match_id, known && known.version > seat.version ? known : { ...seat, seat })
     }
@@ -202,7 +202,7 @@ export class MatchList {
   #toList(): MatchEntry[] {
     const { userId } = this.#deps
     const seats = this.#seats
-    const ended = seats.filter((seat) => !this.#isOpen(seat)).reverse()
+    const ended = seats.filter((seat) => !this.#isOpen(seat)).toReversed()
     const open = seats.filter((seat) => this.#isOpen(seat)).sort((a, b) => b.ticket_number - a.ticket_number)
 
     return [

@@ -5,7 +5,9 @@ import type {
   GameSession,
   GameTypes,
   Match,
+  MatchEntry,
   MatchEvents,
+  SessionEvents,
   SpectatedMatch,
   SpectatedMatchEvents,
 } from '../../../src/client/index.ts'
@@ -54,6 +56,8 @@ it('[CLIENT-805] the types come from a rules module', () => {
     [
       Equals<Api<Cards>, [View | null, Move, Result | null, Summary | null, LogData]>,
       Equals<Match<Cards>['pendingMoves'], readonly Move[]>,
+      Equals<SessionEvents<Cards>['matches'], readonly MatchEntry<Cards>[]>,
+      Equals<MatchEntry<Cards>['summary' | 'result'], Summary | Result | null>,
       Equals<SpectatedMatch<Cards>['state'], number | null>,
       Equals<SpectatedMatchEvents<Cards>['ended']['result'], Result | null>,
       Equals<Api<typeof unannotated>, [number[] | null, unknown, Result | null, string | null, number]>,
