@@ -1,5 +1,6 @@
 import { connect, GamemeshError, type GameSession, loginAsGuest, type SessionEvents } from '@gamemesh/client'
 import type * as rules from '../rules.ts'
+import { findUnseenResult, markSeenAtEnd } from './last-result.ts'
 import { showMatch } from './match.ts'
 import { element, showConnection, showError, showScreen } from './screen.ts'
 
@@ -18,9 +19,22 @@ async function start() {
 
   // This event also delivers the match in progress after a reload.
   session.on('match', (match) => showMatch(match, guest.userId))
+  session.on('match', (match) => markSeenAtEnd(match, guest.userId))
 
   element('again').onclick = () => findMatch(session).catch(showError)
-  if (!session.match) await findMatch(session)
+  if (!session.match) await welcome(session)
+}
+
+/** Shows a result that the player has missed, or else looks for an opponent. */
+async function welcome(session: GameSession<typeof rules>) {
+  const unseen = await findUnseenResult(session)
+
+  // In a new tab, the match in progress can arrive during that request.
+  if (session.match) return
+  if (!unseen) return findMatch(session)
+
+  showMatch(unseen, session.userId)
+  markSeenAtEnd(unseen, session.userId)
 }
 
 async function findMatch(session: GameSession) {

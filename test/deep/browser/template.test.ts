@@ -212,6 +212,28 @@ describe('npm start', () => {
     })
   })
 
+  it('[GAME-900] a player who closed the tab sees the result on the next visit, and only then', async () => {
+    const [winner, loser] = await openTwoTabs(await newPage(), url)
+    await drop(winner, 1)
+    const address = winner.url()
+    await winner.close()
+    await button(loser, 'Resign').click()
+    await loser.getByText('You resigned.').waitFor()
+
+    const returned = await loser.context().newPage()
+    await returned.goto(address)
+    await status(returned, 'You win!')
+    expect(await discs(returned).count()).toBe(1)
+
+    await returned.reload()
+    await status(returned, 'Looking for an opponent')
+
+    // A ticket that stayed in the queue would be matched in another test.
+    const opponent = await newPage()
+    await opponent.goto(url)
+    await inTurnOrder(returned, opponent)
+  })
+
   it('[GAME-1] a match that an operator ends during a move is shown as neither a draw nor an error', async () => {
     const page = await newPage()
     const matchId = Promise.withResolvers<string>()
