@@ -3,7 +3,7 @@
 ## - measure latency, so it starts the session through the first address that responds;
 ## - hedge requests or keep a retry budget, so it tries one server at a time, with backoff;
 ## - leave a server that responds but cannot save scores, or return to the session's region;
-## - poll or resume tickets, or support lobbies, moves and score metadata.
+## - poll or resume tickets, or support lobbies, moves, asynchronous matches and score metadata.
 class_name Gamemesh
 extends Node
 

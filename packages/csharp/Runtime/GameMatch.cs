@@ -37,7 +37,7 @@ namespace Gamemesh
         private readonly Api _api;
         private readonly Platform _platform;
         private readonly string _userId;
-        private readonly long _ticketVersion;
+        private readonly long? _ticketVersion;
         private readonly CancellationToken _stopped;
         private readonly Tickets _tickets;
         private readonly Event<MatchChange> _changed;
@@ -75,8 +75,7 @@ namespace Gamemesh
 
         internal GameMatch(
             MatchSnapshot snapshot,
-            long ticketVersion,
-            MatchClock clock,
+            long? ticketVersion,
             Api api,
             string userId,
             Tickets tickets,
@@ -85,9 +84,9 @@ namespace Gamemesh
             _snapshot = snapshot;
             _lobby = snapshot.Lobby;
             _ticketVersion = ticketVersion;
-            Clock = clock;
             _api = api;
             _platform = api.Servers.Platform;
+            Clock = new MatchClock(() => _platform.ClientContext.Post(() => tickets.Poll(this)));
             _userId = userId;
             _tickets = tickets;
             _stopped = stopped;
@@ -189,6 +188,11 @@ namespace Gamemesh
         /// <summary>The name of the match's queue.</summary>
         public string Queue => _snapshot.Queue;
 
+        /// <summary>
+        /// True for an asynchronous match, which is never <see cref="GameSession.Match"/>.
+        /// </summary>
+        public bool IsAsync => _snapshot.IsAsync;
+
         /// <summary>The region that hosts the match.</summary>
         public string Region => _snapshot.Region;
 
@@ -240,6 +244,9 @@ namespace Gamemesh
 
         /// <summary>The rules' latest summary of the match, or null.</summary>
         public string? SummaryJson => _snapshot.Report.SummaryJson;
+
+        /// <summary>When the next timer of an asynchronous match is due, or null.</summary>
+        public DateTimeOffset? DeadlineAt => _snapshot.DeadlineAt;
 
         /// <summary>True if the log has exceeded a limit, and lacks the later entries.</summary>
         public bool IsLogTruncated => _snapshot.IsLogTruncated;
@@ -404,6 +411,18 @@ namespace Gamemesh
         public Task<GameMatch> RematchAsync(CancellationToken cancellationToken = default) =>
             _platform.ClientContext.RunAsync(() => RequestRematchAsync(cancellationToken));
 
+        /// <summary>
+        /// Stops following an asynchronous match. The player keeps their seat, and can open the
+        /// match again. This method has no effect on a live match.
+        /// </summary>
+        public void Close() => _platform.ClientContext.Post(() => _tickets.Opened.Remove(this));
+
+        /// <summary>Such a player needs a new object, because this one has raised Ended.</summary>
+        internal bool HasRejoinedIn(MatchSnapshot snapshot) =>
+            !IsPlaying
+            && snapshot.Version > _snapshot.Version
+            && snapshot.EndReasonFor(_userId) == null;
+
         internal void ApplyRematchOffer(IReadOnlyList<string> userIds)
         {
             var isNew = !userIds.SequenceEqual(_rematchChanged.Value ?? Array.Empty<string>());
@@ -413,7 +432,11 @@ namespace Gamemesh
             }
         }
 
-        internal Task RefreshAsync() => SendAsync(new Call("GET", $"/game/matches/{Id}"), _stopped);
+        /// <summary>Without authentication, only the query identifies the player.</summary>
+        internal static Call ReadCall(string id, string userId) =>
+            new("GET", $"/game/matches/{id}?user_id={Uri.EscapeDataString(userId)}");
+
+        internal Task RefreshAsync() => SendAsync(ReadCall(Id, _userId), _stopped);
 
         /// <summary>
         /// Responses and feed messages can arrive in any order, so older data is ignored.
@@ -423,6 +446,14 @@ namespace Gamemesh
             Clock.Apply(snapshot.Clock, requestedAtMs);
             _log.Apply(snapshot.Log);
             Apply(snapshot, snapshot.State);
+            if (IsAsync)
+            {
+                ApplyRematchOffer(_snapshot.RematchAccepted);
+            }
+            else
+            {
+                _tickets.UpdateEntry(_snapshot with { Lobby = _lobby });
+            }
         }
 
         private void Apply(MatchSnapshot snapshot, MatchState state)
@@ -526,17 +557,7 @@ namespace Gamemesh
             }
         }
 
-        private MatchEndReason? EndReason()
-        {
-            if (_snapshot.IsPlayerRemoved)
-            {
-                return MatchEndReason.Removed;
-            }
-
-            // A player who left a lobby is in neither list.
-            var hasLeft = Left.Contains(_userId) || !Teams.Any(team => team.Contains(_userId));
-            return hasLeft ? MatchEndReason.Left : _snapshot.EndReason;
-        }
+        private MatchEndReason? EndReason() => _snapshot.EndReasonFor(_userId);
 
         private void Finish(MatchEndReason reason)
         {

@@ -69,6 +69,7 @@ namespace Gamemesh
             _connection = new Connection(this, _scores, _api);
             _api.Connection = _connection;
             _outbox = new Outbox(_connection);
+            _tickets.Opened.Changed += SendMatchWatch;
         }
 
         /// <summary>
@@ -117,14 +118,33 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// The player is in a match, possibly from before a restart. A new handler first receives
-        /// <see cref="Match"/>. After a restart, a rematch offer also raises this event, with the
-        /// match that has ended.
+        /// The player is in a live match, possibly from before a restart. A new handler first
+        /// receives <see cref="Match"/>. After a restart, a rematch offer also raises this event,
+        /// with the match that has ended.
         /// </summary>
         public event Action<GameMatch> MatchJoined
         {
             add => _tickets.Joined.Add(value);
             remove => _tickets.Joined.Remove(value);
+        }
+
+        /// <summary>
+        /// The list of <see cref="ListMatchesAsync"/>, soon after you subscribe and after each
+        /// change. The client keeps the list current only while this event has a handler.
+        /// </summary>
+        public event Action<IReadOnlyList<MatchEntry>> MatchesChanged
+        {
+            add
+            {
+                _tickets.List.Changed.Add(value);
+                _context.Post(UpdateListWatch);
+            }
+
+            remove
+            {
+                _tickets.List.Changed.Remove(value);
+                _context.Post(UpdateListWatch);
+            }
         }
 
         /// <summary>
@@ -147,7 +167,7 @@ namespace Gamemesh
         public string Region { get; private set; }
 
         /// <summary>
-        /// The match that the player is in. After a restart, it is null until
+        /// The live match that the player is in. After a restart, it is null until
         /// <see cref="MatchJoined"/> is raised. A rematch offer can then set it to a match that has
         /// ended.
         /// </summary>
@@ -166,7 +186,8 @@ namespace Gamemesh
         /// <summary>
         /// Joins a queue and completes when the match starts. If the player is already waiting or
         /// playing in this queue, that ticket is resumed. Canceling waits until a server has
-        /// canceled the ticket, and returns the match if it has started.
+        /// canceled the ticket, and returns the match if it has started. In an asynchronous queue,
+        /// the call completes within seconds, with a lobby if nobody else is there yet.
         /// </summary>
         /// <exception cref="GamemeshException">
         /// The ticket timed out or was rejected, or the player has a cooldown.
@@ -181,8 +202,8 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// Creates a private match that friends can join with its code, or returns the one that the
-        /// player is in.
+        /// Creates a private match that friends can join with its code, or returns the live one
+        /// that the player is in.
         /// </summary>
         public Task<GameMatch> CreateLobbyAsync(
             string queue,
@@ -206,6 +227,30 @@ namespace Gamemesh
         {
             Check.That(code is not (null or TicketSpec.NewLobby), nameof(code), "be a lobby code");
             return RequestMatchAsync(queue: null, code, options, cancellationToken);
+        }
+
+        /// <summary>
+        /// Lists the player's matches: those in which it is their turn, by deadline, then the other
+        /// open ones, and then the 20 that ended last.
+        /// </summary>
+        public Task<IReadOnlyList<MatchEntry>> ListMatchesAsync(
+            CancellationToken cancellationToken = default) =>
+            _context.RunAsync(() => _tickets.List.FetchAsync(cancellationToken));
+
+        /// <summary>
+        /// Returns one of the player's matches, even if it has ended. The client follows an
+        /// asynchronous match until <see cref="GameMatch.Close"/>, and returns the same object for
+        /// its ID until then.
+        /// </summary>
+        /// <exception cref="GamemeshException">
+        /// The code is <c>match_not_found</c> if the player has never been a member.
+        /// </exception>
+        public Task<GameMatch> OpenAsync(
+            string matchId,
+            CancellationToken cancellationToken = default)
+        {
+            Check.That(Guid.TryParse(matchId, out var id), nameof(matchId), "be the ID of a match");
+            return _context.RunAsync(() => _tickets.OpenAsync(id.ToString(), cancellationToken));
         }
 
         /// <summary>
@@ -284,6 +329,12 @@ namespace Gamemesh
             _tickets.DistrustFeed();
             SendWatch();
             SendScore();
+            if (_tickets.List.IsWatched || _tickets.Opened.Ids.Count > 0)
+            {
+                _tickets.List.HandleReconnect();
+                SendMatchWatch();
+            }
+
             if (_isLive)
             {
                 return;
@@ -333,6 +384,9 @@ namespace Gamemesh
                     break;
                 case StateMessage update:
                     _tickets.ApplyStateMessage(update);
+                    break;
+                case SummaryMessage summary:
+                    _tickets.List.ApplySummary(summary);
                     break;
                 case MoveResponse response:
                     _connection.ReceiveMoveResponse(response);
@@ -494,6 +548,29 @@ namespace Gamemesh
             {
                 _outbox.Add("watch", () => selection.Message, selection.Players);
             }
+        }
+
+        private void UpdateListWatch()
+        {
+            if (_tickets.List.UpdateWatch())
+            {
+                SendMatchWatch();
+            }
+        }
+
+        private void SendMatchWatch()
+        {
+            if (!IsStopped)
+            {
+                _outbox.Add("watch_matches", BuildMatchWatch, _tickets.Opened.Ids.Count);
+            }
+        }
+
+        private string BuildMatchWatch()
+        {
+            _tickets.List.PollIfNeeded();
+            var message = new WatchMatchesMessage(_tickets.Opened.Ids, _tickets.List.IsWatched);
+            return JsonWriter.Serialize(message);
         }
 
         private void EndWithStatus(SessionSnapshot session)

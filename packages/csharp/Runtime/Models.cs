@@ -113,7 +113,7 @@ namespace Gamemesh
     /// <summary>The phase of a match.</summary>
     public enum MatchStatus
     {
-        /// <summary>The host has not started the match yet.</summary>
+        /// <summary>The match is waiting for players, or for its host to start it.</summary>
         Lobby,
 
         /// <summary>The match is waiting for a game server.</summary>
@@ -139,7 +139,7 @@ namespace Gamemesh
         Removed,
 
         /// <summary>
-        /// The match reached the queue's time limit, or the lobby did not start within 30 minutes.
+        /// The match reached its time limit, or the lobby did not start in time.
         /// </summary>
         Expired,
 

@@ -20,6 +20,8 @@ interface Results {
   create_lobby: Results['play']
   join_lobby: Results['play']
   rematch: Results['play']
+  open: Results['play']
+  list: { match_id: string }[]
   read_log: LogEntry[]
   follow_log: LogEntry[]
 }

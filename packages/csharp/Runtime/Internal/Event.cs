@@ -34,6 +34,17 @@ namespace Gamemesh.Internal
 
         public bool HasValue { get; private set; }
 
+        public bool HasHandlers
+        {
+            get
+            {
+                lock (_handlers)
+                {
+                    return _handlers.Count > 0;
+                }
+            }
+        }
+
         public void Add(Action<T>? handler)
         {
             if (handler == null)
@@ -122,6 +133,11 @@ namespace Gamemesh.Internal
             lock (_handlers)
             {
                 _waiting.Remove(handler);
+                if (!HasValue)
+                {
+                    return;
+                }
+
                 latest = Value!;
             }
 

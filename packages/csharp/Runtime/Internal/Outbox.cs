@@ -17,7 +17,7 @@ namespace Gamemesh.Internal
         private const int MsPerUnit = 50;
         private const int BurstMs = 25 * MsPerUnit;
         private const int MinMsPerMessage = 100;
-        private const int PlayersPerUnit = 5;
+        private const int RowsPerUnit = 5;
         private const int BytesPerUnit = 1024;
 
         private readonly Connection _connection;
@@ -32,12 +32,12 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>
-        /// <c>build</c> runs when it is time to send. <c>players</c> is the number of players to be
-        /// read.
+        /// <c>build</c> runs when it is time to send. <c>rows</c> is the number of players or
+        /// matches to be read.
         /// </summary>
-        public void Add(string type, Func<string?> build, int players = 0)
+        public void Add(string type, Func<string?> build, int rows = 0)
         {
-            _queuedByType[type] = new Entry(build, players);
+            _queuedByType[type] = new Entry(build, rows);
             if (!_flush.IsSet)
             {
                 _flush.Set(_nextFlushMs - Time.NowMs, Flush);
@@ -63,7 +63,7 @@ namespace Gamemesh.Internal
                 }
 
                 _connection.Send(message);
-                _refilledAtMs += CountUnits(message, entry.Players) * MsPerUnit;
+                _refilledAtMs += CountUnits(message, entry.Rows) * MsPerUnit;
                 _nextFlushMs += MinMsPerMessage;
             }
 
@@ -71,13 +71,13 @@ namespace Gamemesh.Internal
             _nextFlushMs = Math.Max(_nextFlushMs, _refilledAtMs - BurstMs);
         }
 
-        private static int CountUnits(string message, int players)
+        private static int CountUnits(string message, int rows)
         {
             var sizeUnits = Encoding.UTF8.GetByteCount(message) / BytesPerUnit;
-            var playerUnits = (players + PlayersPerUnit - 1) / PlayersPerUnit;
-            return 1 + sizeUnits + playerUnits;
+            var rowUnits = (rows + RowsPerUnit - 1) / RowsPerUnit;
+            return 1 + sizeUnits + rowUnits;
         }
 
-        private sealed record Entry(Func<string?> Build, int Players);
+        private sealed record Entry(Func<string?> Build, int Rows);
     }
 }

@@ -51,6 +51,9 @@ namespace Gamemesh.Internal
         /// </summary>
         public bool TrySpendOnOptional() => !IsBusy && TrySpend(OptionalCost, ReservedTokens);
 
+        /// <summary>A busy server can reach its store, so its feed needs no fallback.</summary>
+        public bool TrySpendOnPoll() => !IsBusy && TrySpend();
+
         /// <summary>
         /// Retries transient failures. Each retry waits for its backoff, for Retry-After and for a
         /// token.

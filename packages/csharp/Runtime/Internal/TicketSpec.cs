@@ -83,6 +83,23 @@ namespace Gamemesh.Internal
             return Normalize(ticket.Match.Code ?? "") == Normalize(Lobby!);
         }
 
+        /// <summary>True if this request could have seated its player in the match.</summary>
+        public bool LeadsTo(MatchSnapshot match, string userId)
+        {
+            var isSameQueue = Queue == null || match.Queue == Queue;
+            if (!match.IsAsync || !isSameQueue || match.RematchOf != RematchOf)
+            {
+                return false;
+            }
+
+            return Lobby switch
+            {
+                null => match.Code == null,
+                NewLobby => match.Code != null && match.Host == userId,
+                _ => Normalize(match.Code ?? "") == Normalize(Lobby),
+            };
+        }
+
         public bool IsIdenticalTo(TicketSnapshot ticket)
         {
             var isPlain = !IsForLobby && Party == null && Data == null && Profile == null;

@@ -1,12 +1,13 @@
 #nullable enable
 using System;
+using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// Tracks a player's latest ticket and its match, from both HTTP responses and the live feed.
+    /// Tracks a player's latest ticket and matches, from both HTTP responses and the live feed.
     /// </summary>
     internal sealed class Tickets
     {
@@ -30,7 +31,7 @@ namespace Gamemesh.Internal
         private readonly Alarm _poll = new();
         private TicketSnapshot _ticket = TicketSnapshot.None;
 
-        /// <summary>The latest ticket's match, even if that match has ended.</summary>
+        /// <summary>The latest ticket's live match, even if that match has ended.</summary>
         private GameMatch? _match;
 
         /// <summary>
@@ -56,10 +57,14 @@ namespace Gamemesh.Internal
             _userId = userId;
             _stopped = stopped;
             Joined = new Event<GameMatch>(events);
+            List = new MatchList(api, userId, events, stopped);
         }
 
-        /// <summary>Its value is the match that the player is in.</summary>
+        /// <summary>Its value is the live match that the player is in.</summary>
         public Event<GameMatch> Joined { get; }
+
+        public MatchList List { get; }
+        public OpenMatches Opened { get; } = new();
 
         /// <summary>
         /// A match on a game server does not count, because it goes on without this client's
@@ -117,6 +122,37 @@ namespace Gamemesh.Internal
             }
         }
 
+        public async Task<GameMatch> OpenAsync(string id, CancellationToken cancellation)
+        {
+            if (_stopped.IsCancellationRequested)
+            {
+                throw new GamemeshException(
+                    "session_ended",
+                    "The session has ended or disconnected. Call StartAsync again.");
+            }
+
+            if (Find(id) is GameMatch known)
+            {
+                return known;
+            }
+
+            var requestedAtMs = Time.NowMs;
+            var response = await _api.SendAsync(GameMatch.ReadCall(id, _userId), cancellation);
+            var snapshot = new MatchSnapshot(response);
+            if (snapshot.IsAsync)
+            {
+                return Follow(snapshot, ticketVersion: null, requestedAtMs);
+            }
+
+            // A live match gets its updates through its ticket, which may not have arrived yet.
+            if (snapshot.EndReasonFor(_userId) == null && Find(id) == null)
+            {
+                await SendAsync(new Call("GET", Path), cancellation);
+            }
+
+            return Find(id) ?? CreateMatch(snapshot, ticketVersion: null);
+        }
+
         /// <summary>Cancels the ticket of a pending call, and returns that call.</summary>
         public Task CancelAsync()
         {
@@ -170,6 +206,16 @@ namespace Gamemesh.Internal
 
         public void ApplyMatchMessage(MatchSnapshot match)
         {
+            if (match.IsAsync)
+            {
+                if (Opened.Find(match.Id) != null)
+                {
+                    Follow(match, ticketVersion: null, requestedAtMs: null);
+                }
+
+                return;
+            }
+
             _isFeedTrusted = true;
             _feedMatch = match;
             if (match.Id == _ticket.Match?.Id)
@@ -205,12 +251,46 @@ namespace Gamemesh.Internal
             }
         }
 
-        public void ApplyClock(ClockMessage message)
+        public void ApplyClock(ClockMessage message) =>
+            Find(message.MatchId)?.Clock.Apply(message.Reading);
+
+        /// <summary>Ignores a match that the game has opened, but is too old to list.</summary>
+        public void UpdateEntry(MatchSnapshot match)
         {
-            if (message.MatchId == _match?.Id)
+            if (match.Id == _ticket.Match?.Id || List.Contains(match.Id))
             {
-                _match.Clock.Apply(message.Reading);
+                List.ApplyLiveMatch(match, _ticket.Number);
             }
+        }
+
+        /// <summary>Reads the match again, if the budget allows it.</summary>
+        public void Poll(GameMatch match)
+        {
+            if (!match.IsAsync)
+            {
+                Poll();
+            }
+            else if (_api.Budget.TrySpendOnPoll())
+            {
+                _ = Time.SettleAsync(match.RefreshAsync());
+            }
+        }
+
+        private GameMatch? Find(string id) => _match?.Id == id ? _match : Opened.Find(id);
+
+        /// <summary>Opens an asynchronous match, or updates it if it is open.</summary>
+        private GameMatch Follow(MatchSnapshot snapshot, long? ticketVersion, double? requestedAtMs)
+        {
+            var match = Opened.Find(snapshot.Id);
+            if (match != null && !match.HasRejoinedIn(snapshot))
+            {
+                match.Apply(snapshot, requestedAtMs);
+                return match;
+            }
+
+            match = CreateMatch(snapshot, ticketVersion);
+            Opened.Add(match);
+            return match;
         }
 
         private async Task<GameMatch> FindMatchAsync(
@@ -219,7 +299,12 @@ namespace Gamemesh.Internal
             CancellationToken cancellation)
         {
             await Task.WhenAny(previous);
-            var number = await OpenTicketAsync(spec, cancellation);
+            var (number, seat) = await OpenTicketAsync(spec, cancellation);
+            if (seat != null)
+            {
+                return seat;
+            }
+
             while (_ticket.Number == number && IsWaiting && !cancellation.IsCancellationRequested)
             {
                 await _changed.WaitAsync(cancellation);
@@ -236,8 +321,40 @@ namespace Gamemesh.Internal
                 return _match;
             }
 
+            if (isLatest && _ticket.Match != null)
+            {
+                return Follow(_ticket.Match, _ticket.Version, requestedAtMs: null);
+            }
+
             cancellation.ThrowIfCancellationRequested();
-            throw NoMatchError(isLatest ? _ticket.Status : TicketStatus.Canceled);
+            return await FindSeatAsync(spec, number, cancellation)
+                ?? throw NoMatchError(isLatest ? _ticket.Status : TicketStatus.Canceled);
+        }
+
+        /// <summary>
+        /// Returns the asynchronous match in which the ticket with this number has seated the
+        /// player, if it is the requested one. Another attempt would start a second game.
+        /// </summary>
+        private async Task<GameMatch?> FindSeatAsync(
+            TicketSpec spec,
+            long number,
+            CancellationToken cancellation)
+        {
+            if (_ticket.Number == number && _ticket.Match != null)
+            {
+                var isSamePool = spec.IsForLobby || _ticket.Pool == (spec.Pool ?? "");
+                var isSeat = isSamePool && spec.LeadsTo(_ticket.Match, _userId);
+                return isSeat ? Follow(_ticket.Match, _ticket.Version, requestedAtMs: null) : null;
+            }
+
+            if (_ticket.Number <= number)
+            {
+                return null;
+            }
+
+            var entry = (await List.FetchAsync(cancellation)).FirstOrDefault(
+                one => one.TicketNumber == number && spec.LeadsTo(one.Snapshot, _userId));
+            return entry == null ? null : await OpenAsync(entry.Id, cancellation);
         }
 
         private GamemeshException NoMatchError(TicketStatus status) => status switch
@@ -254,10 +371,9 @@ namespace Gamemesh.Internal
         };
 
         /// <summary>
-        /// Creates or resumes a ticket, and returns its number. After a cancellation, that ticket
-        /// may not exist.
+        /// Creates or resumes a ticket. After a cancellation, that ticket may not exist.
         /// </summary>
-        private async Task<long> OpenTicketAsync(TicketSpec spec, CancellationToken cancellation)
+        private async Task<Outcome> OpenTicketAsync(TicketSpec spec, CancellationToken cancellation)
         {
             var measuring = _api.Servers.ConfirmLatenciesAsync();
             var last = await FetchLastTicketAsync();
@@ -267,7 +383,7 @@ namespace Gamemesh.Internal
                 var open = IsOpen && spec.MayBeFulfilledBy(last) ? last : null;
                 if (open != null && (MustKeep || spec.IsIdenticalTo(open)))
                 {
-                    return open.Number;
+                    return new Outcome(open.Number);
                 }
 
                 await measuring;
@@ -276,9 +392,9 @@ namespace Gamemesh.Internal
                 // The server accepts the open ticket's number only for an identical request.
                 var number = open != null && retries == 0 ? open.Number : last.Number + 1;
                 var attempt = new Attempt(number, open, CanRetry: retries < MaxRetries);
-                if (await CreateTicketAsync(spec, attempt, cancellation) is long opened)
+                if (await CreateTicketAsync(spec, attempt, cancellation) is Outcome outcome)
                 {
-                    return opened;
+                    return outcome;
                 }
 
                 last = _ticket;
@@ -289,7 +405,8 @@ namespace Gamemesh.Internal
         {
             try
             {
-                return await FetchAsync();
+                await FetchAsync();
+                return _ticket;
             }
             catch (GamemeshException error) when (!error.IsTemporary)
             {
@@ -299,11 +416,8 @@ namespace Gamemesh.Internal
             }
         }
 
-        /// <summary>
-        /// Makes one attempt. Returns the number of the ticket to wait for, or null if another
-        /// attempt is needed.
-        /// </summary>
-        private async Task<long?> CreateTicketAsync(
+        /// <summary>Makes one attempt. Returns null if another attempt is needed.</summary>
+        private async Task<Outcome?> CreateTicketAsync(
             TicketSpec spec,
             Attempt attempt,
             CancellationToken cancellation)
@@ -311,26 +425,53 @@ namespace Gamemesh.Internal
             var body = new TicketRequest(spec, attempt.Number, _api.Servers.LatenciesMs);
             try
             {
-                await SendAsync(new Call("PUT", Path, body), cancellation);
+                var requestedAtMs = Time.NowMs;
+                var ticket = await SendAsync(new Call("PUT", Path, body), cancellation);
+
+                // If the player already had this seat, the response is its earlier ticket.
+                if (ticket.Match?.IsAsync == true)
+                {
+                    var seat = Follow(ticket.Match, ticket.Version, requestedAtMs);
+                    return new Outcome(ticket.Number, seat);
+                }
 
                 // If a server crashed while it was seating the player, the ticket has been
                 // canceled.
                 var hasLostSeat = spec.IsForLobby && _ticket.Status == TicketStatus.Canceled;
-                return hasLostSeat && attempt.CanRetry ? null : attempt.Number;
+                return hasLostSeat && attempt.CanRetry ? null : new Outcome(attempt.Number);
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
-                return attempt.Number;
+                return new Outcome(attempt.Number);
             }
             catch (GamemeshException error)
                 when (attempt.Open != null && !spec.IsForLobby && error.Code == "forbidden")
             {
                 // If only operators can create tickets in this queue, the player can only keep the
                 // existing ticket.
-                return attempt.Open.Number;
+                return new Outcome(attempt.Open.Number);
             }
-            catch (GamemeshException error) when (attempt.CanRetry && IsResolvable(error, spec))
+            catch (GamemeshException error)
             {
+                if (error.Code is "ticket_number_used" or "ticket_not_found")
+                {
+                    // Only the first of these errors includes the ticket that overtook this one.
+                    if (error.Problem.Ticket == null)
+                    {
+                        await FetchLastTicketAsync();
+                    }
+
+                    if (await FindSeatAsync(spec, attempt.Number, cancellation) is GameMatch seat)
+                    {
+                        return new Outcome(attempt.Number, seat);
+                    }
+                }
+
+                if (!attempt.CanRetry || !IsResolvable(error, spec))
+                {
+                    throw;
+                }
+
                 // Deleting the old ticket is safe now, because the server has validated the new
                 // request.
                 if (error.Code == "ticket_open" && !MustKeep)
@@ -360,14 +501,15 @@ namespace Gamemesh.Internal
 
         private Task<TicketSnapshot> FetchAsync() => SendAsync(new Call("GET", Path), _stopped);
 
+        /// <summary>Returns the response's ticket, which can be older than the latest one.</summary>
         private async Task<TicketSnapshot> SendAsync(Call call, CancellationToken cancellation)
         {
             var requestedAtMs = Time.NowMs;
             try
             {
-                var response = await _api.SendAsync(call, cancellation);
-                Apply(new TicketSnapshot(response), requestedAtMs);
-                return _ticket;
+                var ticket = new TicketSnapshot(await _api.SendAsync(call, cancellation));
+                Apply(ticket, requestedAtMs);
+                return ticket;
             }
             catch (GamemeshException error) when (error.Problem.Ticket != null)
             {
@@ -386,7 +528,8 @@ namespace Gamemesh.Internal
             }
 
             Joined.Clear();
-            _match = _ticket.Match == null ? null : CreateMatch(_ticket.Match);
+            var snapshot = _ticket.Match;
+            _match = snapshot?.IsAsync == false ? CreateMatch(snapshot, _ticket.Version) : null;
             if (IsPlaying)
             {
                 Expose(_match!);
@@ -418,11 +561,8 @@ namespace Gamemesh.Internal
             Joined.Set(match);
         }
 
-        private GameMatch CreateMatch(MatchSnapshot snapshot)
-        {
-            var clock = new MatchClock(() => _api.Servers.Platform.ClientContext.Post(Poll));
-            return new GameMatch(snapshot, _ticket.Version, clock, _api, _userId, this, _stopped);
-        }
+        private GameMatch CreateMatch(MatchSnapshot snapshot, long? ticketVersion) =>
+            new(snapshot, ticketVersion, _api, _userId, this, _stopped);
 
         private void SchedulePoll()
         {
@@ -440,8 +580,7 @@ namespace Gamemesh.Internal
 
         private async void Poll()
         {
-            // A busy server can reach its store, so its feed needs no fallback.
-            if (!_api.Budget.IsBusy && _api.Budget.TrySpend())
+            if (_api.Budget.TrySpendOnPoll())
             {
                 await Time.SettleAsync(FetchAsync());
             }
@@ -454,5 +593,11 @@ namespace Gamemesh.Internal
         /// fulfill the same request.
         /// </summary>
         private sealed record Attempt(long Number, TicketSnapshot? Open, bool CanRetry);
+
+        /// <summary>
+        /// The number of the ticket to wait for, unless it already has a seat in an asynchronous
+        /// match.
+        /// </summary>
+        private sealed record Outcome(long Number, GameMatch? Seat = null);
     }
 }

@@ -81,7 +81,7 @@ internal static class Driver
 {
     private static readonly HttpClient Login = new();
     private static readonly ConcurrentDictionary<long, CancellationTokenSource> Pending = new();
-    private static readonly object MatchLock = new();
+    private static readonly HashSet<GameMatch> KnownMatches = new();
     private static GamemeshClient _client = null!;
     private static GameSession _session = null!;
     private static GameMatch _match = null!;
@@ -142,6 +142,18 @@ internal static class Driver
                 return Adopt(await _session.JoinLobbyAsync(command.Code, command.Lobby, canceled));
             case "rematch":
                 return Adopt(await _match.RematchAsync(canceled));
+            case "open":
+                return Adopt(await _session.OpenAsync(command.MatchId, canceled));
+            case "list":
+                return (await _session.ListMatchesAsync(canceled)).Select(Describe);
+            case "describe":
+                return new
+                {
+                    status = Name(_match.Status),
+                    async = _match.IsAsync,
+                    deadline_ms = _match.DeadlineAt?.ToUnixTimeMilliseconds(),
+                    is_session_match = _session.Match == _match,
+                };
             case "spectate":
                 return Spectate(await _client.SpectateAsync(command.MatchId, canceled));
             case "saved":
@@ -181,6 +193,12 @@ internal static class Driver
                 break;
             case "watch":
                 Watch(command);
+                break;
+            case "follow_list":
+                _session.MatchesChanged += PrintList;
+                break;
+            case "close":
+                _match.Close();
                 break;
             case "exit":
                 await _session.ExitAsync(canceled);
@@ -286,11 +304,11 @@ internal static class Driver
 
     private static object Adopt(GameMatch match)
     {
-        lock (MatchLock)
+        lock (KnownMatches)
         {
-            if (_match != match)
+            _match = match;
+            if (KnownMatches.Add(match))
             {
-                _match = match;
                 Subscribe(match);
             }
         }
@@ -303,6 +321,7 @@ internal static class Driver
         match.Changed += change => Print(new
         {
             @event = "change",
+            match_id = match.IsAsync ? match.Id : null,
             state = Parse(change.StateJson),
             left = change.Left,
             pending_moves = change.PendingMoves.Select(Parse),
@@ -356,6 +375,23 @@ internal static class Driver
         state_version = entry.StateVersion,
         now_ms = entry.NowMs,
     };
+
+    private static object Describe(MatchEntry entry) => new
+    {
+        match_id = entry.Id,
+        queue = entry.Queue,
+        status = Name(entry.Status),
+        async = entry.IsAsync,
+        open = entry.IsOpen,
+        my_turn = entry.IsMyTurn,
+        summary = Parse(entry.SummaryJson),
+        result = Parse(entry.ResultJson),
+        deadline_ms = entry.DeadlineAt?.ToUnixTimeMilliseconds(),
+        rematch_accepted = entry.RematchAccepted,
+    };
+
+    private static void PrintList(IReadOnlyList<MatchEntry> list) =>
+        Print(new { @event = "list", matches = list.Select(Describe) });
 
     private static object Spectate(SpectatedMatch watched)
     {

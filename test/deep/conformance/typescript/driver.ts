@@ -5,6 +5,7 @@ import {
   type Gamemesh,
   type GameSession,
   type Match,
+  type MatchEntry,
   type MatchEvents,
 } from '../../../../src/client/index.ts'
 
@@ -49,7 +50,13 @@ function follow(next: Match) {
   if (!knownMatches.has(match)) {
     knownMatches.add(match)
     match.on('change', ({ state, left }) =>
-      print({ event: 'change', state, left, pending_moves: next.pendingMoves }),
+      print({
+        event: 'change',
+        match_id: next.isAsync ? next.id : undefined,
+        state,
+        left,
+        pending_moves: next.pendingMoves,
+      }),
     )
     match.on('started', forward('started'))
     match.on('ended', forward('match_ended'))
@@ -75,6 +82,21 @@ function follow(next: Match) {
 
 function describeEntry({ data, stateVersion, nowMs }: MatchEvents['log']) {
   return { data, state_version: stateVersion, now_ms: nowMs }
+}
+
+function describeListed(entry: MatchEntry) {
+  return {
+    match_id: entry.id,
+    queue: entry.queue,
+    status: entry.status,
+    async: entry.isAsync,
+    open: entry.isOpen,
+    my_turn: entry.isMyTurn,
+    summary: entry.summary,
+    result: entry.result,
+    deadline_ms: entry.deadlineAt?.getTime(),
+    rematch_accepted: entry.rematchAccepted,
+  }
 }
 
 const readLog = (after = 0) => Array.fromAsync(match.readLog({ after }), describeEntry)
@@ -116,6 +138,18 @@ const commands: Record<string, (command: Command) => unknown> = {
   create_lobby: async ({ queue, ...options }) => follow(await session.createLobby(queue, options)),
   join_lobby: async ({ code, ...options }) => follow(await session.joinLobby(code, options)),
   rematch: async () => follow(await match.rematch()),
+  open: async ({ match_id: matchId }) => follow(await session.open(matchId)),
+  close: () => match.close(),
+  list: async () => (await session.matches()).map(describeListed),
+  follow_list() {
+    session.on('matches', (list) => print({ event: 'list', matches: list.map(describeListed) }))
+  },
+  describe: () => ({
+    status: match.status,
+    async: match.isAsync,
+    deadline_ms: match.deadlineAt?.getTime(),
+    is_session_match: session.match === match,
+  }),
   async spectate({ match_id: matchId }) {
     const watched = await client.spectate(matchId)
     watched.on('change', ({ state }) => print({ event: 'change', state, now_ms: watched.nowMs() }))

@@ -28,6 +28,7 @@ export interface ProxiedMove {
 }
 
 interface LostResponse {
+  readonly method: string
   readonly pathEnd: string
   readonly meanwhile: () => unknown
 }
@@ -115,9 +116,12 @@ export class FaultyProxy {
     this.#socketLifetimeMs = ms
   }
 
-  /** The server handles the next request whose path ends in `pathEnd`. Then `meanwhile` runs, and the response is lost. */
-  loseResponse(pathEnd: string, meanwhile: () => unknown = () => {}): void {
-    this.#nextLoss = { pathEnd, meanwhile }
+  /**
+   * The server handles the next request whose path ends in `pathEnd`, and that has `method` if one is given. Then
+   * `meanwhile` runs, and the response is lost.
+   */
+  loseResponse(pathEnd: string, meanwhile: () => unknown = () => {}, method = ''): void {
+    this.#nextLoss = { method, pathEnd, meanwhile }
   }
 
   /** Replaces or drops the servers' WebSocket messages. Undefined ends the fault. */
@@ -154,8 +158,9 @@ export class FaultyProxy {
         this.#feeds.add(client).add(server)
         this.#feedClients.add(client)
       }
-      if (this.#nextLoss && request.path.endsWith(this.#nextLoss.pathEnd))
-        this.#lose(client, server, this.#nextLoss)
+      const loss = this.#nextLoss
+      if (loss && request.path.endsWith(loss.pathEnd) && data.toString('latin1').startsWith(loss.method))
+        this.#lose(client, server, loss)
     })
     this.#forward(client, server, index, (data) => data)
     this.#forward(server, client, index, (data) => {

@@ -58,6 +58,17 @@ namespace Gamemesh.Internal
         }
     }
 
+    internal sealed record WatchMatchesMessage(IReadOnlyList<string> MatchIds, bool WatchesList)
+        : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("type", "watch_matches");
+            writer.Write("ids", MatchIds);
+            writer.Write("list", WatchesList);
+        }
+    }
+
     internal sealed record WatchTopMessage : IJsonWritable
     {
         public void WriteTo(JsonWriter writer)

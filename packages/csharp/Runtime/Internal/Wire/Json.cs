@@ -1,4 +1,5 @@
 #nullable enable
+using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
@@ -89,6 +90,13 @@ namespace Gamemesh.Internal
             var culture = CultureInfo.InvariantCulture;
             var isNumber = double.TryParse(Text, NumberStyles.Float, culture, out var number);
             return isNumber ? number : double.NaN;
+        }
+
+        public DateTimeOffset? AsTime()
+        {
+            var culture = CultureInfo.InvariantCulture;
+            var isTime = DateTimeOffset.TryParse(AsString(), culture, default, out var time);
+            return isTime ? time : (DateTimeOffset?)null;
         }
 
         public override string ToString() => _source.Substring(_start, _length);

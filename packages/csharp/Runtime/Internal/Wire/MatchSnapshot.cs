@@ -1,4 +1,5 @@
 #nullable enable
+using System;
 using System.Collections.Generic;
 using System.Linq;
 
@@ -12,6 +13,7 @@ namespace Gamemesh.Internal
             Id = json["match_id"].AsString() ?? "";
             Version = json["version"].AsLong();
             Queue = json["queue"].AsString() ?? "";
+            IsAsync = json["async"].IsTrue;
             Region = json["region"].AsString() ?? "";
             Code = json["code"].AsString();
             Host = json["host"].AsString();
@@ -37,6 +39,8 @@ namespace Gamemesh.Internal
             Clock = ClockReading.Read(json);
             Status = ParseStatus(json["status"].AsString());
             EndReason = ParseEndReason(json["end_reason"].AsString());
+            EndedAt = json["ended_at"].AsTime();
+            DeadlineAt = json["deadline_at"].AsTime();
             ResultJson = json["result"].Text;
             RematchOf = json["rematch_of"].AsString();
             RematchAccepted = json["rematch_accepted"].AsStrings().ToList().AsReadOnly();
@@ -45,6 +49,7 @@ namespace Gamemesh.Internal
         public string Id { get; }
         public long Version { get; init; }
         public string Queue { get; }
+        public bool IsAsync { get; }
         public string Region { get; }
         public string? Code { get; }
         public string? Host { get; }
@@ -58,7 +63,7 @@ namespace Gamemesh.Internal
         public IReadOnlyList<string> Left { get; }
         public IReadOnlyList<string> Away { get; }
         public IReadOnlyList<IReadOnlyList<string>> Teams { get; }
-        public LobbySnapshot Lobby { get; }
+        public LobbySnapshot Lobby { get; init; }
         public long SettingsVersion { get; }
         public MatchState State { get; init; }
         public MatchReport Report { get; init; }
@@ -67,9 +72,26 @@ namespace Gamemesh.Internal
         public ClockReading? Clock { get; init; }
         public MatchStatus Status { get; }
         public MatchEndReason? EndReason { get; }
+        public DateTimeOffset? EndedAt { get; }
+        public DateTimeOffset? DeadlineAt { get; }
         public string? ResultJson { get; }
         public string? RematchOf { get; }
         public IReadOnlyList<string> RematchAccepted { get; }
+
+        /// <summary>True also for a player who left after the start.</summary>
+        public bool HasPlayer(string userId) => Teams.Any(team => team.Contains(userId));
+
+        /// <summary>Returns null until the match is over for this player.</summary>
+        public MatchEndReason? EndReasonFor(string userId)
+        {
+            if (IsPlayerRemoved)
+            {
+                return MatchEndReason.Removed;
+            }
+
+            // A player who left a lobby is in neither list.
+            return Left.Contains(userId) || !HasPlayer(userId) ? MatchEndReason.Left : EndReason;
+        }
 
         private static MatchStatus ParseStatus(string? status) => status switch
         {

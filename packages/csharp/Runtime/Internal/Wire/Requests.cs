@@ -101,7 +101,7 @@ namespace Gamemesh.Internal
         }
     }
 
-    internal sealed record LeaveRequest(string UserId, long TicketVersion) : IJsonWritable
+    internal sealed record LeaveRequest(string UserId, long? TicketVersion) : IJsonWritable
     {
         public void WriteTo(JsonWriter writer)
         {

@@ -29,6 +29,10 @@ namespace Gamemesh.Internal
                     new MatchReport(json),
                     LogRange.FromMatch(json),
                     ClockReading.Read(json)),
+                "match_summary" => new SummaryMessage(
+                    json["match_id"].AsString() ?? "",
+                    json["version"].AsLong(),
+                    json["match"]),
                 "move_applied" => ReadMoveResponse(json, error: null),
                 "move_failed" => ReadMoveResponse(json, ReadMoveError(json)),
                 "clock" => new ClockMessage(
@@ -72,6 +76,9 @@ namespace Gamemesh.Internal
     internal sealed record TicketMessage(TicketSnapshot Ticket) : ServerMessage;
 
     internal sealed record MatchMessage(MatchSnapshot Match) : ServerMessage;
+
+    /// <summary><c>Entry</c> is a JSON null if the match has left the player's list.</summary>
+    internal sealed record SummaryMessage(string MatchId, long Version, Json Entry) : ServerMessage;
 
     /// <summary>Only these fields differ from the last match that the socket delivered.</summary>
     internal sealed record StateMessage(
