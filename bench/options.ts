@@ -42,6 +42,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['epidemic', './epidemic.ts'],
   ['cluster', './cluster.ts'],
   ['cluster-size', './cluster-size/main.ts'],
+  ['async', './async/main.ts'],
   ['contention', './contention/main.ts'],
   ['saturation', './saturation/main.ts'],
   ['soak', './soak/main.ts'],
