@@ -47,7 +47,6 @@ const DAY_MS = 24 * 3_600_000
 
 /** The most permissive queue. The settings for game servers have no effect. */
 const QUEUE = {
-  name: 'test',
   teamSize: MAX_MATCH_PLAYERS,
   minPlayers: 1,
   maxDurationMs: DAY_MS,
@@ -81,6 +80,8 @@ export interface TestNotification {
 export interface MatchOptions {
   /** By default, each player is on a separate team. */
   readonly players: readonly TestPlayer[]
+  /** The name of the queue, which the rules get as `context.queue`. Defaults to `test`. */
+  readonly queue?: string
   /** The settings of the lobby. Defaults to `null`, as in a public match. */
   readonly settings?: unknown
   /** Starts the match as the rematch of a match that ended with this summary. */
@@ -118,6 +119,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     rules: TestRules,
     {
       players,
+      queue = 'test',
       settings = null,
       previousSummary = null,
       seed = 1,
@@ -141,6 +143,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#queue = {
       ...QUEUE,
       isAsync: isAsync || undefined,
+      name: queue,
       teams: Math.max(...members.map(({ team }) => team + 1)),
       rules: { digest: rules.digest, createRunner: () => this.#runner },
     }
@@ -443,7 +446,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
 
   #engineDeps(): RulesEngineDeps {
     return {
-      queues: new Map([[QUEUE.name, this.#queue]]),
+      queues: new Map([[this.#queue.name, this.#queue]]),
       clock: this.#clock,
       runtime: { monotonicNowMs: () => this.#nowMs },
       log: { ...silentLogger, error: throwFailure },

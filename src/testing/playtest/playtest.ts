@@ -85,6 +85,7 @@ function drawMatchOptions(
   )
   return {
     players,
+    ...(queue.name !== undefined && { queue: queue.name }),
     ...(settings !== undefined && { settings }),
     seed: integerBelow(random, 1_000_000),
     ...(isAsync && { async: true }),

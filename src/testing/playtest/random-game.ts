@@ -21,7 +21,7 @@ const PROBABILITIES = { hostileMove: 0.4, timeout: 0.05, presence: 0.05, leave: 
 export type PlaytestQueue = Pick<
   MatchConfig,
   'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs' | 'isAsync'
->
+> & { readonly name?: string }
 
 export interface GameSettings {
   readonly queue: PlaytestQueue

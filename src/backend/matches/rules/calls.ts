@@ -59,9 +59,10 @@ export function drawRandom({ secret, eventNumber, stream }: RandomSeed, index: n
 }
 
 function callReduce(realm: Realm, call: ReduceCall): string {
-  const { stateJson, eventJson, playersJson, settingsJson, previousSummaryJson, nowMs, seed } = call
+  const { stateJson, eventJson, playersJson, queue, settingsJson, previousSummaryJson, nowMs, seed } = call
   let drawCount = 0
   const context: RulesContext = Object.assign(Object(realm.parse(`{"players":${playersJson}}`)), {
+    queue,
     settings: realm.parse(settingsJson),
     previousSummary: realm.parse(previousSummaryJson),
     nowMs,

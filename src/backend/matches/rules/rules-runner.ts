@@ -21,6 +21,7 @@ export interface ReduceCall {
   readonly stateJson: string
   readonly eventJson: string
   readonly playersJson: string
+  readonly queue: string
   readonly settingsJson: string
   readonly previousSummaryJson: string
   readonly nowMs: number

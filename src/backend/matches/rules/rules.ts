@@ -26,6 +26,8 @@ export type RulesEvent =
 export interface RulesContext {
   /** The current members, in the order in which they joined. */
   readonly players: readonly RulesPlayer[]
+  /** The name of the match's queue. Use it to serve several game modes from one module. */
+  readonly queue: string
   /** What the lobby's host chose, or `null`. It can be any JSON value, so validate it at the `start`. */
   readonly settings: unknown
   /** In a rematch, the last `summary` of the previous match. Otherwise `null`. Use it to swap sides or to keep a series score. */

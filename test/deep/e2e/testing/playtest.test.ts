@@ -239,6 +239,14 @@ describe('gamemesh playtest', () => {
     expect(stdout).toContain('start event failed: 42')
   })
 
+  it('[RULES-1005] passes the name of the queue, and prints it with the code that reproduces a bug', async () => {
+    const path = writeProject(`export const view = () => null
+      export function reduce(state, event, { queue }) { throw new Error('in ' + queue) }`)
+    const { stdout } = await playtest(path, '--games', '1')
+    expect(stdout).toContain('start event failed: in game')
+    expect(stdout).toContain("queue: 'game'")
+  })
+
   it('[RULES-682] finds no bug in the card game with two to four players', async () => {
     const { status, stdout } = await playtest(CARDS)
     expect(stdout).toMatch(/^2 .*%\n3 .*%\n4 .*%\n\n.+\n.+\n\nFound 0 bugs in 20 games/m)

@@ -36,6 +36,7 @@ function replay(previous: RulesMatch, events: GameState['events']) {
     const random = () => drawRandom(seed, draws++)
     const outcome = SIM_RULES.reduce(JSON.parse(stateJson), event, {
       players: [],
+      queue: previous.queue,
       settings: null,
       previousSummary: null,
       nowMs,

@@ -29,6 +29,7 @@ function load(body: string, topLevel = '') {
         eventJson: JSON.stringify(input),
         playersJson: '[{}]',
         previousSummaryJson: 'null',
+        queue: 'duel',
         settingsJson: 'null',
         seed: SEED,
       }
