@@ -322,18 +322,23 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
   {
     name: 'a late save overwrites a newer state',
     rule: 'an acknowledged update was lost',
-    plant: () =>
-      onRequest(PUT_STATE, async (request, http) => {
-        if (!request.headers['authorization']) return http.handle(request)
-        const { body } = await http.handle({
-          ...request,
-          method: 'GET',
-          target: request.target.replace('/state', ''),
-          body: undefined,
-        })
-        const { state_version: current } = Object(tryParseJson(body))
-        return http.handle(current === undefined ? request : withFields(request, { state_version: current }))
-      }),
+    plant() {
+      const lastSaves = new Map<string, { update_id: string }>()
+      return onRequest(PUT_STATE, async (request, http) => {
+        const response = await http.handle(request)
+        const { state_version: current } = Object(tryParseJson(response.body))
+        const token = request.headers['authorization']
+        if (token === undefined || response.status !== 200) return response
+
+        // A copy of the game server's previous save arrives now, and its version is not checked.
+        const late = lastSaves.get(token)
+        const save = JSON.parse(String(request.body))
+        lastSaves.set(token, save)
+        if (late && late.update_id !== save.update_id)
+          await http.handle(withFields(request, { ...late, state_version: current }))
+        return response
+      })
+    },
   },
   {
     name: 'a match that loses its game server requeues its tickets',
