@@ -82,7 +82,7 @@ export interface FleetPlan {
   /** The mean time between two faults of the same kind. */
   readonly worldFaultEveryMs: number
   readonly crashes: readonly PlannedCrash[]
-  readonly loss?: PlannedLoss
+  readonly loss?: PlannedLoss | undefined
   /** Set if this run tests matchmaking instead of sessions. */
   readonly matches?: MatchPlan
   /** Set if this run tests the match clock. These outages are then its only faults. */
@@ -93,6 +93,15 @@ export interface FleetPlan {
   readonly delays?: readonly Delay[]
   /** Set if this run tests a match's log. */
   readonly testsLog?: true
+  /** Set if this run tests asynchronous matches. */
+  readonly asyncMatches?: AsyncPlan
+}
+
+export interface AsyncPlan {
+  /** The number of days on which the players play. */
+  readonly days: number
+  /** True if the players then stay away until their matches have expired from the store. */
+  readonly endsWithAbsence: boolean
 }
 
 export interface MatchPlan {

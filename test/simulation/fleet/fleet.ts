@@ -1,5 +1,6 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '../../../src/lab/simulator/world/trace.ts'
+import { AsyncFleet } from './async/async-fleet.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
@@ -92,7 +93,8 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 }
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
-  const { testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  const { asyncMatches, testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  if (asyncMatches) return new AsyncFleet(world, asyncMatches, sabotage)
   if (testsLog) return new LogFleet(world, sabotage)
   if (delays) return new DeadlineFleet(world, delays, sabotage)
   if (serverFailure) return new PresenceFleet(world, serverFailure, sabotage)

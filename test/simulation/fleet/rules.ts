@@ -12,6 +12,7 @@ export type FleetRule =
   | MatchRule
   | ClockRule
   | LogRule
+  | AsyncRule
 
 type RecoveryRule =
   | 'a client request never completed'
@@ -121,6 +122,12 @@ type LogRule =
   | 'a log entry was repeated'
   | 'a log entry is missing'
   | 'a log entry is out of order'
+
+type AsyncRule =
+  | "an open seat is missing from its player's list"
+  | 'a player has two open seats in one match'
+  | 'an open turn was never notified'
+  | 'a notification does not match a committed turn'
 
 type MatchRule =
   | 'a write of a row expires before an earlier one'

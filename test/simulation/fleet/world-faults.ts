@@ -37,11 +37,16 @@ export class WorldFaults {
   /** The largest clock jump that a running server has experienced. */
   jumpedMs = 0
 
-  constructor(world: FleetWorld, servers: readonly FleetServer[], clients: readonly ConnectedClient[]) {
+  constructor(
+    world: FleetWorld,
+    servers: readonly FleetServer[],
+    clients: readonly ConnectedClient[],
+    randomStream = 'world faults',
+  ) {
     this.#world = world
     this.#servers = servers
     this.#clients = clients
-    this.#random = world.random('world faults')
+    this.#random = world.random(randomStream)
   }
 
   begin(): void {

@@ -13,6 +13,7 @@ import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+import { ASYNC_BUGS } from './async-bugs.ts'
 import { CLOCK_BUGS } from './clock-bugs.ts'
 import { PRESENCE_BUGS } from './presence-bugs.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
@@ -471,4 +472,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...MATCH_BUGS,
   ...LOBBY_BUGS,
   ...LOG_BUGS,
+  ...ASYNC_BUGS,
 ]

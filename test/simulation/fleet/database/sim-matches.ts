@@ -21,7 +21,7 @@ import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.
 import type { StatementName } from './faults.ts'
 import { deliverTo, ReplicatedRow, ReplicatedTable } from './replicas.ts'
 import type { ReadView } from './sim-database.ts'
-import type { Consistency } from './sites.ts'
+import { ALL_REPLICAS, type Consistency } from './sites.ts'
 import { nowhere } from './user-partition.ts'
 
 type ExpiringRow = VersionedRow & { readonly expiresAtMs: number }
@@ -95,6 +95,11 @@ export class MatchTables {
     const row = this.#rows.get(name) ?? new PaxosRow(onCommit)
     this.#rows.set(name, row)
     return row
+  }
+
+  /** Commits the writes whose coordinators died, as a serial read of each row would. */
+  settleAll(nowMs: number): void {
+    for (const row of this.#rows.values()) if (row.accepted) row.settle({ replicas: ALL_REPLICAS, nowMs })
   }
 }
 
