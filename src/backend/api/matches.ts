@@ -95,7 +95,7 @@ export function matchesRouter(
     .get(allowReader, ...shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const { view: viewerId, user_id: userId } = validate(matchQuery, req.query)
-      // A view reveals hidden state, so it needs a token even when authentication is off.
+      // `view` also returns the whole state, so it needs a token even when authentication is off.
       if (viewerId !== undefined) authorize(caller, ['operator'], req.method)
       if (userId !== undefined) checkUser(caller, userId)
 

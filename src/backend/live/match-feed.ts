@@ -1,8 +1,8 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { stringifyJson } from '../../base/serialized-json.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
+import type { ClosableMatchFeed } from '../matches/async/match-watchers.ts'
 import type { Match, RulesMatch } from '../matches/match.ts'
-import type { MatchFeed } from '../matches/ports.ts'
 import { isCurrentMember } from '../matches/roster.ts'
 import { lobbyViewKey } from '../schemas/lobby-view.ts'
 import { clockView, matchDetailsView, type MatchViewer, playView } from '../schemas/match-views.ts'
@@ -26,7 +26,7 @@ interface SentMatch {
 }
 
 /** One match at a time on one socket. Skips what that socket already has. */
-export class SocketMatchFeed implements MatchFeed {
+export class SocketMatchFeed implements ClosableMatchFeed {
   readonly #feed: Feed
   readonly #userId: string
   readonly #deps: MatchFeedDeps
@@ -63,6 +63,10 @@ export class SocketMatchFeed implements MatchFeed {
     this.guard(() =>
       this.#feed.close(CLOSE.restart, 'the server cannot reach the store; connect to another server'),
     )
+  }
+
+  close(): void {
+    this.restartFrom(undefined, false)
   }
 
   /** Starts over with the match that another message has delivered, if any. */

@@ -1,9 +1,13 @@
 import { stringifyJson } from '../../base/serialized-json.ts'
 import type { Caller } from '../../platform/http/callers.ts'
 import type { Problem } from '../../platform/http/problems.ts'
-import type { MatchWatchers, WatchFeed, WatchRequest } from '../matches/async/match-watchers.ts'
+import type {
+  ClosableMatchFeed,
+  MatchWatchers,
+  WatchFeed,
+  WatchRequest,
+} from '../matches/async/match-watchers.ts'
 import type { Match } from '../matches/match.ts'
-import type { MatchFeed } from '../matches/ports.ts'
 import { isListed } from '../matches/roster.ts'
 import type { TicketFeed } from '../matchmaking/ports.ts'
 import type { TicketState } from '../matchmaking/ticket.ts'
@@ -39,6 +43,7 @@ export class PlayerFeed extends SocketMatchFeed implements TicketFeed, WatchFeed
   readonly #deps: PlayerFeedDeps
   #ticketKey = ''
   #movesInFlight = 0
+  #watchedIds: readonly string[] = []
 
   constructor(feed: Feed, userId: string, deps: PlayerFeedDeps) {
     super(feed, userId, deps)
@@ -86,11 +91,16 @@ export class PlayerFeed extends SocketMatchFeed implements TicketFeed, WatchFeed
     })
   }
 
+  countUnwatched(ids: readonly string[]): number {
+    return ids.filter((id) => !this.#watchedIds.includes(id)).length
+  }
+
   watchMatches(request: WatchRequest): void {
+    this.#watchedIds = request.ids
     this.#deps.watchers.watch(this.#userId, this, request)
   }
 
-  createMatchFeed(): MatchFeed {
+  createMatchFeed(): ClosableMatchFeed {
     return new SocketMatchFeed(this.#feed, this.#userId, this.#deps)
   }
 

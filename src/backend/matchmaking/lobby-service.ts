@@ -17,6 +17,7 @@ import type { Attempt, MatchRows } from '../matches/match-rows.ts'
 import { hasStarted, isActive, type LobbyMatch, type Match, type Member } from '../matches/match.ts'
 import {
   addMember,
+  closeIfEmpty,
   currentMembers,
   findMember,
   freeSeats,
@@ -218,7 +219,7 @@ export class LobbyService {
           isJoinRejected ? voidPendingClaims(lobby) : seated,
         )
 
-      const written = await attempt.writeMatch(lobby, remaining)
+      const written = await attempt.writeMatch(lobby, closeIfEmpty(remaining, nowMs))
       if (!isJoinRejected) return ticketState(ticket, written)
       return this.#deps.ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
     }

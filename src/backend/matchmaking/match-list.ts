@@ -4,7 +4,6 @@ import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { isActive, isRunningWithRules, type Match } from '../matches/match.ts'
-import type { MatchReadLevel } from '../matches/ports.ts'
 import { currentTurn, findMember, hasOpenSeat, isListed } from '../matches/roster.ts'
 import type { MatchClock } from '../matches/rules/match-clock.ts'
 import type { PlayerHistory, Ticket } from './ticket.ts'
@@ -18,10 +17,20 @@ export interface MatchListDeps {
 }
 
 /** Returns the IDs of the matches in which the player can have a seat, open or ended. */
-export function listedMatchIds({ matchId, closed, history }: Ticket): string[] {
-  const { openMatchIds = [], endedMatchIds = [] } = history ?? {}
-  const current = matchId === undefined || closed ? [] : [matchId]
-  return [...new Set([...current, ...openMatchIds, ...endedMatchIds])]
+export function listedMatchIds(ticket: Ticket): string[] {
+  return [...new Set([...possiblyOpenIds(ticket), ...(ticket.history?.endedMatchIds ?? [])])]
+}
+
+/** Returns the player's open matches, and the last ones that have ended. */
+export async function readList(deps: MatchListDeps, ticket: Ticket, deadline: Deadline): Promise<Match[]> {
+  const matches = await readMatches(
+    deps,
+    ticket.userId,
+    listedMatchIds(ticket),
+    deadline,
+    possiblyOpenIds(ticket),
+  )
+  return sortMatches(deps, ticket.userId, matches)
 }
 
 /** Reads the matches in parallel, and omits those that do not belong in the player's list. */
@@ -29,23 +38,31 @@ export async function readMatches(
   { localMatches, runtime }: MatchListDeps,
   userId: string,
   matchIds: readonly string[],
-  level: MatchReadLevel,
   deadline: Deadline,
+  openIds = matchIds,
 ): Promise<Match[]> {
+  // A stale row must not hide an open seat, reopen an ended one, or show a match that has expired.
+  const isUsable = (row: Match) => {
+    if (!isActive(row)) return true
+    if (!openIds.includes(row.matchId)) return findMember(row, userId)?.departure !== undefined
+    return hasOpenSeat(row, userId) && runtime.wallNowMs() < row.expiresAtMs
+  }
   const read = async (matchId: string) => {
-    const row = level === 'local' ? await localMatches.open(matchId).read('local', deadline) : undefined
-    // A stale row must not hide an open seat, or show a match that has expired.
-    const isUsable =
-      row && (!isActive(row) || (hasOpenSeat(row, userId) && runtime.wallNowMs() < row.expiresAtMs))
-    return isUsable ? row : localMatches.read(matchId, 'serial', deadline)
+    const row = await localMatches.open(matchId).read('local', deadline)
+    return row && isUsable(row) ? row : localMatches.read(matchId, 'serial', deadline)
   }
 
   const rows = await Promise.all(matchIds.map(read))
   return rows.filter((row): row is Match => row !== undefined && isListed(row, userId))
 }
 
+function possiblyOpenIds({ matchId, closed, history }: Ticket): readonly string[] {
+  const { openMatchIds = [] } = history ?? {}
+  return matchId === undefined || closed ? openMatchIds : [matchId, ...openMatchIds]
+}
+
 /** Lists the player's turns first, then the other open matches, both by deadline, and then the matches that ended last. */
-export function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly Match[]): Match[] {
+function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly Match[]): Match[] {
   const waitRank = (match: Match) => (currentTurn(match)?.includes(userId) ? 0 : 1)
   const deadlineMs = (match: Match) =>
     (isRunningWithRules(match) ? clock.deadlineAtMs(match) : undefined) ?? Number.MAX_SAFE_INTEGER
@@ -67,8 +84,8 @@ export function recordSeat(history: PlayerHistory, match: Match, userId: string)
   return { ...history, openMatchIds: [...new Set([match.matchId, ...(history.openMatchIds ?? [])])] }
 }
 
-/** Makes room for one more seat, or throws. `matches` are the rows of `history.openMatchIds`. */
-export function reserveSeat(
+/** Moves the seats that have ended to the other list, and throws if too many remain. `matches` are the rows of `history.openMatchIds`. */
+export function makeRoomForSeat(
   history: PlayerHistory,
   userId: string,
   matches: readonly Match[],

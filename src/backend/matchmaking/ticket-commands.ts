@@ -17,7 +17,7 @@ import {
 } from './ticket.ts'
 
 const DIGEST_LENGTH = 16
-/** This long after a ticket's expiry, a missing match has expired itself, and is not about to be written. */
+/** This long after a ticket's expiry, a missing match has reached its TTL, and is not about to be written. */
 const MISSING_MATCH_MS = 24 * 3_600_000
 
 export interface TicketCommand {

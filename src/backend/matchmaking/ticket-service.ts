@@ -11,7 +11,7 @@ import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock, systemTicketLock, ticketLock } from '../matches/writes/row-locks.ts'
 import { TicketRejectedError } from './errors.ts'
 import type { LobbyService } from './lobby-service.ts'
-import { listedMatchIds, type MatchListDeps, readMatches, reserveSeat, sortMatches } from './match-list.ts'
+import { listedMatchIds, type MatchListDeps, makeRoomForSeat, readList, readMatches } from './match-list.ts'
 import { addMatch } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
 import {
@@ -88,30 +88,35 @@ export class TicketService {
     let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
     let needsRegion = Object.keys(request.latenciesMs).length === 0
     const lock = ticketLock(command.userId, command.isFromBackend)
-    let existingSeat: TicketState | undefined
+    let isExistingSeat = false
     try {
       let state = await rows.change(lock, deadline, async (attempt) => {
         // This read also waits for the lock, so that a flood of requests cannot reach the store.
         if (needsRegion) request = { ...request, sessionRegion: await findRegion(command.userId, context) }
         needsRegion = false
 
+        isExistingSeat = false
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
 
-        const matches = queue.isAsync && current ? await this.#readOpen(attempt, current, deadline) : []
+        const matches =
+          queue.isAsync && current ? await this.#readOpen(attempt, current, request, deadline) : []
         const seat = this.#findSeat(matches, command.userId, request)
-        if (seat) return (existingSeat = seat)
+        if (seat) {
+          isExistingSeat = true
+          return seat
+        }
 
         let created = createTicket(current, command, request, queue, runtime.wallNowMs())
         if (queue.isAsync && created.history)
-          created = { ...created, history: reserveSeat(created.history, command.userId, matches) }
+          created = { ...created, history: makeRoomForSeat(created.history, command.userId, matches) }
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
         const server = queue.isAsync ? undefined : runIdIfConnected(command.userId)
         return ticketRows.write(attempt, current?.ticket, { ...ticket, server, trace: deadline.span?.trace })
       })
-      if (state === existingSeat) return state
+      if (isExistingSeat) return state
       if (request.lobby !== undefined && state.status === 'waiting')
         state = await this.#enterLobby(state.ticket, queue, deadline)
       leases.renew(state)
@@ -122,9 +127,18 @@ export class TicketService {
     }
   }
 
-  #readOpen(attempt: Attempt, current: TicketState, deadline: Deadline): Promise<Match[]> {
+  /** A rejected request runs twice, so only a match whose seat the request would return gets a serial read. */
+  async #readOpen(
+    attempt: Attempt,
+    current: TicketState,
+    request: TicketRequest,
+    deadline: Deadline,
+  ): Promise<Match[]> {
     const matchIds = addMatch(current)?.openMatchIds ?? []
-    return readMatches(this.#deps, current.ticket.userId, matchIds, attempt.level, deadline)
+    const matches = await readMatches(this.#deps, current.ticket.userId, matchIds, deadline)
+    const confirm = async (match: Match) =>
+      (this.#deps.lobbies.isTarget(match, request) && (await attempt.readMatch(match.matchId))) || match
+    return attempt.level === 'serial' ? Promise.all(matches.map(confirm)) : matches
   }
 
   #findSeat(matches: readonly Match[], userId: string, request: TicketRequest): TicketState | undefined {
@@ -185,8 +199,7 @@ export class TicketService {
     )
     if (!ticket) return []
 
-    const matches = await readMatches(this.#deps, userId, listedMatchIds(ticket), 'local', deadline)
-    return sortMatches(this.#deps, userId, matches)
+    return readList(this.#deps, ticket, deadline)
   }
 
   /** Reads the current ticket for a request. It takes the lock, because serial reads contend with writes. */
@@ -202,7 +215,8 @@ export class TicketService {
   }
 
   /**
-   * Finishes a claim or an allocation that another server abandoned, or seats a ticket in its pool's waiting lobby. Returns true if there was work to do.
+   * Does what a ticket's poll finds due: it seats the ticket in its pool's waiting lobby, or finishes a claim or an
+   * allocation that another server abandoned. Returns true if there was work to do.
    * `unchangedMs` is the time since this server last saw the state change. That time is measured locally, so clock skew
    * does not affect the decision.
    */
@@ -213,10 +227,8 @@ export class TicketService {
     if (claim === 'succeeded' && match?.status === 'placing')
       return gameServers.recover(match, unchangedMs, deadline)
 
-    if (needsWaitingLobby(state, this.#deps.runtime.wallNowMs())) {
-      await this.#enterWaitingLobby(ticket, deadline)
-      return true
-    }
+    if (needsWaitingLobby(state, this.#deps.runtime.wallNowMs()))
+      return this.#enterWaitingLobby(ticket, deadline)
 
     const isLobbyTicket = ticket.request?.lobby !== undefined
     if (unchangedMs < ABANDONED_AFTER_MS || !(claim === 'pending' || (claim === 'void' && isLobbyTicket)))
@@ -230,11 +242,11 @@ export class TicketService {
     return true
   }
 
-  /** If this fails, the ticket's next poll tries again. */
-  async #enterWaitingLobby({ userId, number, request }: Ticket, deadline: Deadline): Promise<void> {
+  /** Returns false if this server lacks the queue. After a failure, the ticket's next poll tries again. */
+  async #enterWaitingLobby({ userId, number, request }: Ticket, deadline: Deadline): Promise<boolean> {
     const { queues, rows, ticketRows, lobbies } = this.#deps
     const queue = request && queues.get(request.queue)
-    if (!queue) return
+    if (!queue) return false
 
     await rows.change({ row: poolKey(request), userId }, deadline, async (attempt) => {
       const current = await ticketRows.read(attempt, userId)
@@ -242,6 +254,7 @@ export class TicketService {
       // The matcher can have claimed the ticket in the meantime.
       if (isClaimable(current) || current.match?.lobby) await lobbies.seat(attempt, current, queue)
     })
+    return true
   }
 
   /** Seats a lobby ticket. If the lobby has no seat for it, cancels the ticket and throws the reason. */

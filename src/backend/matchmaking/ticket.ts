@@ -134,7 +134,7 @@ export function isOpen({ ticket, match, status }: TicketState): boolean {
   return match !== undefined && !match.isAsync && isActive(match) && !claimedMember(ticket, match)?.departure
 }
 
-/** Returns the ticket that once claimed the player's seat in a match, as far as its view shows it. */
+/** Rebuilds the ticket that took this seat, with only the fields that a response needs. */
 export function seatState(match: Match, member: Member, request: TicketRequest): TicketState {
   const { userId, ticketVersion: version, ticketNumber: number, queuedAtMs } = member
   const ticket = { userId, version, number, createdAtMs: queuedAtMs, expiresAtMs: queuedAtMs, request }

@@ -1,4 +1,4 @@
-// In an asynchronous queue, a player who finds nobody waits in a lobby instead of online. Each pool has one such lobby.
+// In an asynchronous queue, a player who finds nobody gets a seat in the pool's one waiting lobby, and can go offline.
 import type { Runtime } from '../../base/runtime-port.ts'
 import { ASYNC_LOBBY_MS, ASYNC_MATCH_TTL_MS } from '../matches/async/async-match.ts'
 import { closeMatch, draftMatch, openLobby } from '../matches/life-cycle.ts'
@@ -30,7 +30,7 @@ export function isWaitingLobby(match: Match, request: TicketRequest): boolean {
   return match.status === 'lobby' && match.lobby.isPublic === true && poolKey(match) === poolKey(request)
 }
 
-/** Returns the pool's lobby, and replaces it if it has closed. A new one is stored empty, as that of a rematch is. */
+/** Returns the pool's lobby, and replaces it if it has closed. A new lobby is stored empty, so that no canceled claim can void it. */
 export async function openWaitingLobby(
   attempt: Attempt,
   queue: Queue,

@@ -17,7 +17,7 @@ export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
 /** For rows that must outlive the longest match although they are not rewritten with it, such as tickets and log chunks. */
 export const LONG_TTL_MS = 460 * DAY_MS
 
-/** Restarts the time until an asynchronous match expires. Its clock must be settled. */
+/** Postpones the expiry of an asynchronous match after a player's event. Its clock must be settled. */
 export function postponeExpiry(match: RulesMatch): RulesMatch {
   if (!match.isAsync) return match
 

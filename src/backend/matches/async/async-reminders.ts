@@ -7,6 +7,7 @@ import { addReminder, type Reminder } from '../reminders/reminders.ts'
 import { currentTurn } from '../roster.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
 import { nextVersion } from '../versioned-rows.ts'
+import { nextRetryMs } from '../webhooks/result-schedule.ts'
 import { ASYNC_MATCH_TTL_MS } from './async-match.ts'
 
 /** Keeps a reminder ahead of the sweep, and limits the work that a repeating timer causes. */
@@ -39,7 +40,7 @@ export class AsyncReminders {
     const soonMs = this.#deps.runtime.wallNowMs() + MIN_AHEAD_MS
     const writes: Promise<void>[] = []
     const remind = (topic: string, dueAtMs: number) =>
-      writes.push(this.add({ topic, matchId, version, dueAtMs }, deadline))
+      writes.push(this.#add({ topic, matchId, version, dueAtMs }, deadline))
 
     let next = previous?.status === 'ended' ? changed : this.#withCurrentWebhook(changed)
     if (isRunningWithRules(next) && this.needsReminder(next)) {
@@ -64,8 +65,19 @@ export class AsyncReminders {
     return remindAtMs <= this.#deps.runtime.wallNowMs() || remindAtMs > this.#dueAtMs(match)
   }
 
+  /** `version` identifies a turn, and is 0 for a result. The retries of one event merge, because their schedule is fixed. */
+  retryNotification(
+    { matchId, queue }: Match,
+    version: number,
+    eventAtMs: number,
+    deadline: Deadline,
+  ): Promise<void> {
+    const dueAtMs = nextRetryMs(matchId, eventAtMs, this.#deps.runtime.wallNowMs() + MIN_AHEAD_MS)
+    return this.#add({ topic: notificationTopic(queue), matchId, version, dueAtMs }, deadline)
+  }
+
   /** Rejects if the reminder was stored so late that the sweep may have passed it. */
-  async add(reminder: Reminder, deadline: Deadline): Promise<void> {
+  async #add(reminder: Reminder, deadline: Deadline): Promise<void> {
     const { store, runtime } = this.#deps
     const ttlMs = reminder.dueAtMs - runtime.wallNowMs() + ASYNC_MATCH_TTL_MS
     await addReminder(store, reminder, deadline, ttlMs)
@@ -82,11 +94,12 @@ export class AsyncReminders {
     return Math.max(dueAtMs, nowMs + MIN_AHEAD_MS)
   }
 
-  /** A studio can add a webhook while its matches are running. */
+  /** A studio can add a webhook while its matches are running. A server that lacks it must not cancel the delivery. */
   #withCurrentWebhook(match: Match): Match {
-    const config = this.#deps.queues.get(match.queue)
-    if (!config || match.status === 'lobby' || !hasStarted(match)) return match
-    return { ...match, webhook: config.webhook === undefined ? undefined : 'pending' }
+    const hasWebhook = this.#deps.queues.get(match.queue)?.webhook !== undefined
+    return hasWebhook && match.status !== 'lobby' && hasStarted(match)
+      ? { ...match, webhook: 'pending' }
+      : match
   }
 }
 

@@ -8,8 +8,9 @@ import type { MatchConfigs } from '../match-config.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { ReminderHandler } from '../reminders/reminder-sweep.ts'
 import type { DueReminder } from '../reminders/reminders.ts'
+import { isUndelivered } from '../webhooks/result-sender.ts'
 import { type AsyncReminders, deadlineTopic, SWEEP_LAG_MS } from './async-reminders.ts'
-import type { Downtime } from './downtime.ts'
+import { type Downtime, staleDowntime } from './downtime.ts'
 
 /** Larger pages end so many matches at once that they delay other matches' moves. */
 const PAGE_SIZE = 20
@@ -43,7 +44,7 @@ export class Deadlines implements ReminderHandler {
    */
   async check({ matchId, version }: DueReminder): Promise<void> {
     const { localMatches, reminders, downtime, rematches, tasks } = this.#deps
-    if (!downtime.confirm()) throw new OverloadedError("the cluster's downtime has not been read yet")
+    if (!downtime.ensureCurrent()) throw staleDowntime()
 
     const decide = (match: Match) =>
       isRunningWithRules(match) && reminders.needsReminder(match) ? { ...match } : fence(match, version)
@@ -52,6 +53,8 @@ export class Deadlines implements ReminderHandler {
       const match = await localMatches.change(matchId, { decide, isIdempotent: true }, deadline)
       if (!match) await fenceMissing(localMatches, matchId, deadline)
       else if (match.status === 'lobby') await rematches.notify(match, deadline)
+      // The result's own reminder is lost if its writer's clock was far behind.
+      else if (isUndelivered(match)) await reminders.retryNotification(match, 0, match.endedAtMs, deadline)
     })
   }
 }
@@ -61,7 +64,7 @@ export function fence(match: Match, version: number): Match {
   return match.version < version ? { ...match } : match
 }
 
-/** Does the same for the write that creates a match. */
+/** Stores a void match, so that a delayed write can no longer create the match without a reminder. */
 export async function fenceMissing(
   matches: LocalMatches,
   matchId: string,

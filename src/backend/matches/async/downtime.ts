@@ -1,3 +1,4 @@
+import { OverloadedError } from '../../../base/errors.ts'
 import { jittered } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime } from '../../../base/runtime-port.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
@@ -46,7 +47,7 @@ export class Downtime {
   }
 
   /** Returns false if `totalMs` may lack a gap. It then starts a renewal, so that a later call can succeed. */
-  confirm(): boolean {
+  ensureCurrent(): boolean {
     const { runtime } = this.#deps
     if (this.#row && Math.abs(runtime.wallNowMs() - this.#row.aliveAtMs) <= MAX_GAP_MS) return true
 
@@ -75,6 +76,10 @@ export class Downtime {
     const write = { table: 'match_values', key: DOWNTIME_KEY, previous, next, ttlMs: LONG_TTL_MS } as const
     this.#row = next === previous ? next : ((await tryWriteRow(store, write, deadline)) ?? (await read()))
   }
+}
+
+export function staleDowntime(): OverloadedError {
+  return new OverloadedError("this server's copy of the cluster's downtime is out of date")
 }
 
 /** A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected. */

@@ -14,9 +14,14 @@ const MAX_CHANGE_ATTEMPTS = 3
 
 /** A player's socket. */
 export interface WatchFeed {
-  createMatchFeed(): MatchFeed
+  createMatchFeed(): ClosableMatchFeed
   /** Sends the match's entry in the player's list. */
   sendSummary(match: Match): void
+}
+
+export interface ClosableMatchFeed extends MatchFeed {
+  /** Stops waiting for a view that the rules have not provided yet. */
+  close(): void
 }
 
 export interface WatchRequest {
@@ -31,7 +36,7 @@ interface Watch {
 }
 
 interface OpenedMatch {
-  readonly feed: MatchFeed
+  readonly feed: ClosableMatchFeed
   detach?: () => void
 }
 
@@ -68,10 +73,11 @@ export class MatchWatchers {
     if (watches.size > 0) this.#watches.set(userId, watches)
     else this.#watches.delete(userId)
 
-    for (const [matchId, { detach }] of watch.opened) {
+    for (const [matchId, opened] of watch.opened) {
       if (ids.includes(matchId)) continue
       watch.opened.delete(matchId)
-      detach?.()
+      opened.detach?.()
+      opened.feed.close()
     }
     for (const matchId of ids) if (!watch.opened.has(matchId)) this.#open(userId, feed, watch, matchId)
   }

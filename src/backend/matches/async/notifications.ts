@@ -1,4 +1,4 @@
-import { errorMessage, OverloadedError } from '../../../base/errors.ts'
+import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
@@ -11,16 +11,11 @@ import type { ReminderHandler } from '../reminders/reminder-sweep.ts'
 import type { DueReminder } from '../reminders/reminders.ts'
 import { currentTurn } from '../roster.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
-import { DELIVERY_TIMEOUT_MS, failureOutcome, nextRetryMs } from '../webhooks/result-schedule.ts'
+import { DELIVERY_TIMEOUT_MS, failureOutcome } from '../webhooks/result-schedule.ts'
 import { isUndelivered, type ResultSender } from '../webhooks/result-sender.ts'
-import {
-  type AsyncReminders,
-  isTurnOpen,
-  MIN_AHEAD_MS,
-  notificationTopic,
-  SWEEP_LAG_MS,
-} from './async-reminders.ts'
+import { type AsyncReminders, isTurnOpen, notificationTopic, SWEEP_LAG_MS } from './async-reminders.ts'
 import { fence, fenceMissing } from './deadlines.ts'
+import { staleDowntime } from './downtime.ts'
 
 const PAGE_SIZE = 100
 
@@ -60,7 +55,7 @@ export class Notifications implements ReminderHandler {
       if (await results.send(match)) await this.#retry(match, 0, match.endedAtMs)
     } else if (isRunningWithRules(match) && match.openTurn && isTurnOpen(match, reminder.version)) {
       // The notification includes the deadline, which the downtime postpones.
-      if (!clock.confirm(match)) throw new OverloadedError("the cluster's downtime has not been read yet")
+      if (!clock.ensureCurrent(match)) throw staleDowntime()
 
       const turn = match.openTurn
       if (await this.#sendTurn(match, turn)) await this.#retry(match, turn.version, turn.atMs)
@@ -100,11 +95,11 @@ export class Notifications implements ReminderHandler {
     }
   }
 
-  #retry({ matchId, queue }: Match, version: number, sinceMs: number): Promise<void> {
-    const { reminders, tasks, runtime } = this.#deps
-    const dueAtMs = nextRetryMs(matchId, sinceMs, runtime.wallNowMs() + MIN_AHEAD_MS)
-    const reminder = { topic: notificationTopic(queue), matchId, version, dueAtMs }
-    return tasks.withTimeout('low', (deadline) => reminders.add(reminder, deadline))
+  #retry(match: Match, version: number, eventAtMs: number): Promise<void> {
+    const { reminders, tasks } = this.#deps
+    return tasks.withTimeout('low', (deadline) =>
+      reminders.retryNotification(match, version, eventAtMs, deadline),
+    )
   }
 }
 

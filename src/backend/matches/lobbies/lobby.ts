@@ -44,7 +44,7 @@ export function admit(match: Match, userId: string, requestedTeam: number | unde
   if (isCurrentMember(match, userId))
     throw new MatchRejectedError('already_matched', 'The player already has a seat in this match.')
 
-  // A pool has no other lobby, so nobody is barred from it.
+  // A pool has no other lobby, so even a player who was removed can rejoin.
   const seats = match.lobby?.isPublic ? [] : match.members.filter((member) => member.userId === userId)
   const earlier = seats.at(-1)
   if (earlier?.departure?.isRemoved)

@@ -33,10 +33,10 @@ export function expiryTimeMs({ expiresAtMs, clock }: RulesMatch): number {
 export interface ClusterDowntime {
   readonly totalMs: number | undefined
   /** Returns false if `totalMs` may be out of date. */
-  confirm(): boolean
+  ensureCurrent(): boolean
 }
 
-const NO_DOWNTIME: ClusterDowntime = { totalMs: 0, confirm: () => true }
+const NO_DOWNTIME: ClusterDowntime = { totalMs: 0, ensureCurrent: () => true }
 
 /**
  * Converts wall time to match time. In a live match, it stands still during this server's outages and the members'
@@ -61,8 +61,8 @@ export class MatchClock {
   }
 
   /** Returns false while no event may be applied, because this server may not know of the cluster's latest downtime. */
-  confirm(match: Match): boolean {
-    return !match.isAsync || match.status !== 'running' || this.#downtime.confirm()
+  ensureCurrent(match: Match): boolean {
+    return !match.isAsync || match.status !== 'running' || this.#downtime.ensureCurrent()
   }
 
   /** Advances the match's clock to the wall time `atMs`, and credits the pauses that began before then. */

@@ -13,6 +13,8 @@ import type { RulesEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
 const MIN_TIMER_DELAY_MS = 200
+/** A player can have 50 asynchronous matches open at once. */
+const MIN_ASYNC_TIMER_DELAY_MS = 10_000
 const MAX_SUMMARY_BYTES = 256
 const HIDDEN_ERROR = 'The rules do not allow this.'
 
@@ -71,8 +73,7 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
     backfill: backfill && !match.isAsync,
     ...(match.isAsync && parsed.data.turn && { openTurn: { version: nextVersion(match), atMs: nowMs } }),
     failedTimers: event.type === 'timer' || timerAtMs !== undefined ? undefined : match.failedTimers,
-    timerAtMs:
-      timerAtMs === undefined ? match.timerAtMs : scheduleTimer(timerAtMs, event, matchTimeMs(match)),
+    timerAtMs: timerAtMs === undefined ? match.timerAtMs : scheduleTimer(match, timerAtMs, event),
   }
   next = applyReport(next, parsed.data, matchTimeMs(match))
   for (const userId of remove) next = leaveMatch(next, userId, nowMs, true)
@@ -140,10 +141,18 @@ function playersJson(match: Match): string {
   return stringifyJson(players)
 }
 
-function scheduleTimer(requestedAtMs: number | null, event: RulesEvent, nowMs: number): number | undefined {
+function scheduleTimer(
+  match: RulesMatch,
+  requestedAtMs: number | null,
+  event: RulesEvent,
+): number | undefined {
   if (requestedAtMs === null) return undefined
   // Only a timer's own successor is delayed. Otherwise, frequent moves could postpone a fixed deadline forever.
-  return event.type === 'timer' ? Math.max(requestedAtMs, nowMs + MIN_TIMER_DELAY_MS) : requestedAtMs
+  if (event.type !== 'timer') return requestedAtMs
+  return Math.max(
+    requestedAtMs,
+    matchTimeMs(match) + (match.isAsync ? MIN_ASYNC_TIMER_DELAY_MS : MIN_TIMER_DELAY_MS),
+  )
 }
 
 /**

@@ -74,7 +74,7 @@ export class RulesEngine {
 
   /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
   apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
-    if (!this.#clock.confirm(match))
+    if (!this.#clock.ensureCurrent(match))
       throw new RulesThrottledError('The server is recovering from an outage. Try again.')
     // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.
     if (
@@ -119,7 +119,8 @@ export class RulesEngine {
   }
 
   isTimerDue(match: Match, nowMs: number): boolean {
-    if (!isRunningWithRules(match) || !this.#canFireTimer(match) || !this.#clock.confirm(match)) return false
+    if (!isRunningWithRules(match) || !this.#canFireTimer(match) || !this.#clock.ensureCurrent(match))
+      return false
     const settled = this.#clock.settle(match, nowMs)
     const { timerAtMs = Infinity } = settled
     return timerAtMs <= Math.min(matchTimeMs(settled), expiryTimeMs(settled))

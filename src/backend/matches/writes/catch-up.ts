@@ -36,6 +36,6 @@ export function remainingGraceMs({ runId, clock }: CatchUpDeps, match: Match): n
 
 /** Only the expiry allows for the clock's uncertainty. If timers did, a clock jump would stall them for minutes. */
 function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
-  if (!clock.confirm(match)) return match
+  if (!clock.ensureCurrent(match)) return match
   return expireMatch(clock.settleIfUrgent(match, atMs), atMs - runtime.clockUncertaintyMs())
 }

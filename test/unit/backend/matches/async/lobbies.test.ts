@@ -122,10 +122,11 @@ describe('the waiting lobby', () => {
     ['throw', '"poison"'],
     ['name nobody', '"unlucky"'],
   ])('[LOBBY-945] is emptied if the rules %s at its start', async (_name, dataJson) => {
-    const { playAlone } = await asyncCluster()
+    const { playAlone, history } = await asyncCluster()
     await playAlone('eve', { dataJson })
 
     expect(await playAlone('ann')).toMatchObject({ status: 'rejected' })
+    expect(await history('eve')).toMatchObject([{ status: 'ended' }])
     await playAlone('ann')
     expect(seated((await playAlone('bob')).match)).toEqual(['ann', 'bob'])
   })
