@@ -222,6 +222,37 @@ test('coming back cancels the forfeit, but gains no time', async () => {
   assert.deepEqual(match.result, { winner: black, reason: 'timeout' })
 })
 
+for (const days of [1, 3]) {
+  test(`in the queue daily-${days}, every move has the same time, whatever the host's settings`, async () => {
+    const moveMs = days * 24 * 3_600_000
+    const { match, black, play } = await newGame({
+      queue: `daily-${days}`,
+      async: true,
+      settings: { timeControl: '1+0' },
+    })
+
+    match.advance(moveMs - 1)
+    play('e4 e5')
+    match.advance(moveMs - 1)
+    assert.equal(match.result, undefined)
+
+    match.advance(1)
+    assert.deepEqual(match.result, { winner: black, reason: 'timeout' })
+  })
+}
+
+test('the summary has the position and the last move', async () => {
+  const { match, white, play } = await newGame()
+  const { whiteTeam } = match.state
+
+  play('e4 d5')
+  assert.deepEqual(match.summary, { whiteTeam, fen: match.view(white).fen, lastMove: '1… d5' })
+
+  play('exd5')
+  assert.deepEqual(match.summary, { whiteTeam, fen: match.view(white).fen, lastMove: '2. exd5' })
+  assert.deepEqual(match.view(white).lastMove, { from: 'e4', to: 'd5', captured: 'p' })
+})
+
 test('a game needs a listed time control and two ready players', async () => {
   for (const settings of [{ timeControl: '0+0' }, '3+2', []])
     await assert.rejects(newGame({ settings }), /time controls/)

@@ -8,6 +8,7 @@ import {
   opposite,
   type Outcome,
   type Position,
+  type Summary,
   timeLeftMs,
 } from './shared/game.ts'
 import { readField, readString } from './shared/json.ts'
@@ -21,6 +22,7 @@ export const MAX_HALF_MOVES = 1200
 export interface State {
   game: Game
   userIds: Record<Color, string>
+  whiteTeam: number
   /** The hashes of the positions that can still repeat. Without them, every move would replay the game. */
   positions: string[]
   /** A player must move before offering another draw, so that offers cannot be used to distract. */
@@ -30,7 +32,6 @@ export interface State {
 /** What `reduce` returns. The page infers its types from this, and from `view`, `spectate` and `moves`. */
 type Step = RulesOutcome<State, Result, Position, Summary>
 type Result = { winner: string | null; reason: Outcome['reason'] }
-type Summary = { whiteTeam: number }
 
 export type View = ReturnType<typeof view>
 
@@ -72,8 +73,8 @@ export function moves(game: View): Move[] {
 }
 
 function start(context: RulesContext): Step {
-  const { players, settings, nowMs } = context
-  const timeControl = readTimeControl(settings)
+  const { players, nowMs } = context
+  const timeControl = readTimeControl(context)
   if (!timeControl) return { error: 'Choose one of the listed time controls.' }
   if (!players.every(({ ready }) => ready)) return { error: 'Both players must be ready.' }
 
@@ -94,10 +95,11 @@ function start(context: RulesContext): Step {
       outcome: null,
     },
     userIds: { w: white.userId, b: black.userId },
+    whiteTeam: white.team,
     positions: [hashPosition(DEFAULT_POSITION)],
     hasOfferedDraw: { w: false, b: false },
   }
-  return { ...playOn(state), log: logPosition(state.game), summary: { whiteTeam: white.team } }
+  return { ...playOn(state), ...report(state) }
 }
 
 /** A rematch swaps the colors. Its players keep their teams, but not their order. */
@@ -131,10 +133,11 @@ function movePiece(state: State, color: Color, san: string, nowMs: number): Step
   const legalSan = chess.moves().find((legal) => withoutCheckSign(legal) === withoutCheckSign(san))
   if (!legalSan) return { error: 'That move is not legal.' }
 
-  const { from, to, piece, captured, after } = chess.move(legalSan)
+  const move = chess.move(legalSan)
+  const { from, to, piece, captured, after } = move
   game.fen = after
   game.history.push(legalSan)
-  game.lastMove = { from, to }
+  game.lastMove = { from, to, captured: move.isEnPassant() ? undefined : captured }
 
   // After a pawn move or a capture, no earlier position can occur again.
   if (piece === 'p' || captured) state.positions = []
@@ -146,15 +149,30 @@ function movePiece(state: State, color: Color, san: string, nowMs: number): Step
 
   pressClock(game, nowMs)
   const outcome = judgePosition(chess, state)
-  return { ...(outcome ? finish(state, outcome, nowMs) : playOn(state)), log: logPosition(game) }
+  return { ...(outcome ? finish(state, outcome, nowMs) : playOn(state)), ...report(state) }
 }
 
-function logPosition({ fen, lastMove, clocksMs }: Game): RulesLogEntry<Position>[] {
-  return [{ data: { fen, lastMove, clocksMs } }]
+/** Logs the position for the replay, and summarizes it for the players' lists. */
+function report({ game, whiteTeam }: State): { log: RulesLogEntry<Position>[]; summary: Summary } {
+  const { fen, lastMove, clocksMs, history } = game
+
+  return {
+    log: [{ data: { fen, lastMove, clocksMs } }],
+    summary: { whiteTeam, fen, lastMove: describeLastMove(history) },
+  }
+}
+
+function describeLastMove(history: string[]): string | null {
+  if (history.length === 0) return null
+
+  const isByWhite = history.length % 2 === 1
+  return `${Math.ceil(history.length / 2)}${isByWhite ? '.' : '…'} ${history.at(-1)}`
 }
 
 function pressClock(game: Game, nowMs: number) {
-  game.clocksMs[game.turn] = timeLeftMs(game, game.turn, nowMs) + game.timeControl.incrementMs
+  const { isDaily, initialMs, incrementMs } = game.timeControl
+
+  game.clocksMs[game.turn] = isDaily ? initialMs : timeLeftMs(game, game.turn, nowMs) + incrementMs
   game.turn = opposite(game.turn)
   game.turnStartedAtMs = nowMs
 }

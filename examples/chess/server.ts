@@ -1,7 +1,9 @@
 import { serve } from 'gamemesh'
+import { notifyPlayers } from './notifications.ts'
 
 // To add routes and hooks, see node_modules/gamemesh/docs/extending.md.
 await serve({
+  onMatchEvent: notifyPlayers,
   // The environment and .env override these values.
   defaults: {
     STORAGE: 'embedded',

@@ -1,5 +1,5 @@
 // What the rules and the page both know about a game.
-import type { Color, Square } from 'chess.js'
+import type { Color, PieceSymbol, Square } from 'chess.js'
 import type { TimeControl } from './time-controls.ts'
 
 export type Action = 'resign' | 'offerDraw' | 'acceptDraw' | 'declineDraw'
@@ -21,6 +21,13 @@ export interface Outcome {
     | 'moveLimit'
 }
 
+export interface LastMove {
+  from: Square
+  to: Square
+  /** The piece that stood on `to`. */
+  captured?: PieceSymbol
+}
+
 /** What players and spectators see. All times are match time, which stands still during an outage. */
 export interface Game {
   names: Record<Color, string>
@@ -30,7 +37,7 @@ export interface Game {
   turn: Color
   /** Every move so far, in standard algebraic notation (SAN). */
   history: string[]
-  lastMove: { from: Square; to: Square } | null
+  lastMove: LastMove | null
   /** The clocks as they stood at the start of this turn, or at the end of the game. */
   clocksMs: Record<Color, number>
   turnStartedAtMs: number
@@ -42,6 +49,14 @@ export interface Game {
 
 /** An entry of the match's log, which has the position at the start and after each move. */
 export type Position = Pick<Game, 'fen' | 'lastMove' | 'clocksMs'>
+
+/** What the home page and a notification know about a game without opening it. */
+export interface Summary {
+  whiteTeam: number
+  fen: string
+  /** The last move with its number, such as "12… Nf6". */
+  lastMove: string | null
+}
 
 export const COLOR_NAMES = { w: 'White', b: 'Black' }
 

@@ -2,7 +2,10 @@ import { GamemeshError } from '@gamemesh/client'
 
 const INCOMPLETE_LINK = 'It looks like the link is incomplete. Ask your friend for a new one.'
 
-const MESSAGES: Record<string, string> = {
+/** What to show for each error code. */
+export type Messages = Record<string, string>
+
+const MESSAGES: Messages = {
   lobby_not_found: 'This invitation has expired, or the link is incomplete. Ask your friend for a new one.',
   lobby_full: 'Someone else has already accepted this invitation.',
   lobby_closed: 'This invitation is no longer open. Ask your friend for a new one.',
@@ -11,6 +14,8 @@ const MESSAGES: Record<string, string> = {
   invalid_request: INCOMPLETE_LINK,
   invalid_argument: INCOMPLETE_LINK,
   not_enough_players: 'Your opponent has left.',
+  ticket_open: 'Finish your live game first.',
+  too_many_matches: 'You have too many games. Finish one, or cancel an invitation.',
   ticket_timed_out: 'No other players are looking for a game. Try again, or invite a friend.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
@@ -23,6 +28,7 @@ export function isTemporary(error: unknown): boolean {
 }
 
 /** Other errors, such as an illegal move, keep their own message. */
-export function describeError(error: unknown): string {
-  return error instanceof GamemeshError ? (MESSAGES[error.code] ?? error.message) : String(error)
+export function describeError(error: unknown, messages: Messages = {}): string {
+  if (!(error instanceof GamemeshError)) return String(error)
+  return messages[error.code] ?? MESSAGES[error.code] ?? error.message
 }

@@ -1,7 +1,7 @@
 import type { Gamemesh } from '@gamemesh/client'
 import type { Rules, WatchedMatch } from './types.ts'
 
-/** Players cannot start a rematch after this time. */
+/** The players of a live game cannot start a rematch after this time. */
 const REMATCH_WINDOW_MS = 30 * 60_000
 const FIRST_CHECK_MS = 2_000
 const MAX_CHECK_MS = 15_000

@@ -4,9 +4,9 @@ import { createRoot } from 'react-dom/client'
 import type * as rules from '../rules.ts'
 import { describeError } from './errors.ts'
 import { followRematches } from './follow-rematches.ts'
-import { findShownGame } from './hooks/use-matches.ts'
 import { seat, watchedId } from './links.ts'
 import { PlayerApp } from './player-app.tsx'
+import { Router } from './router.ts'
 import { Failure } from './screens/failure.tsx'
 import { SpectatorApp } from './spectator-app.tsx'
 import type { WatchedMatch } from './types.ts'
@@ -26,7 +26,7 @@ async function start() {
     await followRematches(client, match, watch)
   } else {
     const session = await client.start<typeof rules>(guest.userId)
-    show(<PlayerApp session={session} shownGame={await findShownGame(session)} />)
+    show(<PlayerApp session={session} router={new Router(session)} />)
   }
 }
 

@@ -1,16 +1,23 @@
+import { useSyncExternalStore } from 'react'
 import { useConnection } from './hooks/use-connection.ts'
-import { useMatches } from './hooks/use-matches.ts'
+import { useGames } from './hooks/use-games.ts'
+import { useLiveLobby } from './hooks/use-live-lobby.ts'
+import type { Router } from './router.ts'
+import { Closed } from './screens/closed.tsx'
 import { Failure } from './screens/failure.tsx'
 import { Home } from './screens/home.tsx'
 import { Lobby } from './screens/lobby.tsx'
 import { Play } from './screens/play.tsx'
 import { RematchLobby } from './screens/rematch-lobby.tsx'
-import type { ChessMatch, ChessSession } from './types.ts'
+import type { ChessSession } from './types.ts'
+import { Link } from './ui/link.tsx'
 import { Page } from './ui/page.tsx'
 
-export function PlayerApp({ session, shownGame }: { session: ChessSession; shownGame?: ChessMatch }) {
+export function PlayerApp({ session, router }: { session: ChessSession; router: Router }) {
   const connection = useConnection(session)
-  const { lobby, game, closeLobby, closeGame } = useMatches(session, shownGame)
+  const route = useSyncExternalStore(router.subscribe, router.current)
+  const games = useGames(session)
+  const { lobby, closeLobby } = useLiveLobby(session)
   if (connection === 'ended') return <Failure message="Your session has ended." />
 
   function screen() {
@@ -18,12 +25,31 @@ export function PlayerApp({ session, shownGame }: { session: ChessSession; shown
       return (
         <Lobby key={lobby.id} match={lobby} code={lobby.code} userId={session.userId} onClose={closeLobby} />
       )
-    if (game) return <Play key={game.id} match={game} onClose={closeGame} />
-    return <Home session={session} />
+
+    switch (route.page) {
+      case 'home':
+        return <Home session={session} games={games} router={router} />
+      case 'loading':
+        return <div className="spinner" />
+      case 'game':
+        return <Play key={route.match.id} match={route.match} router={router} />
+      case 'error':
+        return (
+          <Closed title="This game cannot be opened" message={route.message} onClose={() => router.go()} />
+        )
+    }
   }
 
+  // Nothing invites a player to walk away from a running live game.
+  const canGoBack = route.page === 'game' && (route.match.isAsync || route.match.status === 'ended')
+  const backLink = canGoBack && (
+    <Link className="back" router={router}>
+      My games
+    </Link>
+  )
+
   return (
-    <Page connection={connection}>
+    <Page connection={connection} navigation={backLink}>
       {screen()}
       {lobby?.rematchOf && <RematchLobby key={lobby.id} match={lobby} onClose={closeLobby} />}
     </Page>

@@ -4,6 +4,7 @@ import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { expectAccessible } from '../../integration/browser/accessibility.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
 import {
+  byColor,
   ChessPage,
   type Players,
   playMoves,
@@ -204,6 +205,101 @@ it('[GAME-820, GAME-865] players agree to a draw, withdraw and accept a rematch,
   expect(await white.page.getByLabel('Your name').inputValue()).toMatch(/Alice|Bob/)
 })
 
+it('[GAME-1006] a player who offers a rematch and reloads still has the game and its PGN', async () => {
+  const [white, black] = await startGame()
+  await playMoves([white, black], 'f2f3 e7e5 g2g4 d8h4')
+
+  await white.click('Rematch')
+  await black.sees('wants a rematch')
+  await white.page.reload()
+  await white.sees('Rematch offered')
+  await white.click('Cancel')
+
+  expect(await downloadPgn(white)).toContain('1. f3 e5 2. g4 Qh4# 0-1')
+  await white.click('Previous move')
+  await white.button('d8, Black queen').waitFor()
+
+  await white.click('Rematch')
+  await black.click('Accept')
+  await white.sees('You play Black')
+})
+
+it('[GAME-1007, GAME-1008] friends play a daily game from their lists, see the move that they missed, and have a rematch', async () => {
+  const host = await open(url, 'Alice', SMALL_PHONE)
+  await host.chooseTimeControl('3 days')
+  const link = await host.invite()
+  await expectAccessible(host.page)
+  await host.click('Done')
+  await host.listedGame('Their move', 'Invitation').waitFor()
+
+  // A host who follows their own link does not take the second seat.
+  await host.page.goto(link)
+  await host.click('Join the game')
+  expect(await host.page.getByLabel('Invite link').inputValue()).toBe(link)
+
+  const [white, black] = await byColor(host, await join(link, HTML_NAME))
+  await white.sees('3 days per move')
+  await playMoves([white, black], 'e2e4 d7d5')
+  await black.goHome()
+  await black.listedGame('Their move', '1… d5').waitFor()
+  await white.move('e4d5')
+
+  const row = black.listedGame('Your move', '2. exd5')
+  expect(await row.innerText()).toMatch(/2d 23h|3d 0h/)
+  expect(await black.page.title()).toBe('(1) Chess')
+  await expectAccessible(black.page)
+
+  await black.page.emulateMedia({ reducedMotion: 'no-preference' })
+  const pause = await black.page.addStyleTag({ content: '* { animation-play-state: paused !important }' })
+  await row.click()
+  const pawn = black.square('d5').locator('[data-color=w]')
+  const expectPawnOn = async (square: string) => {
+    const [actual, expected] = [await pawn.boundingBox(), await black.square(square).boundingBox()]
+    expect(actual?.x).toBeCloseTo(expected?.x ?? NaN, 0)
+    expect(actual?.y).toBeCloseTo(expected?.y ?? NaN, 0)
+    return true
+  }
+  await expectPawnOn('e4')
+  await pause.evaluate((style) => style.parentNode?.removeChild(style))
+  await eventually('the pawn arrives', () => expectPawnOn('d5'))
+  await expectAccessible(black.page)
+
+  await black.click('Resign')
+  await black.click('Yes, resign')
+  await black.sees('You lose')
+  await black.page.goBack()
+  await white.click('Rematch')
+  await white.sees('Rematch offered')
+
+  await black.listedGame('Finished', 'Wants a rematch').click()
+  expect(await downloadPgn(black)).toContain('[TimeControl "1/259200"]')
+  await black.click('Accept')
+  await Promise.all([black.sees('You play White'), white.sees('You play Black')])
+})
+
+it('[GAME-1007] a player who is alone can cancel a daily game, or leave it for a stranger who comes later', async () => {
+  const early = await open(url, 'Alice')
+  for (const action of ['Cancel game', 'Done']) {
+    await early.sees('Your games will appear here')
+    await early.chooseTimeControl('1 day')
+    await early.click('Quick play')
+    await early.click(action)
+  }
+  await early.listedGame('Their move', 'Open game').waitFor()
+  await early.page.goto('about:blank')
+
+  const late = await open(url, 'Bob')
+  await late.chooseTimeControl('1 day')
+  await late.click('Quick play')
+  await late.sees('You play')
+  if ((await late.status()).includes('Your turn')) await late.move('e2e4')
+
+  await early.page.goto(url)
+  await early.listedGame('Your move', 'Bob').click()
+  await early.sees('1 day per move')
+  await early.sees('Your turn')
+})
+
 it('[GAME-820] a link that leads nowhere says why', async () => {
   const host = await open(url, 'Alice')
   const link = await host.invite()
@@ -222,8 +318,10 @@ it('[GAME-820] a link that leads nowhere says why', async () => {
     await late.button('Quick play').waitFor()
   }
 
-  for (const id of [crypto.randomUUID(), '1a2'])
+  for (const id of [crypto.randomUUID(), '1a2']) {
     await (await open(`${url}/?watch=${id}`)).sees('the link is incomplete')
+    await (await open(`${url}/?game=${id}`)).sees('the link is incomplete')
+  }
 })
 
 // Both games take a minute, so they run at the same time.

@@ -2,6 +2,8 @@ import type { Page } from 'playwright-core'
 
 type Color = 'White' | 'Black'
 
+type Section = 'Your move' | 'Their move' | 'Finished'
+
 export const SCHOLARS_MATE = 'e2e4 e7e5 f1c4 b8c6 d1h5 g8f6 h5f7'
 
 /** Drives examples/chess as a player or a spectator. Each player needs a separate browser context. */
@@ -29,6 +31,15 @@ export class ChessPage {
 
   player(color: Color) {
     return this.page.getByRole('group', { name: color })
+  }
+
+  /** A row of the home page. */
+  listedGame(section: Section, name: string) {
+    return this.page.getByRole('region', { name: section }).getByRole('link', { name })
+  }
+
+  goHome(): Promise<void> {
+    return this.page.getByRole('link', { name: 'My games' }).click()
   }
 
   /** One element for each half move that the server has accepted. */

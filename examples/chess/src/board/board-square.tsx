@@ -1,11 +1,13 @@
 import type { Piece as ChessPiece, Square } from 'chess.js'
-import type { ComponentProps } from 'react'
+import type { ComponentProps, CSSProperties } from 'react'
 import { COLOR_NAMES } from '../../shared/game.ts'
 import { Piece, PIECE_NAMES } from './piece.tsx'
+import type { Slide } from './slides.ts'
 
 interface Props extends ComponentProps<'button'> {
   square: Square
   piece: ChessPiece | undefined
+  slide: Slide | undefined
   isDark: boolean
   isMovable: boolean
   isSelected: boolean
@@ -15,7 +17,8 @@ interface Props extends ComponentProps<'button'> {
 }
 
 export function BoardSquare(props: Props) {
-  const { square, piece, isDark, isMovable, isSelected, isTarget, isLastMove, isInCheck, ...button } = props
+  const { square, piece, slide, isDark, isMovable, isSelected, isTarget, isLastMove, isInCheck, ...button } =
+    props
   const label = [
     square,
     piece && `${COLOR_NAMES[piece.color]} ${PIECE_NAMES[piece.type]}`,
@@ -37,8 +40,19 @@ export function BoardSquare(props: Props) {
       onDragOver={(event) => isTarget && event.preventDefault()}
       {...button}
     >
+      {slide?.captured && (
+        <span key={`captured ${slide.captured.color}`} className="captured">
+          <Piece {...slide.captured} />
+        </span>
+      )}
       {piece && (
-        <span draggable={isMovable}>
+        // The key restarts the animation when a piece recaptures.
+        <span
+          key={piece.color}
+          className={slide && 'sliding'}
+          style={slide && ({ '--x': slide.x, '--y': slide.y } as CSSProperties)}
+          draggable={isMovable}
+        >
           <Piece {...piece} />
         </span>
       )}

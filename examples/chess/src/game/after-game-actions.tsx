@@ -1,11 +1,13 @@
 import { useAction } from '../hooks/use-action.ts'
 import { useMatchEvent } from '../hooks/use-match-event.ts'
+import type { Router } from '../router.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 
-export function AfterGameActions({ match, onClose }: { match: ChessMatch; onClose: () => void }) {
+export function AfterGameActions({ match, router }: { match: ChessMatch; router: Router }) {
   const isOffered = !!useMatchEvent(match, 'rematch')?.userIds.length
-  const { run, isPending, error } = useAction()
+  const { run, isPending, error } = useAction({ lobby_closed: 'A rematch is no longer possible.' })
+  const rematch = () => run(match.rematch().then((next) => router.showDaily(next)))
 
   return (
     <>
@@ -17,10 +19,10 @@ export function AfterGameActions({ match, onClose }: { match: ChessMatch; onClos
       )}
 
       <div className="buttons">
-        <button className="button primary" disabled={isPending} onClick={() => run(match.rematch())}>
+        <button className="button primary" disabled={isPending} onClick={rematch}>
           {isOffered ? 'Accept' : 'Rematch'}
         </button>
-        <button className="button" onClick={onClose}>
+        <button className="button" onClick={() => router.go()}>
           New game
         </button>
       </div>

@@ -11,6 +11,7 @@ export function downloadPgn(game: Game) {
 }
 
 function toPgn({ names, startedAtMs, timeControl, history, outcome }: Game): string {
+  const { isDaily, initialMs, incrementMs } = timeControl
   const headers = {
     Event: `${timeControl.label} game`,
     Site: location.origin,
@@ -18,7 +19,7 @@ function toPgn({ names, startedAtMs, timeControl, history, outcome }: Game): str
     White: names.w,
     Black: names.b,
     Result: outcome ? RESULTS[outcome.winner ?? 'draw'] : '*',
-    TimeControl: `${timeControl.initialMs / 1000}+${timeControl.incrementMs / 1000}`,
+    TimeControl: isDaily ? `1/${initialMs / 1000}` : `${initialMs / 1000}+${incrementMs / 1000}`,
   }
 
   const chess = new Chess()

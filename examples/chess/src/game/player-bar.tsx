@@ -1,6 +1,7 @@
 import type { Color } from 'chess.js'
 import { COLOR_NAMES, type Game, isToMove, timeLeftMs } from '../../shared/game.ts'
 import { Piece } from '../board/piece.tsx'
+import { formatTime } from '../format-time.ts'
 import { type MatchClock, useMatchTime } from '../hooks/use-match-time.ts'
 
 const LOW_TIME_MS = 10_000
@@ -30,9 +31,4 @@ export function PlayerBar({ game, color, clock }: { game: Game; color: Color; cl
       </div>
     </div>
   )
-}
-
-function formatTime(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1000))
-  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`
 }

@@ -1,7 +1,8 @@
 import type { Color } from 'chess.js'
 import { COLOR_NAMES, type Game, type Outcome } from '../../shared/game.ts'
+import { describeTimeControl } from '../../shared/time-controls.ts'
 
-const REASONS: Record<Outcome['reason'], string> = {
+export const REASONS: Record<Outcome['reason'], string> = {
   checkmate: 'By checkmate',
   resignation: 'By resignation',
   timeout: 'On time',
@@ -36,7 +37,7 @@ function describe({ game: { outcome, turn, timeControl }, myColor, hasEnded }: P
   if (outcome) return [describeWinner(outcome, myColor), REASONS[outcome.reason]]
   if (hasEnded) return ['Game over', 'The game ended without a result.']
 
-  const format = `${timeControl.label} ${timeControl.id}`
+  const format = describeTimeControl(timeControl)
   if (!myColor) return [`${COLOR_NAMES[turn]} to move`, `${format} · You are watching`]
   return [turn === myColor ? 'Your turn' : 'Opponent’s turn', `${format} · You play ${COLOR_NAMES[myColor]}`]
 }

@@ -31,7 +31,13 @@ export function Table({ match, game, hasEnded, shownMoves, myColor, onMove, chil
     <div className="game">
       <div>
         <PlayerBar game={game} color={opposite(side)} clock={match} />
-        <Board fen={game.fen} lastMove={game.lastMove} side={side} onMove={onMove} />
+        <Board
+          fen={game.fen}
+          lastMove={game.lastMove}
+          myColor={myColor}
+          isReplay={shownMoves !== undefined}
+          onMove={onMove}
+        />
         <PlayerBar game={game} color={side} clock={match} />
       </div>
 

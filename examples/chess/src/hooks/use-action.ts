@@ -1,8 +1,8 @@
 import { useState } from 'react'
-import { describeError } from '../errors.ts'
+import { describeError, type Messages } from '../errors.ts'
 
 /** Tracks a request that the player has made. The client retries it, so an error here is final. */
-export function useAction() {
+export function useAction(messages?: Messages) {
   const [isPending, setIsPending] = useState(false)
   const [error, setError] = useState<string>()
 
@@ -12,7 +12,7 @@ export function useAction() {
 
     request
       .catch((thrown) => {
-        if (thrown.name !== 'AbortError') setError(describeError(thrown))
+        if (thrown.name !== 'AbortError') setError(describeError(thrown, messages))
       })
       .finally(() => setIsPending(false))
   }

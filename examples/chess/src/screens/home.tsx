@@ -1,33 +1,48 @@
 import { useState } from 'react'
 import { MAX_NAME_LENGTH } from '../../shared/profile.ts'
-import { QUICK_PLAY } from '../../shared/time-controls.ts'
-import { Piece } from '../board/piece.tsx'
+import { DAILY_QUEUES, describeTimeControl, LIVE_QUEUE, QUICK_PLAY } from '../../shared/time-controls.ts'
 import { isTemporary } from '../errors.ts'
 import { useAction } from '../hooks/use-action.ts'
 import { useSavedName } from '../hooks/use-saved-name.ts'
 import { forgetInvite, inviteCode, seat } from '../links.ts'
-import type { ChessSession } from '../types.ts'
+import { GameList } from '../list/game-list.tsx'
+import type { Router } from '../router.ts'
+import type { ChessMatch, ChessSession, GameEntry } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
+import { Banner } from '../ui/banner.tsx'
+import { TimeControlPicker } from './time-control-picker.tsx'
 
-const QUEUE = 'chess'
+const LIVE = { queue: LIVE_QUEUE, id: 'Live', label: 'right now' }
+const PACES = [LIVE, ...Array.from(DAILY_QUEUES, ([queue, { id }]) => ({ queue, id, label: 'per move' }))]
 
-export function Home({ session }: { session: ChessSession }) {
+interface Props {
+  session: ChessSession
+  games: readonly GameEntry[] | undefined
+  router: Router
+}
+
+export function Home({ session, games, router }: Props) {
   const [name, setName] = useSavedName()
+  const [pace, setPace] = useState(LIVE)
   const [search, setSearch] = useState<AbortController>()
   const { run, isPending, error } = useAction()
+  const enter = (request: Promise<ChessMatch>) => run(request.then((match) => router.showDaily(match)))
   const profile = { name }
   const code = inviteCode()
 
   function quickPlay() {
     const controller = new AbortController()
     setSearch(controller)
-    run(session.play(QUEUE, { profile, signal: controller.signal }).finally(() => setSearch(undefined)))
+    enter(
+      session.play(pace.queue, { profile, signal: controller.signal }).finally(() => setSearch(undefined)),
+    )
   }
 
   async function join(lobbyCode: string) {
     try {
-      await session.joinLobby(lobbyCode, { profile })
+      const match = await session.joinLobby(lobbyCode, { profile })
       forgetInvite()
+      return match
     } catch (thrown) {
       // After an outage, the player needs the invitation to try again.
       if (!isTemporary(thrown)) forgetInvite()
@@ -37,53 +52,56 @@ export function Home({ session }: { session: ChessSession }) {
 
   if (search) return <Searching onCancel={() => search.abort()} />
 
-  return (
-    <div className="card">
-      <Banner />
-      <h2>{code ? 'You are invited to play' : 'Play chess online'}</h2>
-      <Alert message={error} />
+  const nameField = (
+    <label className="field">
+      Your name
+      <input
+        value={name}
+        maxLength={MAX_NAME_LENGTH}
+        placeholder="Anonymous"
+        autoComplete="nickname"
+        onChange={(event) => setName(event.target.value)}
+      />
+    </label>
+  )
 
-      <label className="field">
-        Your name
-        <input
-          value={name}
-          maxLength={MAX_NAME_LENGTH}
-          placeholder="Anonymous"
-          autoComplete="nickname"
-          onChange={(event) => setName(event.target.value)}
-        />
-      </label>
-
-      {code ? (
-        <button className="button primary" disabled={isPending} onClick={() => run(join(code))}>
+  if (code) {
+    return (
+      <div className="card">
+        <Banner />
+        <h2>You are invited to play</h2>
+        <Alert message={error} />
+        {nameField}
+        <button className="button primary" disabled={isPending} onClick={() => enter(join(code))}>
           Join the game
         </button>
-      ) : (
-        <>
+      </div>
+    )
+  }
+
+  return (
+    <div className="home">
+      <div className="card">
+        <h2>Play chess online</h2>
+        <Alert message={error} />
+        {nameField}
+        <TimeControlPicker legend="Pace" options={PACES} value={pace.id} onChange={setPace} />
+
+        <div className="buttons">
           <button className="button primary" disabled={isPending} onClick={quickPlay}>
-            Quick play <small>{`${QUICK_PLAY.label} ${QUICK_PLAY.id} against anyone`}</small>
+            Quick play <small>{pace === LIVE ? describeTimeControl(QUICK_PLAY) : 'Against anyone'}</small>
           </button>
           <button
             className="button"
             disabled={isPending}
-            onClick={() => run(session.createLobby(QUEUE, { profile }))}
+            onClick={() => enter(session.createLobby(pace.queue, { profile }))}
           >
-            Invite a friend <small>Choose a time control, and send a link</small>
+            Invite a friend <small>Send a link</small>
           </button>
-        </>
-      )}
-    </div>
-  )
-}
+        </div>
+      </div>
 
-function Banner() {
-  return (
-    <div className="banner">
-      <Piece color="w" type="r" />
-      <Piece color="w" type="q" />
-      <Piece color="b" type="k" />
-      <Piece color="b" type="b" />
-      <Piece color="b" type="n" />
+      {games && <GameList games={games} userId={session.userId} router={router} />}
     </div>
   )
 }

@@ -1,5 +1,5 @@
 import { readName } from '../../shared/profile.ts'
-import { readTimeControl } from '../../shared/time-controls.ts'
+import { readTimeControl, TIME_CONTROLS } from '../../shared/time-controls.ts'
 import { useAction } from '../hooks/use-action.ts'
 import { useMatchEvent } from '../hooks/use-match-event.ts'
 import { inviteLink } from '../links.ts'
@@ -38,9 +38,11 @@ export function Lobby({ match, code, userId, onClose }: Props) {
       <h2>Play with a friend</h2>
       <ShareLink label="Invite link" url={inviteLink(code)} />
       <TimeControlPicker
-        value={readTimeControl(roster.settings)}
+        legend="Minutes + seconds per move"
+        options={TIME_CONTROLS}
+        value={readTimeControl({ queue: match.queue, settings: roster.settings })?.id}
         disabled={!isHost}
-        onChange={(timeControl) => run(match.updateLobby({ settings: { timeControl } }))}
+        onChange={({ id }) => run(match.updateLobby({ settings: { timeControl: id } }))}
       />
       <Roster players={roster.players} host={roster.host} away={roster.away} />
       <Alert message={error} />

@@ -7,16 +7,21 @@ import { useAction } from '../hooks/use-action.ts'
 import { useMatchEvent } from '../hooks/use-match-event.ts'
 import { useReplay } from '../hooks/use-replay.ts'
 import { useView } from '../hooks/use-view.ts'
+import type { Router } from '../router.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 import { Closed } from './closed.tsx'
+import { DailyLobby } from './daily-lobby.tsx'
 
-export function Play({ match, onClose }: { match: ChessMatch; onClose: () => void }) {
+export function Play({ match, router }: { match: ChessMatch; router: Router }) {
   const { view, pendingMoves } = useView(match)
   const hasEnded = !!useMatchEvent(match, 'ended')
   const replay = useReplay(match)
   const { run, error } = useAction()
-  if (!view) return <Closed title="You are no longer in this game" onClose={onClose} />
+  const goHome = () => router.go()
+
+  if (!view && !hasEnded && match.status === 'lobby') return <DailyLobby match={match} onClose={goHome} />
+  if (!view) return <Closed title="You are no longer in this game" onClose={goHome} />
 
   // The board shows a move at once, and takes it back if the server rejects it.
   const game = hasEnded ? { ...view, ...replay.position } : pendingMoves.reduce(predict, view)
@@ -34,7 +39,7 @@ export function Play({ match, onClose }: { match: ChessMatch; onClose: () => voi
       {hasEnded ? (
         <>
           <ReplayControls {...replay} />
-          <AfterGameActions match={match} onClose={onClose} />
+          <AfterGameActions match={match} router={router} />
         </>
       ) : (
         <>

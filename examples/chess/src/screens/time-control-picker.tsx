@@ -1,19 +1,27 @@
-import { TIME_CONTROLS, type TimeControl } from '../../shared/time-controls.ts'
-
-interface Props {
-  value: TimeControl | undefined
-  disabled: boolean
-  onChange: (id: string) => void
+interface Props<Option> {
+  legend: string
+  options: Option[]
+  /** The ID of the chosen option. */
+  value: string | undefined
+  disabled?: boolean
+  onChange: (option: Option) => void
 }
 
-export function TimeControlPicker({ value, disabled, onChange }: Props) {
+export function TimeControlPicker<Option extends { id: string; label: string }>(props: Props<Option>) {
+  const { legend, options, value, disabled, onChange } = props
+
   return (
     <fieldset className="field time-controls" disabled={disabled}>
-      <legend>Minutes + seconds per move</legend>
-      {TIME_CONTROLS.map(({ id, label }) => (
-        <label key={id}>
-          <input type="radio" name="time-control" checked={id === value?.id} onChange={() => onChange(id)} />
-          <strong>{id}</strong> {label}
+      <legend>{legend}</legend>
+      {options.map((option) => (
+        <label key={option.id}>
+          <input
+            type="radio"
+            name="time-control"
+            checked={option.id === value}
+            onChange={() => onChange(option)}
+          />
+          <strong>{option.id}</strong> {option.label}
         </label>
       ))}
     </fieldset>

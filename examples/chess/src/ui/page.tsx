@@ -5,10 +5,17 @@ const CONNECTION_LABELS = { connecting: 'Connecting…', live: 'Online', reconne
 
 export type Connection = keyof typeof CONNECTION_LABELS
 
-export function Page({ connection, children }: { connection?: Connection; children: ReactNode }) {
+interface Props {
+  connection?: Connection
+  navigation?: ReactNode
+  children: ReactNode
+}
+
+export function Page({ connection, navigation, children }: Props) {
   return (
     <>
       <header>
+        {navigation}
         <h1>
           <Piece color="w" type="n" /> Chess
         </h1>
