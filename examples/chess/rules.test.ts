@@ -241,6 +241,18 @@ for (const days of [1, 3]) {
   })
 }
 
+test('leaving a daily game is a loss only after a move', async () => {
+  const early = await newGame({ queue: 'daily-1', async: true })
+  early.play('e4')
+  early.match.leave(early.black)
+  assert.deepEqual(early.match.result, { winner: null, reason: 'canceled' })
+
+  const late = await newGame({ queue: 'daily-1', async: true })
+  late.play('e4')
+  late.match.leave(late.white)
+  assert.deepEqual(late.match.result, { winner: late.black, reason: 'resignation' })
+})
+
 test('the summary has the position and the last move', async () => {
   const { match, white, play } = await newGame()
   const { whiteTeam } = match.state

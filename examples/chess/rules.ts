@@ -49,7 +49,7 @@ export function reduce(state: State | null, event: RulesEvent, context: RulesCon
       delete state.game.forfeitAtMs[colorOf(state, event.userId)]
       return playOn(state)
     case 'leave':
-      return resign(state, colorOf(state, event.userId), nowMs)
+      return leave(state, colorOf(state, event.userId), nowMs)
     case 'timer':
       return finish(state, missedDeadline(state.game), nowMs)
     default:
@@ -207,6 +207,15 @@ function respondToDraw(state: State, color: Color, accepts: boolean, nowMs: numb
 
 function resign(state: State, color: Color, nowMs: number): Step {
   return finish(state, { winner: opposite(color), reason: 'resignation' }, nowMs)
+}
+
+/** A player can cancel a daily lobby just as an opponent joins it, which must not count as a loss. */
+function leave(state: State, color: Color, nowMs: number): Step {
+  const { timeControl, history } = state.game
+  const hasMoved = history.length > (color === 'w' ? 0 : 1)
+  return timeControl.isDaily && !hasMoved
+    ? finish(state, draw('canceled'), nowMs)
+    : resign(state, color, nowMs)
 }
 
 /** A match has one timer, so it is set to the earliest deadline. */

@@ -12,6 +12,7 @@ export interface Outcome {
     | 'resignation'
     | 'timeout'
     | 'disconnect'
+    | 'canceled'
     | 'agreement'
     | 'stalemate'
     | 'repetition'

@@ -7,6 +7,7 @@ export const REASONS: Record<Outcome['reason'], string> = {
   resignation: 'By resignation',
   timeout: 'On time',
   disconnect: 'By forfeit after a disconnect',
+  canceled: 'A player left before making a move',
   agreement: 'By agreement',
   stalemate: 'By stalemate',
   repetition: 'By threefold repetition',
