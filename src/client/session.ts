@@ -312,7 +312,8 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     this.#list.setWatched(true)
     return () => {
       remove()
-      this.#list.setWatched(this.#events.hasListener('matches'))
+      // A component that subscribes again on every render must not fetch the list each time.
+      void Promise.resolve().then(() => this.#list.setWatched(this.#events.hasListener('matches')))
     }
   }
 

@@ -240,7 +240,7 @@ export class Tickets {
     const ticket = this.#ticket?.number === number ? this.#ticket : undefined
     if (ticket && this.#match) return this.#match
     if (ticket?.match) return this.#deps.openMatches.add(ticket.match)
-    const seat = !ticket && (await this.#findSeat(request, number))
+    const seat = (this.#ticket?.number ?? 0) > number && (await this.#findSeat(request, number))
     if (seat) return seat
 
     canceled.throwIfAborted()

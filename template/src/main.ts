@@ -27,7 +27,7 @@ async function start() {
 
 /** Shows a result that the player has missed, or else looks for an opponent. */
 async function welcome(session: GameSession<typeof rules>) {
-  const unseen = await findUnseenResult(session)
+  const unseen = await findUnseenResult(session).catch(() => undefined)
 
   // In a new tab, the match in progress can arrive during that request.
   if (session.match) return

@@ -164,10 +164,19 @@ describe('the matches event', () => {
   it('[CLIENT-905] never gives a new listener a list that was not kept current', async () => {
     const stop = await listen()
     stop()
+    await player.pass(1)
     player.store(daily(1))
     await listen()
 
     expect(lists.map((list) => numbers(list))).toEqual([[], [1]])
+  })
+
+  it('[CLIENT-905] does not fetch again for a listener that is replaced at once', async () => {
+    const stop = await listen()
+    stop()
+    await listen()
+
+    expect(fetchCount()).toBe(1)
   })
 
   it('[CLIENT-905] retries a failed fetch within the budget until it succeeds', async () => {
