@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
-import type { Runtime } from '../../base/runtime-port.ts'
+import { BoundedMap } from './bounded-map.ts'
+import type { Runtime } from './runtime-port.ts'
 
 const SWEEP_INTERVAL_MS = 1_000
 

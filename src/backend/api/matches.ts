@@ -84,6 +84,8 @@ export function matchesRouter(
         const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
         checkUser(caller, userId)
         middleware.charge(caller, LIST_COST)
+        // After a failover, every player fetches their list at once, just when the live matches are resuming.
+        context.deadline.priority = 'low'
         const listed = await tickets.listMatches(userId, context, actsForAnyUser(caller))
         sendJson(res, { matches: listed.map((match) => listedMatchView(match, userId, viewer)) })
       },

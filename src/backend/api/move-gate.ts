@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
+import { TokenBuckets } from '../../base/token-buckets.ts'
 import type { Caller } from '../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { TokenBuckets } from '../auth/token-buckets.ts'
 import { MOVES_PER_SECOND } from '../matches/rules/moves.ts'
 
 const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }

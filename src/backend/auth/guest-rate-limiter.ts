@@ -1,10 +1,10 @@
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
+import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
 import { type Caller, isGuest } from '../../platform/http/callers.ts'
 import { clientNetwork } from '../../platform/http/client-network.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
-import { type BucketLimits, TokenBuckets } from './token-buckets.ts'
 
 // The limits per address fit a school of 300 players who all arrive or reconnect at once.
 const NEW_GUESTS = { burstUnits: 300, msPerUnit: 3_000, maxKeys: 10_000 }

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../base/runtime-port.ts'
+import { TokenBuckets } from '../../base/token-buckets.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { TokenBuckets } from './token-buckets.ts'
 
 /** An ordinary request or WebSocket message costs one unit. A game client needs a few units per second. */
 const UNITS_PER_SECOND = 50

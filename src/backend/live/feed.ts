@@ -51,7 +51,6 @@ type MessageKind =
 /** Handles the messages about the player's matches. */
 interface FeedPlayer {
   move(updateId: string, text: string): Promise<void>
-  countUnwatched(ids: readonly string[]): number
   watchMatches(request: WatchRequest): void
 }
 

@@ -284,11 +284,9 @@ export class LiveFeeds {
   }
 
   #watchMatches(feed: Feed, request: WatchRequest): void {
-    const { player } = feed
     // A read-only operator must not receive a player's view.
-    if (!player || isReadOnly(feed.caller)) return
-    // Each new match causes a serial read, so it costs as much as a request for that match.
-    if (this.#tryCharge(feed, player.countUnwatched(request.ids))) player.watchMatches(request)
+    if (!isReadOnly(feed.caller) && this.#tryCharge(feed, readingCost(request.ids.length)))
+      feed.player?.watchMatches(request)
   }
 
   /** Counts `units` against the player's rate limits. If a limit is exceeded, closes the feed and returns false. */

@@ -43,7 +43,6 @@ export class PlayerFeed extends SocketMatchFeed implements TicketFeed, WatchFeed
   readonly #deps: PlayerFeedDeps
   #ticketKey = ''
   #movesInFlight = 0
-  #watchedIds: readonly string[] = []
 
   constructor(feed: Feed, userId: string, deps: PlayerFeedDeps) {
     super(feed, userId, deps)
@@ -91,12 +90,7 @@ export class PlayerFeed extends SocketMatchFeed implements TicketFeed, WatchFeed
     })
   }
 
-  countUnwatched(ids: readonly string[]): number {
-    return ids.filter((id) => !this.#watchedIds.includes(id)).length
-  }
-
   watchMatches(request: WatchRequest): void {
-    this.#watchedIds = request.ids
     this.#deps.watchers.watch(this.#userId, this, request)
   }
 

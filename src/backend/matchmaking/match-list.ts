@@ -1,5 +1,5 @@
 // A player's matches. The ticket has their IDs, so adding one is atomic with the next ticket, and needs no index.
-import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
@@ -47,12 +47,17 @@ export async function readMatches(
     if (!openIds.includes(row.matchId)) return findMember(row, userId)?.departure !== undefined
     return hasOpenSeat(row, userId) && runtime.wallNowMs() < row.expiresAtMs
   }
-  const read = async (matchId: string) => {
-    const row = await localMatches.open(matchId).read('local', deadline)
-    return row && isUsable(row) ? row : localMatches.read(matchId, 'serial', deadline)
+  const read = async (matchId: string, own: Deadline) => {
+    const row = await localMatches.open(matchId).read('local', own)
+    return row && isUsable(row) ? row : localMatches.read(matchId, 'serial', own)
   }
 
-  const rows = await Promise.all(matchIds.map(read))
+  // With the request's deadline, all of these reads would skip the store limit's queue.
+  const rows = await Promise.all(
+    matchIds.map((matchId) =>
+      withDeadline(runtime, deadline.remainingMs(), (own) => read(matchId, own), deadline.priority),
+    ),
+  )
   return rows.filter((row): row is Match => row !== undefined && isListed(row, userId))
 }
 

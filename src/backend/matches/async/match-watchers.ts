@@ -1,16 +1,22 @@
+import { OverloadedError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
+import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isVisible, type Match } from '../match.ts'
 import type { MatchFeed } from '../ports.ts'
 import { isNonmember } from '../roster.ts'
+import { MAX_OPEN_SEATS } from './async-match.ts'
 
 const FIRST_RETRY_MS = 1_000
 /** The poll interval of an open match, so that a failing store gets no more reads than a healthy one. */
 const MAX_RETRY_MS = 30_000
 /** After these attempts to read a change, the polls take over. */
 const MAX_CHANGE_ATTEMPTS = 3
+/** Opening a match takes a serial read, so a player's opens beyond this rate have to wait. */
+const OPEN_LIMITS = { burstUnits: MAX_OPEN_SEATS, msPerUnit: 100 }
+const TOO_MANY_OPENS = new OverloadedError('the player is opening matches too quickly')
 
 /** A player's socket. */
 export interface WatchFeed {
@@ -57,9 +63,11 @@ export class MatchWatchers {
   readonly #watches = new Map<string, Map<WatchFeed, Watch>>()
   /** The changes that are being read, by match ID. */
   readonly #changes = new Map<string, PendingChange>()
+  readonly #opens: TokenBuckets
 
   constructor(deps: MatchWatchersDeps) {
     this.#deps = deps
+    this.#opens = new TokenBuckets(deps.runtime, OPEN_LIMITS)
   }
 
   /** Replaces what the socket watches. */
@@ -111,6 +119,8 @@ export class MatchWatchers {
     watch.opened.set(matchId, opened)
 
     const attach = async (deadline: Deadline) => {
+      if (!this.#opens.tryCharge(userId, 1)) throw TOO_MANY_OPENS
+
       const row = await localMatches.read(matchId, 'serial', deadline, userId)
       if (!row || !mayWatch(row, userId) || !isWanted()) return
 

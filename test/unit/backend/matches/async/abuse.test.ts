@@ -31,6 +31,22 @@ describe('the cost of an asynchronous match', () => {
     expect(state).not.toHaveBeenCalled()
   })
 
+  it('is limited for a player who keeps watching other IDs', async () => {
+    const { connectToMain, advance, recordStatements } = await asyncCluster()
+    const socket = connectToMain('eve')
+    await advance(0)
+
+    const statements = recordStatements()
+    for (let round = 0; round < 10; round++) {
+      socket.watch(
+        Array.from({ length: 50 }, (_, index) => `${round} ${index}`),
+        false,
+      )
+      await advance(100)
+    }
+    expect(statements.filter((one) => one === 'read matches').length).toBeLessThanOrEqual(60)
+  })
+
   it('is low for a timer that keeps rescheduling itself in an open match', async () => {
     const { lobby, connectToMain, advance } = await asyncCluster({
       rules: directRules({
