@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks'
+import { createDiscardReporter } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { BlockedTime } from '../../platform/blocked-time.ts'
@@ -39,6 +40,7 @@ export async function openServices(
   const tracer = await openTracer(config, lifecycle, log)
   const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
   const metrics = createMetrics(config.region)
+  const reportDiscard = createDiscardReporter(metrics.dataDiscarded, log, runtime)
   const emit = emitSessionEvents(onSessionEvent, log)
   const storeEvents: StoreEvents = {
     sessionExpired(session) {
@@ -90,6 +92,7 @@ export async function openServices(
     detectPublicUrl: (mainServerUrl) => detectPublicUrl({ mainServerUrl, host: config.host, port: port() }),
     storeInfo: { kind: config.storage.kind, nodes: store.nodes },
     metrics,
+    reportDiscard,
     tracer,
     acceptWebSocket,
     demo: linkToSupervisor(),

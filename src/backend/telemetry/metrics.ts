@@ -17,6 +17,7 @@ export type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'rejected'
 export interface Metrics extends SessionEvents, StoreEvents, RegionEvents, ChangeMetrics {
   requestFinished(route: string, method: string, status: number, seconds: number): void
   storeOperationFinished(operation: string, outcome: StoreOutcome, seconds: number): void
+  dataDiscarded(kind: string): void
   /** Registers the gauges that are read on each scrape. Call it only once. */
   observe(sources: GaugeSources): void
   text(): Promise<{ contentType: string; text: string }>
@@ -81,6 +82,11 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     'Change events that this server could not deliver to another server, by kind. Polls deliver the changes later.',
     'kind',
   )
+  const discards = counter(
+    'discarded_total',
+    'Stored rows and messages from other servers that this version could not read, by kind.',
+    'kind',
+  )
   const storeDuration = histogram(
     'store_duration_seconds',
     'Duration of store operations, by operation and outcome.',
@@ -99,6 +105,7 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
     changeEventDropped: (kind) => droppedChanges.inc({ kind }),
+    dataDiscarded: (kind) => discards.inc({ kind }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
     observe({ activeSessions, liveFeeds, storeLimit, regionAvailability, regionsAlive, breakersOpen }) {

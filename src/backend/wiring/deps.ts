@@ -1,3 +1,4 @@
+import type { ReportDiscard } from '../../base/discards.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
@@ -54,6 +55,7 @@ export interface ComposeDeps {
   /** Returns true if the cluster requires authentication but this server has no PLAYER_KEY. */
   readonly isLocked?: () => boolean
   readonly metrics: Metrics
+  readonly reportDiscard: ReportDiscard
   readonly tracer?: RequestTracer | undefined
   /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo | undefined

@@ -80,6 +80,7 @@ export function newMain(
     openMesh: unused,
     detectPublicUrl: unused,
     metrics,
+    reportDiscard: metrics.dataDiscarded,
     acceptWebSocket: acceptSimSocket,
     credentials: clusterCredentials(),
     ...(playerTokens && { playerTokens }),
