@@ -121,6 +121,7 @@ export async function startMeteredCluster(directory: string, matches: number) {
       twoServerStatements: traffic.twoServerStatements / movesPerGroup,
       involvedBytes: beyondIdle(traffic, 'involvedBytes') / movesPerGroup,
       uninvolvedBytes: beyondIdle(traffic, 'uninvolvedBytes') / (2 * movesPerGroup),
+      isUninvolvedSilent: traffic.uninvolvedBytes === 0,
       opponentDelaysMs: timings.map(({ moverMs, opponentMs }) => opponentMs - moverMs),
     }
   }

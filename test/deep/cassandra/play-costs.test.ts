@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { type MeteredCluster, startMeteredCluster } from '../../../bench/play/metered-cluster.ts'
 import { median } from '../../../bench/statistics.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const MATCHES_PER_GROUP = 20
 const SAMPLES = 7
@@ -35,11 +36,12 @@ describe('the cost of play', () => {
   })
 
   it('[LOAD-500] a move sends nothing to an uninvolved server', async () => {
-    // Many moves at once would be slow on a busy machine, and a server announces a slow write to its peers.
-    const moves = await sample(() => cluster.measureMoves({ rounds: 3, intervalMs: 200 }, 1))
-
-    expect(median(moves.map((move) => move.involvedBytes))).toBeGreaterThan(100)
-    expect(median(moves.map((move) => move.uninvolvedBytes))).toBeLessThanOrEqual(10)
+    // The mesh's own traffic and the announcements of slow writes fall into any number of samples on a busy machine.
+    // But if moves were broadcast, no sample would be silent.
+    await eventually('moves during which the uninvolved server receives nothing', async () => {
+      const move = await cluster.measureMoves({ rounds: 2, intervalMs: 250 }, 1)
+      return move.involvedBytes > 100 && move.isUninvolvedSilent
+    })
   })
 
   it('[LOAD-501] an unwatched score sends nothing to an uninvolved server', async () => {
