@@ -146,12 +146,12 @@ function Epochs({ match: { epochs, epoch: current, status } }: { readonly match:
       <Table
         columns={labels.epochColumns}
         layout="compact"
-        rows={epochs.map(({ epoch, region, began_at: beganAt, allocated }) => ({
+        rows={epochs.map(({ epoch, region, started_at: startedAt, allocated }) => ({
           key: epoch,
           cells: [
             epoch,
             region,
-            formatTime(Date.parse(beganAt)),
+            formatTime(Date.parse(startedAt)),
             labels.epochOutcome[outcome(epoch, allocated)],
           ],
         }))}

@@ -305,7 +305,7 @@ export interface Wait {
 export interface Epoch {
   readonly number: number
   readonly region: string
-  readonly beganAtMs: number
+  readonly startedAtMs: number
   /** True if the allocator provided a game server for this epoch. */
   readonly isAllocated: boolean
 }

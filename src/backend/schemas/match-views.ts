@@ -131,10 +131,10 @@ export function inspectedMatchView(match: Match, userId: string, viewer: MatchVi
 
 /** Returns the view for unauthenticated callers. The view omits tokens, and has only a state that every member can see. */
 export function publicMatchView(match: Match, viewer: MatchViewer) {
-  const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated, number }) => ({
+  const epochs = match.hosting?.epochs.map(({ region, startedAtMs, isAllocated, number }) => ({
     epoch: number,
     region,
-    began_at: new Date(beganAtMs).toISOString(),
+    started_at: new Date(startedAtMs).toISOString(),
     allocated: isAllocated,
   }))
   return { ...memberMatchView(match, undefined, viewer), ...(epochs && { epochs }) }

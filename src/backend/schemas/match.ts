@@ -171,7 +171,7 @@ export const matchResponse = z
         z.strictObject({
           epoch: z.int().min(1),
           region: regionName,
-          began_at: timestamp,
+          started_at: timestamp,
           allocated: z.boolean(),
         }),
       )

@@ -138,9 +138,9 @@ function describeMatch(match: Match): string[] {
     ...optional('Summary:', JSON.stringify(match.summary)),
     ...optional('Log:', describeLog(match)),
     ...optional('Started:', match.started_at && formatTime(match.started_at)),
-    ...(match.epochs ?? []).map(({ epoch, region, began_at, allocated }) => [
+    ...(match.epochs ?? []).map(({ epoch, region, started_at, allocated }) => [
       `Epoch ${epoch}:`,
-      `${formatTime(began_at)} in ${region}, ${allocated ? 'allocated' : 'not allocated'}`,
+      `${formatTime(started_at)} in ${region}, ${allocated ? 'allocated' : 'not allocated'}`,
     ]),
     ...optional('Ended:', match.ended_at && formatTime(match.ended_at)),
     ...optional('Result:', JSON.stringify(match.result)),

@@ -92,7 +92,7 @@ export const PROBLEM_KINDS = {
   too_many_streams: { status: 429, title: 'Too many open streams', retryAfterSeconds: 1 },
   rate_limited: { status: 429, title: 'Rate limit exceeded', retryAfterSeconds: 1 },
   cooldown: { status: 429, title: 'Player must wait before queuing again', retryAfterSeconds: 5 },
-  too_busy: { status: 429, title: 'Too many concurrent uploads', retryAfterSeconds: 1 },
+  too_many_uploads: { status: 429, title: 'Too many concurrent uploads', retryAfterSeconds: 1 },
   headers_too_large: { status: 431, title: 'Request headers too large' },
   internal: {
     status: 500,

@@ -170,7 +170,7 @@ describe('limits on bodies', () => {
       const uploads = Array.from({ length: MAX_UPLOADS + 1 }, () => startUpload(port))
       const closed = uploads.map((socket) => new Promise((resolve) => void socket.once('close', resolve)))
       const rejection = await Promise.race(uploads.map(firstResponse))
-      expect(rejection).toMatch(/^HTTP\/1.1 429 [^]*retry-after: 1\r\n[^]*"code":"too_busy"/i)
+      expect(rejection).toMatch(/^HTTP\/1.1 429 [^]*retry-after: 1\r\n[^]*"code":"too_many_uploads"/i)
       // Wait for the server to close each connection. Until then, it may still be reading the abandoned upload.
       for (const socket of uploads) socket.end()
       await Promise.all(closed)

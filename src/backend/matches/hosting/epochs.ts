@@ -147,7 +147,7 @@ function chooseRegion(
 function addEpoch({ secret, epochs }: Hosting, region: string, nowMs: number): Hosting {
   const number = (epochs.at(-1)?.number ?? 0) + 1
   const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
-  return { secret, epochs: [...kept, { number, region, beganAtMs: nowMs, isAllocated: false }] }
+  return { secret, epochs: [...kept, { number, region, startedAtMs: nowMs, isAllocated: false }] }
 }
 
 function withWait(match: PlacingMatch, wait: Wait): PlacingMatch {

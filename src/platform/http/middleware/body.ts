@@ -162,13 +162,13 @@ function read(
 }
 
 /**
- * Pauses the request and returns a `too_busy` error. The parser keeps its buffer until the connection closes, so
+ * Pauses the request and returns a `too_many_uploads` error. The parser keeps its buffer until the connection closes, so
  * pausing is necessary to stop the buffer from growing.
  */
 function overBudget(req: Request): RequestRejectedError {
   req.pause()
   return new RequestRejectedError(
-    'too_busy',
+    'too_many_uploads',
     'the server is receiving too many request bodies at once; try again',
     {
       headers: { connection: 'close' },

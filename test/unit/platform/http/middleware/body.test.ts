@@ -205,7 +205,7 @@ describe('the total memory budget of rawBody', () => {
     const first = await upload(maxBytes)
     const second = await upload(maxBytes)
     expect(await second.responses()).toMatchObject([
-      { status: 429, body: expect.stringContaining('too_busy') },
+      { status: 429, body: expect.stringContaining('too_many_uploads') },
     ])
     await second.closed
     expect(await first.write(chunk(0)).responses()).toMatchObject([{ status: 200 }])
