@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger-port.ts'
 import type { Role } from '../platform/http/callers.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
 import { createLog } from '../platform/log.ts'
+import { version } from '../platform/version.ts'
 import { CONSOLE_PATH } from './api/console.ts'
 import type { SessionsPort } from './api/ports.ts'
 import { LIVE_FEED } from './api/live.ts'
@@ -99,7 +100,7 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
       http = server
       composedServer.start()
       lifecycle.opened('background work', () => composedServer.stop())
-      log.info('serving', { host, port: server.port, storage: config.storage.kind })
+      log.info('serving', { version: version(), host, port: server.port, storage: config.storage.kind })
       devHooks.onListening?.(server.port, close)
       return { port: server.port }
     }

@@ -2,6 +2,7 @@ import { useEffect } from 'preact/hooks'
 import { cluster, views, watchViews } from './connection.ts'
 import { strings } from './language.ts'
 import { meshHeadline } from './mesh-headline.ts'
+import { mixedVersions } from './mixed-versions.ts'
 
 const labels = strings.mesh
 const STATUS_CLASSES: Readonly<Record<string, string>> = {
@@ -18,6 +19,7 @@ export function Mesh() {
     return () => watchViews(false)
   }, [])
   const regions = new Map((cluster.value?.servers ?? []).map(({ name, region }) => [name, region]))
+  const versions = new Map((cluster.value?.servers ?? []).map(({ name, version }) => [name, version]))
   const sortedViews = views.value.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const displayName = (name: string) => {
     const region = regions.get(name)
@@ -51,6 +53,7 @@ export function Mesh() {
               {sortedViews.map(({ name }) => (
                 <th key={name}>{displayName(name)}</th>
               ))}
+              <th class="optional">{labels.version}</th>
               <th class="optional">{labels.responseTime}</th>
             </tr>
           </thead>
@@ -68,6 +71,7 @@ export function Mesh() {
                     </td>
                   )
                 })}
+                <td class="optional">{versions.get(observer) ?? '-'}</td>
                 <td class={responseMs === undefined ? 'optional bad' : 'optional'}>
                   {responseMs === undefined
                     ? labels.timedOut
@@ -79,5 +83,16 @@ export function Mesh() {
         </table>
       </div>
     </>
+  )
+}
+
+/** Appears above every view during an upgrade, and after an upgrade that missed a server. */
+export function VersionNotice() {
+  const versions = mixedVersions(cluster.value?.servers ?? [])
+  if (versions === undefined) return null
+  return (
+    <p class="panel warning" role="status">
+      {labels.mixedVersions(versions)}
+    </p>
   )
 }

@@ -91,6 +91,7 @@ export function serverView({ name, address, status, isSelf, descriptor }: MeshMe
       role: descriptor.role,
       region: descriptor.region,
       instance: descriptor.instance,
+      ...(descriptor.version !== undefined && { version: descriptor.version }),
       base_url: descriptor.baseUrl,
       draining: descriptor.draining,
       ...(descriptor.capacity !== undefined && { capacity: descriptor.capacity }),

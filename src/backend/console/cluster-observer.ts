@@ -107,6 +107,7 @@ export class ClusterObserver {
         status: status === 'alive' && this.#silent.has(name) ? 'suspect' : status,
         isSelf,
         ...(descriptor && { role: descriptor.role, region: descriptor.region }),
+        ...(descriptor?.version !== undefined && { version: descriptor.version }),
         ...(descriptor?.playerUrl !== undefined && { url: descriptor.playerUrl }),
       }))
   }

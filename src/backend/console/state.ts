@@ -63,6 +63,7 @@ export interface ConsoleServer {
   readonly name: string
   readonly role?: 'main' | 'regional'
   readonly region?: string
+  readonly version?: string
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
   /** The URL of this server's console. */

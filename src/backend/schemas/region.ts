@@ -203,6 +203,7 @@ const serverView = z
     role: z.enum(['main', 'regional']).optional(),
     region: regionName.optional(),
     instance: z.string().optional(),
+    version: z.string().optional().meta({ description: 'The version of Gamemesh.', example: '0.1.0' }),
     base_url: z.string().optional(),
     draining: z.boolean().optional(),
     capacity: count.optional(),

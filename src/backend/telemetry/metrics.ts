@@ -1,4 +1,5 @@
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
+import { version } from '../../platform/version.ts'
 import type { ChangeMetrics } from '../live/change-events.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import type { RegionEvents } from '../regions/ports.ts'
@@ -38,6 +39,10 @@ export interface GaugeSources {
 export function createMetrics(region: string): Metrics & { readonly matches: MatchmakingMetrics } {
   const registry = createRegistry('gamemesh_', { server_region: region })
   const { counter, counters, histogram, gauge, gauges } = registry
+  const ownVersion = version()
+  gauges('build_info', 'The version of Gamemesh on this server. Always 1.', 'version', () => [
+    [ownVersion, 1],
+  ])
   const requestDuration = histogram(
     'http_request_duration_seconds',
     'Time from receiving a complete request to sending the response, by route.',

@@ -8,7 +8,7 @@ import type { Features } from './features.ts'
 
 /** Returns what this server publishes to the mesh, and how it handles the other servers' messages. */
 export function meshParticipant(
-  { config, isStopping }: ComposeDeps,
+  { config, version, isStopping }: ComposeDeps,
   events: ServerEvents,
   { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
@@ -24,6 +24,7 @@ export function meshParticipant(
     describe: (origin) => ({
       ...describeServer(config, role.baseUrl() ?? origin, sessions.activeCount, isStopping()),
       role: config.role,
+      version,
       ...matchmaking.descriptor,
       ...(config.retentionMs > 0 && { retentionMs: config.retentionMs }),
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),

@@ -6,6 +6,8 @@ import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.t
 /** What a server publishes about itself in the registry and the mesh. */
 export interface ServerDescriptor extends RegionRegistration {
   readonly role: 'main' | 'regional'
+  /** The version of Gamemesh. Absent for a server that is known only from its registrations. */
+  readonly version?: string
   /** Identifies one run of the server. Unlike the server's name, it changes with each restart. */
   readonly runId?: string
   /**
@@ -164,6 +166,7 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   role: (role) => role === 'main' || role === 'regional',
   region: (region) => isString(region) && isRegionName(region),
   instance: isString,
+  version: optional(isString),
   runId: optional(isString),
   baseUrl: isUrl,
   playerUrl: optional(isUrl),

@@ -1,6 +1,7 @@
 // Real server processes that share one embedded store and communicate over real sockets.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { sessionIdForKey } from '../../../../src/backend/sessions/session.ts'
+import { version } from '../../../../src/platform/version.ts'
 import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
@@ -68,6 +69,20 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 describe('main and its regions', () => {
+  it('[UPG-140] report their version in the log, the metrics and the list of servers', async () => {
+    const listed = await eventually('eu has every descriptor', async () => {
+      const body = (await (await fetch(urlOf('eu', '/api/servers'))).json()) as { servers: object[] }
+      return body.servers.filter((server) => 'region' in server).length === 3 && body.servers
+    })
+    const metrics = await (await fetch(urlOf('eu', '/metrics'))).text()
+
+    expect(listed).toMatchObject(Array.from({ length: 3 }, () => ({ version: version() })))
+    expect(metrics).toContain(`gamemesh_build_info{version="${version()}",server_region="eu"} 1`)
+    expect(
+      await eventually('the log line', () => logOf('eu').find((line) => line['message'] === 'serving')),
+    ).toMatchObject({ version: version() })
+  })
+
   it('main forwards a start request to the alphabetically first region', async () => {
     const user = newUser()
     const { status, body } = await start('main', { user_id: user })

@@ -12,7 +12,7 @@ describe('GET /api/servers', () => {
         address: '10.0.0.1:7946',
         status: 'alive',
         isSelf: true,
-        descriptor: { ...eu, role: 'regional' },
+        descriptor: { ...eu, role: 'regional', version: '1.2.3' },
       },
       { name: 'b', address: '10.0.0.2:7946', status: 'suspect', isSelf: false },
     ]
@@ -27,6 +27,7 @@ describe('GET /api/servers', () => {
         role: 'regional',
         region: 'eu',
         instance: 'one',
+        version: '1.2.3',
         base_url: 'http://eu',
         draining: false,
         capacity: 10,

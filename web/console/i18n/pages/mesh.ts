@@ -6,6 +6,8 @@ export interface MeshMessages {
   readonly loading: string
   readonly hint: string
   readonly server: string
+  readonly version: string
+  readonly mixedVersions: (versions: string) => string
   readonly status: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left' | 'unknown', string>>
   readonly responseTime: string
   readonly timedOut: string
@@ -21,6 +23,8 @@ export const MESH_EN: MeshMessages = {
   loading: 'Querying the servers…',
   hint: "Each row is one server's view of the other servers.",
   server: 'Server',
+  version: 'Version',
+  mixedVersions: (versions) => `The servers run different versions of Gamemesh: ${versions}.`,
   status: { alive: 'healthy', suspect: 'suspect', dead: 'unavailable', left: 'shut down', unknown: '-' },
   responseTime: 'Response time',
   timedOut: 'no response',
@@ -35,6 +39,8 @@ export const MESH_RU: MeshMessages = {
   loading: 'Идёт опрос серверов…',
   hint: 'Каждая строка показывает состояние остальных серверов по данным одного сервера.',
   server: 'Сервер',
+  version: 'Версия',
+  mixedVersions: (versions) => `На серверах разные версии Gamemesh: ${versions}.`,
   status: { alive: 'исправен', suspect: 'не отвечает', dead: 'недоступен', left: 'остановлен', unknown: '-' },
   responseTime: 'Время ответа',
   timedOut: 'нет ответа',
