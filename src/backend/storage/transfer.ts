@@ -9,6 +9,8 @@ import type { Relocation, SessionSettings } from '../sessions/session.ts'
 /**
  * A store's data in a form that both stores can read and write. Indexes are not records, because each store derives its
  * own. Leases are omitted, but the last renewal is kept, so match clocks stand still from then until a server starts.
+ *
+ * Every later version must be able to import these records, so only add kinds and optional fields.
  */
 export type StoreRecord =
   | { readonly kind: 'settings'; readonly settings: SessionSettings }
@@ -20,6 +22,28 @@ export type StoreRecord =
   | { readonly kind: 'protected_metadata'; readonly playerHash: string; readonly json: string }
   | ({ readonly kind: MatchTable; readonly key: string; readonly expiresAtMs: number } & VersionedRow)
   | ({ readonly kind: EntryTable; readonly partition: string; readonly expiresAtMs: number } & Entry)
+
+const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
+  settings: true,
+  cluster_values: true,
+  region_states: true,
+  sessions: true,
+  scores: true,
+  erasures: true,
+  protected_metadata: true,
+  tickets: true,
+  matches: true,
+  match_cursors: true,
+  match_values: true,
+  match_heartbeats: true,
+  match_reminders: true,
+  match_log: true,
+}
+
+/** Checks only the kind. An export's checksum covers the other fields. */
+export function isKnownRecord(record: { readonly kind: string }): record is StoreRecord {
+  return Object.hasOwn(RECORD_KINDS, record.kind)
+}
 
 export interface SessionRecord extends TrackedSession {
   readonly kind: 'sessions'

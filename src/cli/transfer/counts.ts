@@ -1,9 +1,9 @@
-import type { StoreRecord } from '../../backend/storage/transfer.ts'
+import { printable } from '../terminal.ts'
 
 /** The number of records of each kind. */
 export type Counts = Record<string, number>
 
-export function addToCounts(counts: Counts, { kind }: StoreRecord): void {
+export function addToCounts(counts: Counts, { kind }: { readonly kind: string }): void {
   counts[kind] = (counts[kind] ?? 0) + 1
 }
 
@@ -13,6 +13,6 @@ export function totalCount(counts: Counts): number {
 
 export function describeCounts(counts: Counts): string[] {
   return Object.entries(counts).map(
-    ([kind, count]) => `  ${kind.replaceAll('_', ' ')}: ${count.toLocaleString('en-US')}`,
+    ([kind, count]) => `  ${printable(kind).replaceAll('_', ' ')}: ${count.toLocaleString('en-US')}`,
   )
 }

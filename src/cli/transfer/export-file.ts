@@ -1,45 +1,36 @@
 import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { FORMAT as CASSANDRA_FORMAT } from '../../backend/storage/cassandra/schema/schema-steps.ts'
-import { FORMAT as EMBEDDED_FORMAT } from '../../backend/storage/embedded/data-file.ts'
-import type { StoreRecord } from '../../backend/storage/transfer.ts'
+import { isKnownRecord, type StoreRecord } from '../../backend/storage/transfer.ts'
+import { commandOfWriter, describeWriter, parseVersion } from '../../backend/storage/writer-version.ts'
 import { isObject, tryParseJson } from '../../base/exact-json.ts'
+import { version } from '../../platform/version.ts'
 import { CommandError } from '../terminal.ts'
 import { addToCounts, type Counts } from './counts.ts'
 
-/** An export file has one JSON object per line: a header, the records, and a `Summary` of the records. */
+/**
+ * An export file has one JSON object per line: a header, the records, and a last line with the SHA-256 of all bytes
+ * before it. Only records have a `kind`. A reader ignores the fields that it does not know, on every line.
+ */
 
 export interface Summary {
   readonly sha256: string
   readonly counts: Counts
+  /** Counts the records of the kinds that a later version has added. */
+  readonly unknownCounts: Counts
 }
 
-/** Raise this number when `StoreRecord` changes. */
-const RECORD_FORMAT = 1
-/** Records contain rows as the stores save them, so a new format of either store also invalidates a file. */
-const FORMAT = `${RECORD_FORMAT}.${EMBEDDED_FORMAT}.${CASSANDRA_FORMAT}`
+/**
+ * Raise this number only if an earlier version would misread a record, and keep reading every earlier format. A new
+ * kind of record, a new field or a new format of a store does not raise it.
+ */
+const FORMAT = 1
 const HEADER_PREFIX = '{"gamemesh_export":'
-const HEADER = `${HEADER_PREFIX}"${FORMAT}"}`
 
 /** The file contains the cluster secret. */
 const OWNER_ONLY = 0o600
 /** Much longer than any record. The embedded store imports each chunk in one transaction. */
 const CHUNK_LENGTH = 4 * 2 ** 20
-
-class Summarizer {
-  readonly #hash = createHash('sha256')
-  readonly #counts: Counts = {}
-
-  add(line: string, record: StoreRecord): void {
-    this.#hash.update(line)
-    addToCounts(this.#counts, record)
-  }
-
-  finish(): Summary {
-    return { sha256: this.#hash.digest('hex'), counts: this.#counts }
-  }
-}
 
 /** Creates the file, and flushes it to disk. */
 export function writeExportFile(path: string, records: AsyncIterable<StoreRecord>): Promise<void> {
@@ -47,20 +38,19 @@ export function writeExportFile(path: string, records: AsyncIterable<StoreRecord
 }
 
 async function* serialize(records: AsyncIterable<StoreRecord>): AsyncGenerator<string> {
-  const summarizer = new Summarizer()
-  let chunk = `${HEADER}\n`
+  const hash = createHash('sha256')
+  let chunk = `${JSON.stringify({ gamemesh_export: FORMAT, version: version() })}\n`
 
   for await (const record of records) {
-    const line = JSON.stringify(record)
-    summarizer.add(line, record)
-    chunk += `${line}\n`
+    chunk += `${JSON.stringify(record)}\n`
     if (chunk.length < CHUNK_LENGTH) continue
 
+    hash.update(chunk)
     yield chunk
     chunk = ''
   }
 
-  yield `${chunk}${JSON.stringify(summarizer.finish())}\n`
+  yield `${chunk}${JSON.stringify({ sha256: hash.update(chunk).digest('hex') })}\n`
 }
 
 /** Recognizes an export of any version by its first bytes. Returns false if the path cannot be read. */
@@ -90,32 +80,43 @@ export async function verifyExportFile(path: string, onRecords: (count: number) 
   }
 }
 
-/** Yields the records in batches. Most damage is detected only after the last batch, so verify the file first. */
+/** Yields the known records in batches. Most damage is detected only after the last batch, so verify the file first. */
 export async function* readExportFile(path: string): AsyncGenerator<StoreRecord[], Summary> {
-  const summarizer = new Summarizer()
-  let hasHeader = false
-  let summaryLine: string | undefined
+  const hash = createHash('sha256')
+  const counts: Counts = {}
+  const unknownCounts: Counts = {}
+  let header: string | undefined
+  let lastLine: string | undefined
 
   for await (const lines of readLines(path)) {
-    if (!hasHeader) checkHeader(path, lines.shift())
-    hasHeader = true
+    if (header === undefined) {
+      header = lines.shift() ?? ''
+      checkHeader(path, header)
+      hash.update(`${header}\n`)
+    }
 
     const records: StoreRecord[] = []
     for (const line of lines) {
-      if (summaryLine !== undefined) throw damagedFileError(path)
+      if (lastLine !== undefined) throw damagedFileError(path)
 
       const record = tryParseJson(line)
-      if (isRecord(record)) {
-        summarizer.add(line, record)
+      if (!hasKind(record)) {
+        lastLine = line
+        continue
+      }
+
+      hash.update(`${line}\n`)
+      if (isKnownRecord(record)) {
+        addToCounts(counts, record)
         records.push(record)
-      } else summaryLine = line
+      } else addToCounts(unknownCounts, record)
     }
     yield records
   }
 
-  const summary = summarizer.finish()
-  if (summaryLine !== JSON.stringify(summary)) throw damagedFileError(path)
-  return summary
+  const sha256 = hash.digest('hex')
+  if (parseFields(lastLine ?? '')['sha256'] !== sha256) throw damagedFileError(path)
+  return { sha256, counts, unknownCounts }
 }
 
 /** Node's readline has no length limit, and also splits at U+2028, which JSON strings can contain. */
@@ -132,17 +133,26 @@ async function* readLines(path: string): AsyncGenerator<string[]> {
   if (rest !== '') throw damagedFileError(path)
 }
 
-function checkHeader(path: string, line = ''): void {
-  if (line === HEADER) return
+function checkHeader(path: string, line: string): void {
+  const header = parseFields(line)
+  const format = header['gamemesh_export']
+  if (typeof format !== 'number')
+    throw new CommandError(`${path} is not a Gamemesh export; create one with "gamemesh export FILE"`)
+  if (format <= FORMAT) return
+
+  const writer = parseVersion(header['version'])
   throw new CommandError(
-    line.startsWith(HEADER_PREFIX)
-      ? `${path} does not have this version's format (${FORMAT}); import it with the version of Gamemesh that exported it`
-      : `${path} is not a Gamemesh export; create one with "gamemesh export FILE"`,
+    `${path} was written by ${describeWriter(writer)} in export format ${format}, but this version reads formats up to ${FORMAT}; ` +
+      `run ${commandOfWriter(writer, 'import FILE')}, and start the servers with that version or a later one`,
   )
 }
 
-/** The checksum covers the other fields. */
-function isRecord(value: unknown): value is StoreRecord {
+function parseFields(line: string): Readonly<Record<string, unknown>> {
+  const value = tryParseJson(line)
+  return isObject(value) ? value : {}
+}
+
+function hasKind(value: unknown): value is { readonly kind: string } {
   return isObject(value) && typeof value['kind'] === 'string'
 }
 

@@ -48,12 +48,12 @@ async function exportStore(store: TransferStore, path: string): Promise<Counts> 
     await withProgress('exporting', undefined, (advance) =>
       writeExportFile(unfinished, readAll(store, advance)),
     )
-    const { counts } = await withProgress('verifying the file', undefined, (advance) =>
+    const { counts, unknownCounts } = await withProgress('verifying the file', undefined, (advance) =>
       verifyExportFile(unfinished, advance),
     )
 
     await rename(unfinished, path)
-    return counts
+    return { ...counts, ...unknownCounts }
   } finally {
     await rm(unfinished, { force: true })
   }

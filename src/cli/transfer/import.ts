@@ -35,6 +35,7 @@ export function importData(argv: readonly string[]): Promise<number> {
     const report = await withStoppedStore(config, 'import', async (store) => [
       `imported ${path} into ${describeStore(config)}`,
       ...describeCounts(await importFile(store, file)),
+      ...describeSkipped(file.unknownCounts),
       await describeNextStep(store),
     ])
     process.stdout.write(`${report.join('\n')}\n`)
@@ -123,6 +124,14 @@ async function compareCounts(stored: Counts, file: VerifiedFile): Promise<void> 
       `the import is not complete: the file has ${inFile} ${kind}, but the store has ${count}; run it again, or ${USE_NEW_STORE}`,
     )
   }
+}
+
+function describeSkipped(unknownCounts: Counts): string[] {
+  if (totalCount(unknownCounts) === 0) return []
+  return [
+    'skipped these records, which only a later version of Gamemesh can read; keep the file if you need them',
+    ...describeCounts(unknownCounts),
+  ]
 }
 
 async function describeNextStep(store: TransferStore): Promise<string> {

@@ -107,7 +107,6 @@ describe('an import', () => {
     ['no last line', (text) => text.replace(/.*\n$/, ''), 'damaged'],
     ['no content', () => '', 'damaged'],
     ['a second export appended', (text) => text + text, 'damaged'],
-    ['another format', (text) => text.replace(/\d/, '0'), 'the version of Gamemesh that exported it'],
     ['other content', () => 'hello', 'not a Gamemesh export'],
   ])('[OPS-702] rejects a file with %s before it creates the store', async (_, damage, message) => {
     writeFileSync(inFolder('damaged'), damage(readFileSync(inFolder('small'), 'utf8')))

@@ -45,9 +45,9 @@ function* readPlayers(environment: Environment): Generator<StoreRecord> {
 function* readMatchRows({ tables }: Environment): Generator<StoreRecord> {
   for (const { key: fullKey, value: row } of tables.matchRows.getRange()) {
     const [table, key = '', entryKey] = fullKey
-    const { data: value, expiresAtMs } = row
+    const { version, data, expiresAtMs } = row
 
-    if (entryKey === undefined) yield { kind: table as MatchTable, key, ...row }
-    else yield { kind: table as EntryTable, partition: key, key: entryKey, value, expiresAtMs }
+    if (entryKey === undefined) yield { kind: table as MatchTable, key, version, data, expiresAtMs }
+    else yield { kind: table as EntryTable, partition: key, key: entryKey, value: data, expiresAtMs }
   }
 }

@@ -52,8 +52,8 @@ function writeRecord(environment: Environment, sessions: SessionTables, record: 
     case 'matches':
     case 'match_cursors':
     case 'match_values': {
-      const { kind, key, ...row } = record
-      return putMatchRow(environment, [kind, key], row)
+      const { kind, key, version, data, expiresAtMs } = record
+      return putMatchRow(environment, [kind, key], { version, data, expiresAtMs })
     }
     case 'match_heartbeats':
     case 'match_reminders':
