@@ -6,7 +6,7 @@ import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
 import type { EndReason } from './matches/match.ts'
 import type { WebhookClient } from './matches/ports.ts'
-import { MAX_SKILL, MAX_TICKET_DATA_BYTES, type Queues } from './matchmaking/queue.ts'
+import { MAX_SKILL, MAX_TICKET_DATA_BYTES, type Queue, type Queues } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
 import { profileValue } from './schemas/match-requests.ts'
 import type { SessionListener } from './sessions/session-events.ts'
@@ -211,12 +211,11 @@ export function routeMatchEvents(
     const event = { ...JSON.parse(body), id, signal: deadline.signal }
     await within(deadline, 'the onMatchEvent hook', Promise.resolve(onMatchEvent(event)))
   }
+  // A server without the hook neither records nor sweeps these webhooks, so it must not do this server's share of a queue.
+  const withHook = (queue: Queue): Queue =>
+    queue.webhook === undefined ? { ...queue, webhook: MATCH_EVENT_HOOK, digest: `${queue.digest}+` } : queue
   return {
-    queues: new Map(
-      queues
-        .entries()
-        .map(([name, queue]) => [name, { ...queue, webhook: queue.webhook ?? MATCH_EVENT_HOOK }]),
-    ),
+    queues: new Map(queues.entries().map(([name, queue]) => [name, withHook(queue)])),
     webhooks: { send },
   }
 }

@@ -150,22 +150,27 @@ function findUnavailableRegions(
     )
 }
 
-/**
- * Checks that all servers have the same queue file. If two servers have different files, their players cannot be
- * matched with each other.
- */
+/** If two servers define a queue differently, their players cannot meet in it. */
 function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
-  const byDigest = Map.groupBy(servers, ({ descriptor }) => descriptor.queuesDigest)
-  if (byDigest.size > 1) {
-    const groups = [...byDigest].map(([digest, leases]) => {
-      const names = leases.map(({ descriptor }) => `${descriptor.region} at ${descriptor.baseUrl}`).join(', ')
-      return `${digest === undefined ? 'no file' : `digest ${digest}`} on ${names}`
-    })
-    yield failure(
-      `the servers' queue files or rules modules differ, so some players cannot be matched: ${groups.join('; ')}`,
-      'deploy the same MATCH_QUEUES file and rules modules to every server, and restart the servers that you changed',
+  const descriptors = servers.map(({ descriptor }) => descriptor)
+  const queues = new Set(descriptors.flatMap(({ queueDigests = {} }) => Object.keys(queueDigests)))
+  const failures = [...queues].flatMap((queue) => {
+    const byDigest = Map.groupBy(descriptors, ({ queueDigests = {} }) =>
+      Object.hasOwn(queueDigests, queue) ? `digest ${queueDigests[queue]}` : 'missing',
     )
-  } else if (servers[0]?.descriptor.queuesDigest) yield ok('all servers have the same queue file and rules')
+    if (byDigest.size === 1) return []
+
+    const groups = [...byDigest].map(
+      ([digest, group]) =>
+        `${digest} on ${group.map(({ region, baseUrl }) => `${region} at ${baseUrl}`).join(', ')}`,
+    )
+    return failure(
+      `queue ${queue} differs between the servers, so some of its players cannot be matched: ${groups.join('; ')}`,
+      'deploy the same MATCH_QUEUES file, rules modules and onMatchEvent hook to every server, and restart the servers that you changed',
+    )
+  })
+  yield* failures
+  if (queues.size > 0 && failures.length === 0) yield ok('all servers have the same queue file and rules')
 }
 
 async function checkMain(url: string): Promise<Finding> {

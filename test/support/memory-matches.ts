@@ -14,6 +14,7 @@ export const TOKEN_KEY = 'the token key of the test cluster'
 
 export const DUEL: Queue = {
   name: 'duel',
+  digest: 'digest00',
   teams: 2,
   teamSize: 1,
   minPlayers: 2,

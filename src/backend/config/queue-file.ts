@@ -4,6 +4,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { isObject } from '../../base/exact-json.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
+import { queueDigest } from '../matchmaking/queue-digests.ts'
 import { MAX_SKILL, type Queue, type Queues, type WideningLimit } from '../matchmaking/queue.ts'
 import { devHooks } from './dev-hooks.ts'
 import { loadRules } from './rules-module.ts'
@@ -96,7 +97,7 @@ function parseQueue(
   const ticketsBy = read('tickets_by', TICKETS_BY, 'player' as const)
   const rulesPath = read('rules', PATH, undefined)
   const awaySeconds = read('away_seconds', number(1, MAX_AWAY_SECONDS), undefined)
-  const queue: Queue = {
+  const queue: Omit<Queue, 'digest'> = {
     name,
     teams,
     teamSize,
@@ -131,7 +132,7 @@ function parseQueue(
     if (settings[key]) report(`${key} does not apply to an async queue; remove it`)
   for (const key of Object.keys(settings))
     if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
-  return queue
+  return { ...queue, digest: queueDigest(settings, queue.rules?.digest) }
 }
 
 interface Rule<T> {

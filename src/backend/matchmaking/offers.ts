@@ -4,7 +4,7 @@ import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
-import { MAX_SKILL, type Queues } from './queue.ts'
+import { MAX_SKILL, type Queue } from './queue.ts'
 import type { Offer } from './ticket.ts'
 import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
 import { type Vacancy, vacancySchema } from '../matches/vacancy.ts'
@@ -65,32 +65,23 @@ export function parseOffers(json: string): readonly OfferChange[] {
 }
 
 /**
- * Hashes the queue configuration, including the digests of the rules modules. A server offers tickets only to servers
- * that advertise the same digest.
- */
-export function queuesDigest(queues: Queues): string {
-  const sorted = [...queues].sort(([a], [b]) => (a < b ? -1 : 1))
-  return sha256(JSON.stringify(sorted)).slice(0, 16)
-}
-
-/**
- * Selects the server that runs a queue's matcher, using rendezvous hashing. The candidates are the live main servers,
- * or all live servers if there is no live main server. No leader election is needed: two concurrent matchers waste
- * writes, but cannot match a ticket twice.
+ * Selects the server that runs a queue's matcher or sweeps one of its shards, using rendezvous hashing. The candidates
+ * are the live servers that have the same definition of the queue, and only the main servers among them if there are any.
+ * No leader election is needed: two concurrent matchers waste writes, but cannot match a ticket twice.
  */
 export function selectMatcher(
-  queue: string,
-  digest: string,
+  { name, digest }: Pick<Queue, 'name' | 'digest'>,
   members: readonly MeshMember[],
+  shard = name,
 ): MeshMember | undefined {
   const live = members.filter(
     ({ status, descriptor }) =>
-      status === 'alive' && descriptor?.queuesDigest === digest && !descriptor.draining,
+      status === 'alive' && descriptor?.queueDigests?.[name] === digest && !descriptor.draining,
   )
   const mains = live.filter(({ descriptor }) => descriptor?.role === 'main')
   const ranked = (mains.length > 0 ? mains : live).map((member) => ({
     member,
-    hash: sha256(`${queue} ${member.name}`),
+    hash: sha256(`${shard} ${member.name}`),
   }))
   return ranked.sort((a, b) => (a.hash < b.hash ? -1 : 1))[0]?.member
 }

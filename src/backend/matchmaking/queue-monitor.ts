@@ -84,7 +84,7 @@ export class QueueMonitor implements MatchListener, TicketListener {
     this.#recentMatches = newestMatches([...this.#recentMatches, recent])
   }
 
-  report(): Omit<QueueReport, 'digest'> {
+  report(): QueueReport {
     this.#dropOldMinutes()
     const queues = [...this.#deps.queues.values()].map((queue) => ({
       name: queue.name,

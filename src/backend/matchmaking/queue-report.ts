@@ -30,7 +30,6 @@ const recentMatch = z.object({
 
 /** One server's response to the mesh query. */
 const queueReport = z.object({
-  digest: z.string(),
   queues: z.array(
     z.object({
       name: z.string(),
@@ -84,23 +83,19 @@ export function mergeReports(
   responses: ReadonlyMap<string, unknown>,
   members: readonly MeshMember[],
 ) {
-  const reports = [own]
+  const reports = [{ ...own, member: members.find(({ isSelf }) => isSelf) }]
   const unresponsive: MeshMember[] = []
   for (const member of members.filter(({ isSelf, status }) => !isSelf && status !== 'left')) {
     const { data } = queueReport.safeParse(responses.get(member.name))
-    if (data) reports.push(data)
+    if (data) reports.push({ ...data, member })
     else unresponsive.push(member)
   }
   const byName = new Map<string, QueueReport['queues'][number] & { digest: string }>()
   for (const report of reports)
     for (const queue of report.queues) {
       // If servers have different queue files, the first server's report determines the queue's mode and matcher.
-      const merged = byName.get(queue.name) ?? {
-        ...queue,
-        digest: report.digest,
-        waiting: 0,
-        totals: NO_TOTALS,
-      }
+      const digest = report.member?.descriptor?.queueDigests?.[queue.name] ?? ''
+      const merged = byName.get(queue.name) ?? { ...queue, digest, waiting: 0, totals: NO_TOTALS }
       byName.set(queue.name, {
         ...merged,
         waiting: merged.waiting + queue.waiting,
@@ -109,7 +104,7 @@ export function mergeReports(
       })
     }
   const queues = [...byName.values()].map(({ digest, waiting, oldestWaitMs, ...queue }) => {
-    const matcher = selectMatcher(queue.name, digest, members)
+    const matcher = selectMatcher({ name: queue.name, digest }, members)
     const isSizeKnown = !unresponsive.some((member) => member === matcher)
     return { ...queue, matcher, size: isSizeKnown ? { waiting, oldestWaitMs } : undefined }
   })

@@ -7,6 +7,8 @@ export const MAX_SKILL = 1_000_000
 export const MAX_TICKET_DATA_BYTES = 256
 /** One entry of the MATCH_QUEUES file, with defaults applied. */
 export interface Queue extends MatchConfig {
+  /** See `queueDigest`. */
+  readonly digest: string
   /** The largest allowed skill difference within a match. */
   readonly skill: WideningLimit
   readonly latencyMs: WideningLimit

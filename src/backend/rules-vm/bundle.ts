@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { SourceMap } from 'node:module'
 
 /** The global variable to which a bundle assigns the module's exports. */
@@ -11,10 +12,22 @@ const POSITION = new RegExp(String.raw`${SCRIPT_NAME}:(\d+):(\d+)`)
 export interface RulesBundle {
   readonly code: string
   readonly sourceMap?: string | undefined
+  /** The `rulesDigest` of the source files. Absent if `code` is the only source. */
+  readonly digest?: string
 }
 
 /** What the bundler prints. `files` lists the paths of the source files that it read. */
 export type BundlerOutput = (RulesBundle | { readonly error: string }) & { readonly files: readonly string[] }
+
+/**
+ * Hashes the contents of a module and of the files that it imports. Paths, line endings and the order of the imported files
+ * differ between machines, and the bundler's output differs between versions, so none of them counts.
+ */
+export function rulesDigest(source: string, importedSources: readonly string[] = []): string {
+  const hash = (content: string) =>
+    createHash('sha256').update(content.replaceAll('\r\n', '\n')).digest('hex')
+  return hash([hash(source), ...new Set(importedSources.map(hash).sort())].join(' '))
+}
 
 /** Returns a function that keeps only the studio's frames of a stack trace, and names their source files and lines. */
 export function createStackMapper({ sourceMap }: RulesBundle): (stack: string) => string {

@@ -1,10 +1,11 @@
 // Bundles the rules module that the argument names, and prints the result as JSON.
+import { existsSync, readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { dirname, isAbsolute, relative } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
 import { errorMessage } from '../../base/errors.ts'
-import { type BundlerOutput, EXPORTS_NAME, type RulesBundle } from './bundle.ts'
+import { type BundlerOutput, EXPORTS_NAME, type RulesBundle, rulesDigest } from './bundle.ts'
 
 const path = process.argv[2] ?? ''
 const folder = dirname(path)
@@ -51,12 +52,13 @@ async function bundle(): Promise<RulesBundle> {
     dir: folder,
     sourcemap: 'hidden',
     sourcemapExcludeSources: true,
-    // The bundler's comments contain paths, which would make the digest differ between machines.
     comments: false,
     minify: { compress: false, mangle: false },
   })
   const [{ code, map }] = output
-  return { code, sourceMap: map?.toString() }
+  // The bundler loads the module before its imports.
+  const [source = '', ...imported] = files.filter(existsSync).map((file) => readFileSync(file, 'utf8'))
+  return { code, sourceMap: map?.toString(), digest: rulesDigest(source, imported) }
 }
 
 function describeFailure(error: unknown): string {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { LogFields, Logger } from '../../base/logger-port.ts'
 import { startCpuTimer } from '../../platform/cpu-timer.ts'
 import type {
@@ -9,7 +8,7 @@ import type {
   RulesRunner,
   Run,
 } from '../matches/rules/rules-runner.ts'
-import { createStackMapper, type RulesBundle } from './bundle.ts'
+import { createStackMapper, type RulesBundle, rulesDigest } from './bundle.ts'
 import type { WorkerResponse } from './messages.ts'
 import { RulesConsole } from './rules-console.ts'
 import { RulesWorker } from './rules-worker.ts'
@@ -45,7 +44,7 @@ export class VmRules implements RulesModule {
   #lastInstance = SHARED_INSTANCE
 
   constructor(bundle: RulesBundle) {
-    this.digest = createHash('sha256').update(bundle.code).digest('hex')
+    this.digest = bundle.digest ?? rulesDigest(bundle.code)
     this.#code = bundle.code
     this.#mapStack = createStackMapper(bundle)
     this.#worker = new RulesWorker(bundle.code)

@@ -204,8 +204,12 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
   return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
 }
 
+/** The members are listed for every batch of offers, and a descriptor can have 100 queues. */
+const descriptors = new WeakMap<MemberInfo['metadata'], MeshMember['descriptor']>()
+
 function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const descriptor = parseServerDescriptor(metadata[DESCRIPTOR_KEY])
+  const descriptor = descriptors.get(metadata) ?? parseServerDescriptor(metadata[DESCRIPTOR_KEY])
+  descriptors.set(metadata, descriptor)
   return { name, address, status, isSelf, ...(descriptor && { descriptor }) }
 }
 

@@ -1,14 +1,17 @@
+import { queueOfShard } from '../matches/reminders/reminders.ts'
 import { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MatchStarter } from '../matchmaking/match-starter.ts'
 import { Matchmaker } from '../matchmaking/matchmaker.ts'
-import { OfferSender, parseOffers, queueOf, queuesDigest, selectMatcher } from '../matchmaking/offers.ts'
+import { OfferSender, parseOffers, queueOf, selectMatcher } from '../matchmaking/offers.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
+import { createQueueComparer } from '../matchmaking/queue-digests.ts'
 import { QueueMonitor } from '../matchmaking/queue-monitor.ts'
 import { mergeReports, type QueueOverview, type QueueReport } from '../matchmaking/queue-report.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import { TicketRows } from '../matchmaking/ticket-rows.ts'
 import { type TicketGuard, TicketService, type TicketServiceDeps } from '../matchmaking/ticket-service.ts'
+import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import { composeMatches, type MatchesCluster, type MatchesDeps, type MatchPorts } from './matches.ts'
 
@@ -42,7 +45,11 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   const { queues, store, metrics, runtime } = deps
   const { discovery, publisher } = cluster
   const isEnabled = queues.size > 0
-  const digest = queuesDigest(queues)
+  const queueDigests = Object.fromEntries(queues.values().map(({ name, digest }) => [name, digest]))
+  const selectServer = (name: string, shard?: string) => {
+    const queue = queues.get(name)
+    return queue && selectMatcher(queue, discovery.members(), shard)
+  }
 
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
   const matches = composeMatches(deps, cluster, {
@@ -50,7 +57,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     hasSocket: (member): boolean => followedTickets.hasSocket(member),
     seatChanged: (userId, position): void => followedTickets.changed(userId, position),
     offerSeats: (offer, isWithdrawn): void => offers.add({ offer, isWithdrawn }),
-    isAssigned: (shard) => selectMatcher(shard, digest, discovery.members())?.isSelf ?? true,
+    isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
   })
   const { localMatches, rows, rules, gameServers, failedStarts, tasks, regions } = matches
 
@@ -65,7 +72,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   const shared = { localMatches, rows, ticketRows, gameServers, rules }
   const starter = new MatchStarter({ ...shared, failedStarts, tasks, metrics, runtime })
   const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, failedStarts, regions })
-  const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, digest)
+  const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, selectServer)
   const lobbies = new LobbyService({ ...deps, ...shared, starter })
   const tickets: TicketService = new TicketService({
     ...deps,
@@ -86,7 +93,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     tasks,
     runtime,
   })
-  const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
+  const queueReport = (): QueueReport => monitor.report()
 
   return {
     appDeps: {
@@ -101,7 +108,8 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     },
     matches,
     followedTickets: isEnabled ? followedTickets : undefined,
-    descriptor: isEnabled ? { queuesDigest: digest } : {},
+    descriptor: isEnabled ? { queueDigests } : {},
+    compareQueues: createQueueComparer(queues, deps.log),
     receiveOffers,
     queueReport,
     start(): void {
@@ -122,7 +130,7 @@ function exchangeOffers(
   { metrics, runtime }: MatchmakingDeps,
   mesh: MatchmakingCluster['discovery'],
   matchmaker: Matchmaker,
-  digest: string,
+  matcherOf: (queue: string) => MeshMember | undefined,
 ) {
   const receiveOffers = (json: string) => {
     const changes = parseOffers(json)
@@ -131,7 +139,7 @@ function exchangeOffers(
   }
   const offers = new OfferSender(runtime, (queue, json) => {
     metrics?.offersTransferred(queue, 'sent')
-    const matcher = selectMatcher(queue, digest, mesh.members())
+    const matcher = matcherOf(queue)
     if (matcher && !matcher.isSelf) void mesh.send(matcher.name, 'offers', json)
     else receiveOffers(json)
   })

@@ -32,6 +32,7 @@ export function meshParticipant(
     }),
     outageMonitor: matchmaking.matches.outageMonitor,
     peerMonitor: matchmaking.followedTickets && matchmaking.matches.peerMonitor,
+    onPeerChange: matchmaking.compareQueues,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, events),
       onMessage: (topic, json) => receivers[topic](json),

@@ -123,9 +123,15 @@ export function encodeMetadata(metadata: Metadata): Uint8Array {
   return encodeBody({ ...metadata }, "this node's metadata")
 }
 
+/** Every list of the members decodes all of their metadata, which rarely changes. */
+const decodedMetadata = new WeakMap<Uint8Array, unknown>()
+
 /** Returns empty metadata if the entry is malformed, because entries from other nodes are untrusted. */
 export function decodeMetadata(entry: Entry | undefined): Metadata {
-  const value = entry ? jsonCodec.decode(entry.bytes) : undefined
+  if (!entry) return {}
+
+  const value = decodedMetadata.get(entry.bytes) ?? jsonCodec.decode(entry.bytes)
+  decodedMetadata.set(entry.bytes, value)
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Metadata) : {}
 }
 

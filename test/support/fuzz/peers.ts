@@ -179,7 +179,7 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   hasFeeds: true,
   runId: '0123456789ab',
   drainedAt: 1,
-  queuesDigest: '0123456789abcdef',
+  queueDigests: { duel: '01234567' },
   retentionMs: 86_400_000,
 })
 
@@ -315,7 +315,7 @@ const targets: Record<string, Target<Main>> = {
         role: 'main',
         region: 'main',
         drainedAt: row.renewedAt,
-        queuesDigest: '0123456789abcdef',
+        queueDigests: { duel: '01234567' },
       }),
     })
     await main.advance(300)
@@ -398,7 +398,7 @@ const targets: Record<string, Target<Main>> = {
       players: 2,
       startedAtMs: 1,
     }
-    hostile.queueReport = toJson(mutate({ digest: '0123456789abcdef', queues: [queue], matches: [match] }))
+    hostile.queueReport = toJson(mutate({ queues: [queue], matches: [match] }))
     return queueList.parse(bodyOf(await request('GET /api/queues'))).unresponsive_servers.length === 0
   },
   async 'the key set of the login service'({ runtime, log }, mutate) {

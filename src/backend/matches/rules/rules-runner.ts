@@ -2,7 +2,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 
 /** A rules module that has been loaded and checked. */
 export interface RulesModule {
-  /** A hash of the module's code, including its imports. */
+  /** A hash of the module's source files, including its imports. */
   readonly digest: string
   readonly hasSpectate?: boolean | undefined
   createRunner(log: Logger): RulesRunner

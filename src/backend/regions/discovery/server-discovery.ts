@@ -66,6 +66,8 @@ export interface MeshParticipant {
   /** Exchanges outages with the other servers through their leases. */
   readonly outageMonitor?: Pick<OutageMonitor, 'published' | 'recordPeers'>
   readonly peerMonitor?: Pick<PeerMonitor, 'recordRenewals'> | undefined
+  /** Called when a peer that is in the mesh joins or changes. */
+  readonly onPeerChange?: (peer: MeshMember) => void
 }
 
 /**
@@ -139,7 +141,7 @@ export class ServerDiscovery {
   /** Queries one random peer, so that an outage of the whole store causes only a few messages per server. */
   async canPeerUseStore(): Promise<boolean> {
     const peers = this.members().filter(
-      ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && descriptor?.queuesDigest,
+      ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && descriptor?.queueDigests,
     )
     const peer = peers[Math.floor(this.#deps.runtime.random('store-queries').next() * peers.length)]
     if (!peer || !this.#mesh) return false
@@ -313,7 +315,8 @@ export class ServerDiscovery {
     return mesh
   }
 
-  #onMemberChange({ name, address, status, isSelf, descriptor }: MeshMember): void {
+  #onMemberChange(member: MeshMember): void {
+    const { name, address, status, isSelf, descriptor } = member
     if (isSelf) return
     this.#recordRun(name, status === 'alive' ? descriptor?.runId : undefined)
     if (descriptor?.hasFeeds && (status === 'alive' || status === 'suspect'))
@@ -331,6 +334,7 @@ export class ServerDiscovery {
       return servers.markLeft(name)
     }
     if (!descriptor) return
+    this.#participant?.onPeerChange?.(member)
     servers.updateMember(name, withReachableUrl(descriptor, parseAddress(address).host, this.#mesh?.address))
     const { drainedAt } = descriptor
     if (drainedAt === undefined || drainedAt === this.#peerDrainedAt.get(name)) return

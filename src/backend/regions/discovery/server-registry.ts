@@ -19,8 +19,8 @@ export interface ServerDescriptor extends RegionRegistration {
    * value changes.
    */
   readonly drainedAt?: number
-  /** A hash of the server's MATCH_QUEUES file. Absent if matchmaking is off. */
-  readonly queuesDigest?: string
+  /** The digest of each queue's definition, by name. Absent if matchmaking is off. */
+  readonly queueDigests?: Readonly<Record<string, string>>
   /** How long the server keeps ended sessions. Absent if it keeps them forever. */
   readonly retentionMs?: number
 }
@@ -180,7 +180,7 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   isAuthenticated: isBoolean,
   hasFeeds: optional(isBoolean),
   drainedAt: optional(Number.isFinite),
-  queuesDigest: optional(isString),
+  queueDigests: optional((digests) => isObject(digests) && Object.values(digests).every(isString)),
   retentionMs: optional(Number.isFinite),
 })
 

@@ -121,12 +121,11 @@ it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and docto
 
   const { stdout, status } = await doctor()
   const [, groups = ''] =
-    /^error +the servers' queue files or rules modules differ.*?: (.*)\n +deploy the same MATCH_QUEUES/m.exec(
-      stdout,
-    ) ?? []
-  const regions = groups.split('; ').map((group) => new Set(group.match(/^no file|\w+(?= at )/g)))
+    /^error +queue duel differs between the servers.*?: (.*)\n +deploy the same MATCH_QUEUES/m.exec(stdout) ??
+    []
+  const regions = groups.split('; ').map((group) => new Set(group.match(/^missing|\w+(?= at )/g)))
   expect(new Set(regions)).toEqual(
-    new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['no file', 'us'])]),
+    new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['missing', 'us'])]),
   )
   expect(status).toBe(1)
 

@@ -3,6 +3,9 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it } from '@jest/globals'
+import { readQueueFile } from '../../../../src/backend/config/queue-file.ts'
+import { queueDigest } from '../../../../src/backend/matchmaking/queue-digests.ts'
+import { rulesDigest } from '../../../../src/backend/rules-vm/bundle.ts'
 import { bundleRules } from '../../../../src/backend/rules-vm/bundle-rules.ts'
 import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
@@ -43,7 +46,7 @@ it('[RULES-6] a server does not start if a rules module cannot be loaded, and na
     )
 })
 
-it('[RULES-6] two servers each run their own version of a module, and doctor reports it', async () => {
+it('[RULES-6, UPG-93] two servers each run their own version of a module, and doctor reports it', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
   await using cluster = new ProcessCluster()
   const rules = join(folder.path, 'rules.mjs')
@@ -72,8 +75,11 @@ it('[RULES-6] two servers each run their own version of a module, and doctor rep
   expect(state).toBe('ab')
   await eventually(
     'doctor reports the modules',
-    async () => /rules modules differ/.exec((await cluster.run(['doctor'])).stdout) ?? undefined,
+    async () => /queue solo differs/.exec((await cluster.run(['doctor'])).stdout) ?? undefined,
   )
+  await eventually('main warns of eu', () => main.log().includes('defines it differently'))
+  const warnings = main.log().match(/^.*defines it differently.*$/gm)
+  expect(warnings).toEqual([expect.stringMatching(new RegExp(`solo.*${new URL(eu.url).host}`))])
 })
 
 it('[MATCH-220] rules can use TypeScript and packages, and the digest covers their imports but not their location', () => {
@@ -104,6 +110,17 @@ it('[MATCH-220] rules can use TypeScript and packages, and the digest covers the
   const view = (stateJson: string) => runner.run('', { stateJson, userId: '', nowMs: 0 }, 60_000).result
   expect(view('{"count":2}')).toEqual({ json: '["red",12]' })
   expect(view('null')).toMatchObject({ stack: expect.stringContaining('(game/view.ts:4)') })
+})
+
+it('[UPG-91] the digest of a queue with rules comes from the source files, wherever they are', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
+  const source = `export { view } from './view.mjs'\nexport const reduce = () => ({ state: 0 })\n`
+  const rules = join(folder.path, 'rules.mjs')
+  writeFileSync(rules, source.replaceAll('\n', '\r\n'))
+  writeFileSync(join(folder.path, 'view.mjs'), VIEW)
+
+  const { queues } = readQueueFile(writeQueueFile(folder.path, { solo: { ...SOLO, rules } }))
+  expect(queues.get('solo')?.digest).toBe(queueDigest(SOLO, rulesDigest(source, [VIEW])))
 })
 
 it.each([

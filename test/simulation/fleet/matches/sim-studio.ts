@@ -56,6 +56,7 @@ export class SimStudio implements Studio {
     const hasWebhook = (plan.shutdown?.forMs ?? 0) < WEBHOOK_RETRY_PERIOD_MS
     const duel: Queue = {
       name: 'duel',
+      digest: 'digest00',
       teams: 2,
       teamSize: 1,
       minPlayers: 2,

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { loadConfig, tryLoadConfig } from '../../../../src/backend/config/server-config.ts'
+import { queueDigest } from '../../../../src/backend/matchmaking/queue-digests.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
 const MATCH_QUEUES = join(directory, 'queues.json')
@@ -26,6 +27,7 @@ describe('the MATCH_QUEUES file', () => {
     const { queues } = loadConfig(environmentWith({ squads: { teams: 2, team_size: 5 } })).getSecrets()
     expect(queues?.get('squads')).toEqual({
       name: 'squads',
+      digest: expect.any(String),
       teams: 2,
       teamSize: 5,
       minPlayers: 10,
@@ -76,6 +78,19 @@ describe('the MATCH_QUEUES file', () => {
       maxDurationMs: 86_400_000,
       awayMs: 2_500,
     })
+  })
+
+  it("[UPG-90, UPG-91] gives a queue a digest that depends only on the queue's own entry", () => {
+    const digestIn = (content: unknown) =>
+      loadConfig(environmentWith(content)).getSecrets().queues?.get('duel')?.digest
+    const digest = digestIn({ duel: DUEL })
+
+    // The entry has no defaults, so a new default cannot change the digest.
+    expect(digest).toBe(queueDigest(DUEL))
+    expect(digestIn('{ "solo": {"teams":1,"team_size":1}, "duel": {"team_size":1.0,\n"teams":2} }')).toBe(
+      digest,
+    )
+    expect(digestIn({ duel: { ...DUEL, skill: [0, 1] } })).not.toBe(digest)
   })
 
   it('[MATCH-20] is validated with the other variables, so that all errors are reported together', () => {
