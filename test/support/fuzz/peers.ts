@@ -177,6 +177,7 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   acceptsBatches: true,
   isAuthenticated: true,
   hasFeeds: true,
+  version: '0.1.0',
   runId: '0123456789ab',
   drainedAt: 1,
   queueDigests: { duel: '01234567' },
