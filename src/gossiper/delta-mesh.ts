@@ -103,6 +103,7 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
     case 'broadcast':
     case 'change':
     case 'delta':
+    case 'ignored':
     case 'stalled':
       return
     default: {

@@ -48,6 +48,11 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
   )
   const stalls = counter('stalls_total', 'Process pauses detected by this node.')
   const faults = counter('faults_total', 'Malformed frames and protocol violations from peers.')
+  const ignored = counter(
+    'ignored_total',
+    'Frames, fields and queries from peers that this node does not know.',
+    'reason',
+  )
   const countMember = memberCounters(counter)
   node.onEvent((event) => {
     if ('member' in event) return event.member.isSelf ? undefined : countMember(event.kind, event.member)
@@ -71,6 +76,8 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
         return stalls.inc()
       case 'fault':
         return faults.inc()
+      case 'ignored':
+        return ignored.inc({ reason: event.reason })
       default:
     }
   })

@@ -3,7 +3,7 @@ import type { MemberTable } from '../membership/member-table.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { MeshState } from '../state/mesh-state.ts'
 import { encodeFrame } from '../wire/frame.ts'
-import { type Message, NEWEST_VERSION } from '../wire/messages.ts'
+import { type Message, SENT_VERSION } from '../wire/messages.ts'
 import type { EngineConfig } from './config.ts'
 import type { Effect, MeshEvent } from './port.ts'
 
@@ -21,7 +21,7 @@ export class Outbox {
   #effects: Effect[] = []
 
   send(to: string, message: Message, urgent = false): void {
-    this.#effects.push({ kind: 'send', to, bytes: encodeFrame(message, NEWEST_VERSION), urgent })
+    this.#effects.push({ kind: 'send', to, bytes: encodeFrame(message, SENT_VERSION), urgent })
   }
 
   event(event: MeshEvent): void {

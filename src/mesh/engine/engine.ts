@@ -7,7 +7,7 @@ import { compareClaims } from '../membership/merge.ts'
 import { sample } from '../membership/sample.ts'
 import { hash32 } from '../wire/hash32.ts'
 import { MeshState } from '../state/mesh-state.ts'
-import { decodeFrame } from '../wire/frame.ts'
+import { decodeFrame, isUnknownFrame } from '../wire/frame.ts'
 import type { Ack, Delta, DigestRow, Entry, MemberRow, Message, Piece, Ping } from '../wire/messages.ts'
 import { type EngineConfig, MIN_FRAME_BYTES } from './config.ts'
 import type { Command, Effect, EngineStatus, Input, MeshEngine, MeshEvent } from './port.ts'
@@ -204,9 +204,12 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   #receiveFrame(from: string, bytes: Uint8Array): void {
     const decoded = decodeFrame(bytes)
     if (!decoded.ok) {
-      this.#outbox.event({ kind: 'fault', from, reason: decoded.reason })
-      return this.#outbox.close(from, decoded.reason)
+      const { reason } = decoded
+      if (isUnknownFrame(reason)) return this.#outbox.event({ kind: 'ignored', from, reason })
+      this.#outbox.event({ kind: 'fault', from, reason })
+      return this.#outbox.close(from, reason)
     }
+    if (decoded.hasUnknownFields) this.#outbox.event({ kind: 'ignored', from, reason: 'unknown_fields' })
     const { message } = decoded
     this.#history.joining = this.#nowMs < (this.#joiningUntilMs ?? this.#nowMs)
     if (message.type === 'join') return this.#joining.receiveJoin(from, message, this.#nowMs)

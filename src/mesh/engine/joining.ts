@@ -8,6 +8,7 @@ import {
   type MemberRow,
   NEWEST_VERSION,
   OLDEST_VERSION,
+  SENT_VERSION,
   SUPPORTED_VERSIONS,
 } from '../wire/messages.ts'
 import { memberRowSize } from '../wire/records.ts'
@@ -255,7 +256,7 @@ export class Joining {
     outbox.send(to, {
       type: 'join-accepted',
       row: membership.table.self.row,
-      version: NEWEST_VERSION,
+      version: SENT_VERSION,
       seedAddress,
       members,
     })

@@ -1,3 +1,4 @@
+import type { UnknownFrame } from '../wire/frame.ts'
 import type { DigestHash, Entry, JoinRejection, MemberRow } from '../wire/messages.ts'
 
 /**
@@ -126,6 +127,12 @@ export type MeshEvent =
   | { readonly kind: 'displaced'; readonly generation: number; readonly address: string }
   /** A peer sent a malformed frame. */
   | { readonly kind: 'fault'; readonly from: string; readonly reason: string }
+  /** A peer sent something that this node does not know. With `unknown_fields`, the rest of the frame is handled. */
+  | {
+      readonly kind: 'ignored'
+      readonly from: string
+      readonly reason: UnknownFrame | 'unknown_fields' | 'unknown_query'
+    }
   /** A limit was reached. Emitted once when the overload starts and once when it ends. */
   | { readonly kind: 'overload'; readonly what: string; readonly begins: boolean; readonly detail: string }
   | { readonly kind: 'left' }

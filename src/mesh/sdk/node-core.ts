@@ -168,6 +168,7 @@ export class NodeCore {
       case 'displaced':
         return this.#displaced(event)
       case 'fault':
+      case 'ignored':
       case 'overload':
       case 'stalled':
       case 'round':
@@ -190,6 +191,8 @@ export class NodeCore {
   }
 
   async #respond({ id, name, bytes, from, address }: MeshEventOf<'request'>): Promise<void> {
+    if (!this.handlers.has(name))
+      this.listeners.emit({ kind: 'ignored', from: address, reason: 'unknown_query' })
     const response = await this.handlers.run(name, bytes, from)
     this.runner.offer({ kind: 'reply', id, to: address, ...response })
   }

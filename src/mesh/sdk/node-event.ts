@@ -68,7 +68,7 @@ export type NodeEvent =
   /** The node restarted its engine with a new generation and is republishing its keys. */
   | { readonly kind: 'reborn'; readonly generation: number }
   | { readonly kind: 'closed'; readonly reason: string }
-  | Extract<MeshEvent, { readonly kind: 'fault' | 'overload' | 'stalled' | 'round' }>
+  | Extract<MeshEvent, { readonly kind: 'fault' | 'ignored' | 'overload' | 'stalled' | 'round' }>
 
 export type EventOf<K extends NodeEvent['kind']> = NodeEvent & { readonly kind: K }
 

@@ -154,6 +154,10 @@ export class QueryHandlers {
     }
   }
 
+  has(name: string): boolean {
+    return this.#handlers.has(name)
+  }
+
   /** Runs the handler for a query. Never rejects: failures are returned with `ok: false`. */
   async run(name: string, bytes: Uint8Array, from: string): Promise<EncodedResponse> {
     const handler = this.#handlers.get(name)

@@ -49,11 +49,11 @@ const PARTIAL_DIGEST = 1
 
 /**
  * The codec for each message type. A type's wire ID is its 1-based position in this object, so add new types at the
- * end.
+ * end. A new field goes at the end of its body, where older nodes ignore it, and must be optional.
  */
 const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly type: T }>> } = {
-  // Incompatible nodes still exchange `join` and `join-rejected`, so the layout of these two messages must never change.
-  // Put new fields in other messages.
+  // Incompatible nodes still exchange `join` and `join-rejected`, so the existing fields of these two messages must never
+  // change.
   join: {
     write(writer, { cluster, row, oldestVersion, newestVersion, seedAddress }) {
       const versions = { oldest: oldestVersion, newest: newestVersion }

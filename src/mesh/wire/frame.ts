@@ -36,12 +36,16 @@ export const CHECKSUM_OFFSET = 8
 const FLAG = 0b0001
 /**
  * The four low flag bits are critical, because they can change the meaning of the body. A frame with an unknown
- * critical flag is rejected. The four high bits are hints that older nodes can safely ignore.
+ * critical flag is ignored. The four high bits are hints that older nodes can safely ignore.
  */
 export const CRITICAL_FLAGS = 0b1111
 
-/** Why a frame was rejected. Any of these errors closes the connection. */
+/** Why an intact frame, presumably from a newer node, cannot be read. Such a frame does not close the connection. */
+export type UnknownFrame = 'unknown_version' | 'unknown_type' | 'unknown_flags'
+
+/** Why a frame was rejected. */
 export type FrameError =
+  | UnknownFrame
   | 'bad_magic'
   /** The length in the header exceeds the maximum frame size. */
   | 'too_long'
@@ -49,15 +53,21 @@ export type FrameError =
   /** The frame is longer than its header declares. */
   | 'trailing_bytes'
   | 'bad_checksum'
-  | 'unknown_version'
-  | 'unknown_type'
-  /** The frame has an unknown critical flag. */
-  | 'unknown_flags'
-  /** The body has the wrong length for its type, or a field is out of range. */
+  /** The body is too short for its type, or a field is out of range. */
   | 'bad_body'
 
+export function isUnknownFrame(reason: FrameError): reason is UnknownFrame {
+  return reason === 'unknown_version' || reason === 'unknown_type' || reason === 'unknown_flags'
+}
+
 export type Decoded =
-  | { readonly ok: true; readonly message: Message; readonly version: number }
+  | {
+      readonly ok: true
+      readonly message: Message
+      readonly version: number
+      /** Present if the body continues after the fields that this build knows. */
+      readonly hasUnknownFields?: true
+    }
   | { readonly ok: false; readonly reason: FrameError }
 
 /** Encoding is synchronous, so all engines in the process can share one writer. */
@@ -105,8 +115,9 @@ export function decodeFrame(bytes: Uint8Array, supported: VersionRange = SUPPORT
   if ((flags & CRITICAL_FLAGS & ~knownFlags) !== 0) return { ok: false, reason: 'unknown_flags' }
   const reader = new ByteReader(plain, HEADER_BYTES)
   const message = body.read(reader, (flags & FLAG) !== 0)
-  return reader.failed || reader.remaining > 0
-    ? { ok: false, reason: 'bad_body' }
+  if (reader.failed) return { ok: false, reason: 'bad_body' }
+  return reader.remaining > 0
+    ? { ok: true, message, version, hasUnknownFields: true }
     : { ok: true, message, version }
 }
 

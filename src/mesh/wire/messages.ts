@@ -97,6 +97,7 @@ export interface JoinAccepted {
   readonly type: 'join-accepted'
   /** The seed's own row. */
   readonly row: MemberRow
+  /** The protocol version that the seed sends. */
   readonly version: number
   /** Echoed from the join request. */
   readonly seedAddress: string
@@ -221,9 +222,14 @@ export interface Reply {
 
 // --- protocol versions
 
-/** The range of protocol versions that this build supports. Versions start at 1. */
+/** The range of protocol versions that this build can read. Versions start at 1. */
 export const OLDEST_VERSION = 1
 export const NEWEST_VERSION = 1
+/**
+ * The version of every frame that this build sends. The previous release must be able to read it, so raise
+ * `NEWEST_VERSION` in one release, this in the next, and `OLDEST_VERSION` in the one after that.
+ */
+export const SENT_VERSION = 1
 const MAX_VERSION = 255
 
 export interface VersionRange {

@@ -68,6 +68,7 @@ describe("a node's metrics", () => {
     emit({ kind: 'overload', what: 'writes', begins: true, detail: '' })
     emit({ kind: 'stalled', ms: 2 })
     emit({ kind: 'fault', from: '', reason: 'x' })
+    emit({ kind: 'ignored', from: '', reason: 'unknown_type' })
     expect(await lines()).toEqual(
       expect.arrayContaining([
         'gossip_rounds_total{node="n"} 2',
@@ -79,6 +80,7 @@ describe("a node's metrics", () => {
         'gossip_overloads_total{what="writes",node="n"} 1',
         'gossip_stalls_total{node="n"} 1',
         'gossip_faults_total{node="n"} 1',
+        'gossip_ignored_total{reason="unknown_type",node="n"} 1',
       ]),
     )
   })

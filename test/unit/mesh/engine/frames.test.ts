@@ -3,8 +3,9 @@ import { seededStream } from '../../../../src/base/rng.ts'
 import { presetConfig } from '../../../../src/mesh/engine/config.ts'
 import { Engine } from '../../../../src/mesh/engine/engine.ts'
 import { hash32 } from '../../../../src/mesh/wire/hash32.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
+import { encodeFrame, FLAGS_OFFSET, TYPE_OFFSET, VERSION_OFFSET } from '../../../../src/mesh/wire/frame.ts'
 import type { MemberRow, Message } from '../../../../src/mesh/wire/messages.ts'
+import { changed, withValidHeader } from '../wire/frame-builders.ts'
 import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const MEMBERS = 4_000
@@ -110,6 +111,32 @@ describe("the engine's frame handling", () => {
       ])
     }
     expect(mesh.hashes().size).toBe(1)
+  })
+
+  it.each([
+    ['unknown_type', TYPE_OFFSET, 200],
+    ['unknown_flags', FLAGS_OFFSET, 0b0010],
+    ['unknown_version', VERSION_OFFSET, 200],
+  ])('[UPG-33] reports a frame with an %s, and keeps the link', (reason, offset, value) => {
+    const engine = engineWithMembers([], 65_536)
+    const frame = encodeFrame({ type: 'ack', seq: 1, incarnation: 0 }, 1)
+    const bytes = withValidHeader(changed(frame, offset, value))
+
+    const effects = engine.step(0, { kind: 'frame', from: 'peer:1', bytes })
+    expect(effects).toEqual([{ kind: 'event', event: { kind: 'ignored', from: 'peer:1', reason } }])
+  })
+
+  it('[UPG-33] handles a frame that has unknown fields at its end', () => {
+    const engine = engineWithMembers([], 65_536)
+    const ping: Message = { type: 'ping', seq: 7, targetHash: hashOfSelf(engine), hash: { low: 0, high: 0 } }
+    const bytes = withValidHeader(Uint8Array.of(...encodeFrame(ping, 1), 1, 2, 3))
+
+    const effects = engine.step(0, { kind: 'frame', from: 'peer:1', bytes })
+    expect(sentMessages(effects)).toMatchObject([{ message: { type: 'ack', seq: 7 } }])
+    expect(effects).toContainEqual({
+      kind: 'event',
+      event: { kind: 'ignored', from: 'peer:1', reason: 'unknown_fields' },
+    })
   })
 
   it('ignores a frame from an unknown sender, and prompts the sender to join', () => {

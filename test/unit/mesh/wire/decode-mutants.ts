@@ -2,13 +2,13 @@ import * as fc from 'fast-check'
 import { seededStream } from '../../../../src/base/rng.ts'
 import { MESSAGE_TYPES } from '../../../../src/mesh/wire/bodies.ts'
 import {
+  type Decoded,
   decodeFrame,
   encodeFrame,
   FLAGS_OFFSET,
   type FrameError,
   CRITICAL_FLAGS,
 } from '../../../../src/mesh/wire/frame.ts'
-import type { Message } from '../../../../src/mesh/wire/messages.ts'
 import { ARBITRARY_DELTA, ARBITRARY_MESSAGE } from './arbitrary-messages.ts'
 import { withValidHeader } from './frame-builders.ts'
 import { readGoldenFrames } from './golden-frames.ts'
@@ -48,11 +48,15 @@ function estimateWeight(value: unknown): number {
   return fields.reduce((sum, [, field]) => sum + estimateWeight(field), 0)
 }
 
-/** Returns true if the message encodes back to the same frame, ignoring hint flags. */
-function roundTrips(frame: Uint8Array, message: Message, version: number): boolean {
-  const plain = frame.slice()
+/** Returns true if the message encodes back to the same frame, ignoring hint flags and unknown fields. */
+function roundTrips(
+  frame: Uint8Array,
+  { message, version, hasUnknownFields }: Decoded & { ok: true },
+): boolean {
+  const encoded = encodeFrame(message, version)
+  const plain = frame.slice(0, hasUnknownFields ? encoded.length : frame.length)
   plain[FLAGS_OFFSET] = (plain[FLAGS_OFFSET] ?? 0) & CRITICAL_FLAGS
-  return Buffer.compare(encodeFrame(message, version), withValidHeader(plain)) === 0
+  return Buffer.compare(encoded, withValidHeader(plain)) === 0
 }
 
 /** Decodes mutated frames. Returns any violations and the outcomes that occurred. */
@@ -65,8 +69,7 @@ export function decodeMutants(count: number): { violations: string[]; outcomes: 
     const decoded = decodeFrame(mutant)
     outcomes.add(decoded.ok ? decoded.message.type : decoded.reason)
     if (!decoded.ok) continue
-    const { message, version } = decoded
-    const valid = estimateWeight(message) <= mutant.length && roundTrips(mutant, message, version)
+    const valid = estimateWeight(decoded.message) <= mutant.length && roundTrips(mutant, decoded)
     if (!valid) found.push(Buffer.from(mutant).toString('hex'))
   }
   return { violations: found, outcomes }

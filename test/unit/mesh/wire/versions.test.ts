@@ -26,7 +26,7 @@ function createJoin(oldestVersion: number, newestVersion: number): Join {
 }
 
 describe('the protocol version', () => {
-  it('[WIRE-2] is the newest version that both nodes support', () => {
+  it('[WIRE-2] must be supported by both nodes', () => {
     expect(commonVersion({ oldest: 1, newest: 2 }, { oldest: 2, newest: 3 })).toBe(2)
     expect(commonVersion({ oldest: 2, newest: 3 }, { oldest: 1, newest: 2 })).toBe(2)
     expect(commonVersion({ oldest: 1, newest: 3 }, { oldest: 2, newest: 2 })).toBe(2)

@@ -43,6 +43,7 @@ export class Safety {
           `${node.name} was displaced by generation ${event.generation}`,
         )
       case 'fault':
+      case 'ignored':
         if (!this.#corrupts) this.#violated('valid frames are decoded', `${node.name}: ${event.reason}`)
         return
       case 'join-rejected':
