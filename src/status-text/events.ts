@@ -27,8 +27,10 @@ export function describeEventEn(event: ConsoleEvent): string {
       return `${pluralize(event.players, 'player')} left`
     case 'killed':
       return `${event.region} was killed with ${pluralize(event.players, 'player')} online`
-    default:
+    case 'playersReconnected':
       return `${event.players === 1 ? `The player from ${event.region}` : `All ${event.players} players from ${event.region}`} reconnected; the longest interruption was ${formatDuration(event.longestPauseMs, 'ms', 's')}`
+    default:
+      return describeUnknown(event)
   }
 }
 
@@ -58,7 +60,14 @@ export function describeEventRu(event: ConsoleEvent): string {
       return `${pluralFormRu(event.players, 'Отключился', 'Отключились')} ${playersRu(event.players)}`
     case 'killed':
       return `Регион ${event.region} остановлен (игроков онлайн: ${event.players})`
-    default:
+    case 'playersReconnected':
       return `${event.players === 1 ? `Игрок из ${event.region} переподключился` : `Все игроки из ${event.region} (${event.players}) переподключились`}; самый долгий перерыв — ${formatDuration(event.longestPauseMs, 'мс', 'с')}`
+    default:
+      return describeUnknown(event)
   }
+}
+
+/** A newer server can send an event that this version has no text for. */
+function describeUnknown(event: never): string {
+  return (event as ConsoleEvent).kind
 }

@@ -121,7 +121,7 @@ function receive(message: ConsoleMessage): void {
   else if (message.type === 'views') views.value = message.views
   else if (message.type === 'history') history.value = message.history
   else if (message.type === 'store') storeHealth.value = message.servers
-  else events.value = [...events.value, ...message.events].slice(-500)
+  else if (message.type === 'events') events.value = [...events.value, ...message.events].slice(-500)
 }
 
 export function saveToken(value: string): void {

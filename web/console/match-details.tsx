@@ -28,8 +28,12 @@ export function MatchStatus({
   readonly match: Pick<Match, 'status' | 'waiting_for' | 'end_reason'>
 }) {
   const { status, waiting_for: waitingFor, end_reason: endReason } = match
-  const text = waitingFor === 'capacity' ? labels.waitingForCapacity : labels.status[status]
-  return <span class={STATUS_CLASSES[status]}>{endReason ? labels.endReason[endReason] : text}</span>
+  const text = waitingFor === 'capacity' ? labels.waitingForCapacity : (labels.status[status] ?? status)
+  return (
+    <span class={STATUS_CLASSES[status]}>
+      {endReason ? (labels.endReason[endReason] ?? endReason) : text}
+    </span>
+  )
 }
 
 export function MatchDetails({ id, title }: { readonly id: string; readonly title?: string }) {

@@ -58,7 +58,7 @@ function Queues() {
               formatWait(queue.max_wait_ms),
               queue.timed_out,
               queue.voided_matches,
-              queue.async ? labels.async : labels.mode[queue.mode],
+              queue.async ? labels.async : (labels.mode[queue.mode] ?? queue.mode),
               queue.matcher ? serverName(queue.matcher) : '-',
             ],
           }))}

@@ -204,7 +204,7 @@ function SessionHistory({ id }: { readonly id: string }) {
       .map(({ from, to, relocated_at: at }) => ({ at, text: labels.relocatedBetween(from, to) })),
     ...(status === 'active'
       ? []
-      : [{ at: session.exited_at ?? startedAt, text: strings.sessions.statuses[status] }]),
+      : [{ at: session.exited_at ?? startedAt, text: strings.sessions.statuses[status] ?? status }]),
   ]
   const destinations = (cluster.value?.regions ?? []).filter(
     (one) => one.status === 'available' && !one.isMain && one.region !== region,

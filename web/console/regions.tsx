@@ -110,7 +110,7 @@ function RegionTable({ regions }: { readonly regions: readonly ConsoleRegion[] }
           cells: [
             region.region,
             <span key="status" class={STATUS_CLASSES[region.status]}>
-              {strings.summary.status[region.status]}
+              {strings.summary.status[region.status] ?? region.status}
             </span>,
             <>
               {region.sessions?.toLocaleString(strings.locale) ?? '-'}{' '}

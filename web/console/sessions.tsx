@@ -138,7 +138,7 @@ export function Sessions({ argument, query }: Route) {
 }
 
 export function SessionStatus({ session: { status } }: { readonly session: Session }) {
-  return <span class={status === 'active' ? 'good' : 'quiet'}>{labels.statuses[status]}</span>
+  return <span class={status === 'active' ? 'good' : 'quiet'}>{labels.statuses[status] ?? status}</span>
 }
 
 interface PagerProps {

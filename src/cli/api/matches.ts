@@ -1,7 +1,4 @@
 import { z } from 'zod'
-import { lobbyCodeResponse } from '../../backend/schemas/lobby-code.ts'
-import { logPageResponse, matchResponse } from '../../backend/schemas/match.ts'
-import { queueList } from '../../backend/schemas/queue.ts'
 import { parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { formatElapsed } from '../../status-text/format.ts'
@@ -14,11 +11,69 @@ import { USER_FLAG } from './sessions.ts'
 import { runSubcommand, subcommand } from './subcommands.ts'
 import { findTarget } from './target.ts'
 
-const matchView = matchResponse.loose()
-type Match = z.infer<typeof matchView>
-type Status = Pick<Match, 'status' | 'waiting_for' | 'end_reason'>
+// These schemas list only what the commands print. They accept a newer server's fields and statuses, and keep them for
+// `--json`.
+const matchSummary = z.looseObject({
+  match_id: z.string(),
+  queue: z.string(),
+  region: z.string(),
+  status: z.string(),
+  async: z.boolean().optional(),
+  waiting_for: z.string().optional(),
+  end_reason: z.string().optional(),
+  started_at: z.iso.datetime().optional(),
+})
+type MatchSummary = z.infer<typeof matchSummary>
 
-const logPage = logPageResponse.loose()
+const matchView = matchSummary.extend({
+  teams: z.array(z.array(z.string())),
+  left: z.array(z.string()),
+  code: z.string().optional(),
+  rematch_of: z.string().optional(),
+  host: z.string().optional(),
+  start_error: z.string().optional(),
+  backfill: z.boolean().optional(),
+  turn: z.array(z.string()).optional(),
+  deadline_at: z.iso.datetime().optional(),
+  summary: z.unknown().optional(),
+  log_bytes: z.number().optional(),
+  log_truncated: z.boolean().optional(),
+  epoch: z.number().optional(),
+  epochs: z
+    .array(
+      z.looseObject({
+        epoch: z.number(),
+        region: z.string(),
+        started_at: z.iso.datetime(),
+        allocated: z.boolean(),
+      }),
+    )
+    .optional(),
+  ended_at: z.iso.datetime().optional(),
+  result: z.unknown().optional(),
+  webhook: z.string().optional(),
+})
+type Match = z.infer<typeof matchView>
+
+const queueList = z.object({
+  recent_matches: z.array(matchSummary),
+  unresponsive_servers: z.array(z.object({ name: z.string() })),
+})
+
+const lobbyCode = z.object({ match_id: z.string() })
+
+const logPage = z.object({
+  entries: z.array(
+    z.looseObject({
+      state_version: z.number(),
+      now_ms: z.number(),
+      data: z.unknown(),
+      to: z.array(z.string()).optional(),
+    }),
+  ),
+  through: z.number(),
+  has_more: z.boolean(),
+})
 type LogEntry = z.infer<typeof logPage>['entries'][number]
 
 /** The longest log has fewer than 20 pages. */
@@ -46,7 +101,7 @@ const list = subcommand(LIST, async ({ flags }) => {
 })
 
 async function listRecent(target: Target) {
-  const overview = await callApi(target, { path: '/api/queues' }, queueList.loose())
+  const overview = await callApi(target, { path: '/api/queues' }, queueList)
   const missing = overview.unresponsive_servers.map(({ name }) => printable(name)).join(', ')
   if (missing !== '') printNotice(`no response from ${missing}; the list may be incomplete`)
 
@@ -65,9 +120,7 @@ async function listOfPlayer(target: Target, userId: string) {
   return { listed, table: alignColumns([[...LIST_COLUMNS, 'DEADLINE', 'TURN'], ...rows]) }
 }
 
-function listCells(
-  match: Pick<Match, 'match_id' | 'queue' | 'async' | 'region' | 'started_at'> & Status,
-): string[] {
+function listCells(match: MatchSummary): string[] {
   return [
     match.match_id,
     describeQueue(match),
@@ -77,11 +130,11 @@ function listCells(
   ]
 }
 
-function describeQueue(match: Pick<Match, 'queue' | 'async'>): string {
+function describeQueue(match: MatchSummary): string {
   return match.async ? `${match.queue} (async)` : match.queue
 }
 
-function describeStatus(match: Status): string {
+function describeStatus(match: MatchSummary): string {
   const detail = match.end_reason ?? (match.waiting_for && `waiting for ${match.waiting_for}`)
   return detail === undefined ? match.status : `${match.status} (${detail})`
 }
@@ -114,7 +167,7 @@ async function locateMatch(input: string, flags: Parameters<typeof findTarget>[0
 }
 
 async function resolveCode(target: Target, code: string): Promise<string> {
-  return (await callApi(target, { path: `/api/lobby-codes/${code}` }, lobbyCodeResponse.loose())).match_id
+  return (await callApi(target, { path: `/api/lobby-codes/${code}` }, lobbyCode)).match_id
 }
 
 function describeMatch(match: Match): string[] {

@@ -93,7 +93,7 @@ function applyMessage(state: TopState, message: ConsoleMessage): void {
 export function render(cluster: Cluster, { demo, events }: TopState, messages: SummaryMessages): string {
   const rows = cluster.regions.map(({ region, status, sessions, capacity, instances }) => [
     region,
-    messages.status[status],
+    messages.status[status] ?? status,
     `${sessions ?? '-'}${capacity === undefined ? '' : ` / ${capacity}`}`,
     String(instances),
   ])
