@@ -9,6 +9,7 @@ import type { Queue, Queues } from '../../src/backend/matchmaking/queue.ts'
 import { MAX_LIMIT } from '../../src/backend/storage/adaptive-limit.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
+import { failOnDiscard } from './discards.ts'
 
 export const TOKEN_KEY = 'the token key of the test cluster'
 
@@ -106,6 +107,7 @@ export function memoryMatchmaking(
       region: 'eu',
       storeLimit: { current: MAX_LIMIT, lastHighShedAtMs: -Infinity },
       findRegion: async () => undefined,
+      reportDiscard: failOnDiscard,
       runtime,
       log: silentLogger,
       ...overrides,

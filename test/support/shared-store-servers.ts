@@ -14,6 +14,7 @@ import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'
 import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
 import { SimClock } from '../simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from '../simulation/world/sim-process.ts'
+import { failOnDiscard } from './discards.ts'
 
 export const HEARTBEAT_MS = 30_000
 
@@ -70,13 +71,21 @@ export class Servers {
       ...descriptor,
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
-    const discovery = new ServerDiscovery({ registry, servers, regionHealth, runtime, log: silentLogger })
+    const discovery = new ServerDiscovery({
+      registry,
+      servers,
+      regionHealth,
+      reportDiscard: failOnDiscard,
+      runtime,
+      log: silentLogger,
+    })
     discovery.start({
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
           httpPort: 8080,
           events,
+          reportDiscard: failOnDiscard,
           log: silentLogger,
           overrides: this.#mesh.overrides(address, simProcess, runtime),
         }),

@@ -1,12 +1,20 @@
 import { z } from 'zod'
 import { BoundedMap } from '../../base/bounded-map.ts'
+import type { ReportDiscard } from '../../base/discards.ts'
 import { every, runGuarded, type Runtime } from '../../base/runtime-port.ts'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
+import { openTuple, readEntries, readValue } from '../../platform/tolerant-reader.ts'
 import type { Mesh } from '../regions/discovery/mesh-port.ts'
 import { mergeHistory } from './history.ts'
 import type { SessionAudit } from './session-audit.ts'
 import type { SessionSample } from './session-sample.ts'
-import { AUDIT_SAMPLE_SIZE, type ClusterAudit, type History, type ServerStoreHealth } from './state.ts'
+import {
+  AUDIT_SAMPLE_SIZE,
+  type ClusterAudit,
+  type History,
+  type ServerStoreHealth,
+  type StoreHealth,
+} from './state.ts'
 import type { StoreMonitor } from './store-monitor.ts'
 import { HISTORY_SLOTS, type Sample, SLOT_MS, slotAt, type TrafficRecorder } from './traffic-recorder.ts'
 
@@ -27,28 +35,33 @@ const statsRequest = z.object({
   isWatched: z.boolean(),
 })
 
+const trafficSample = openTuple([count, count, count, milliseconds.nullable(), count.nullable()]).readonly()
+const sampledSession = openTuple([boundedString(256), boundedString(256), count]).readonly()
+
+const storeHealth = z
+  .object({
+    kind: boundedString(32),
+    latencyMs: milliseconds.nullable(),
+    isOverloaded: z.boolean(),
+    nodes: z.object({ up: count, total: count }).optional(),
+  })
+  .optional()
+
 const serverReport = z.object({
   region: boundedString(64),
   connectedPlayers: count.optional(),
-  samples: boundedArray(
-    z.tuple([count, count, count, milliseconds.nullable(), count.nullable()]).readonly(),
-    HISTORY_SLOTS,
-  ),
-  store: z
-    .object({
-      kind: boundedString(32),
-      latencyMs: milliseconds.nullable(),
-      isOverloaded: z.boolean(),
-      nodes: z.object({ up: count, total: count }).optional(),
-    })
-    .optional(),
-  sessions: boundedArray(
-    z.tuple([boundedString(256), boundedString(256), count]).readonly(),
-    AUDIT_SAMPLE_SIZE,
-  ).optional(),
+  samples: boundedArray(z.unknown(), HISTORY_SLOTS).default([]),
+  store: z.unknown().optional(),
+  sessions: boundedArray(z.unknown(), AUDIT_SAMPLE_SIZE).default([]),
 })
 
-export type ServerReport = z.infer<typeof serverReport>
+export interface ServerReport {
+  readonly region: string
+  readonly connectedPlayers?: number | undefined
+  readonly samples: Sample[]
+  readonly store?: StoreHealth | undefined
+  readonly sessions?: readonly z.infer<typeof sampledSession>[]
+}
 
 export interface ClusterStatsDeps {
   readonly region: string
@@ -59,6 +72,7 @@ export interface ClusterStatsDeps {
   readonly audit?: Pick<SessionAudit, 'add' | 'dropExpired' | 'report' | 'refresh'> | undefined
   readonly activeSessions: () => number | undefined
   readonly connectedPlayers: () => number
+  readonly reportDiscard: ReportDiscard
   readonly runtime: Runtime
 }
 
@@ -97,8 +111,8 @@ export class ClusterStats {
 
   /** Responds to a peer's query. Returns an empty object if the request is invalid. */
   report(request: unknown): ServerReport | Record<string, never> {
-    const { region, traffic, store, sample, connectedPlayers } = this.#deps
-    const { data } = statsRequest.safeParse(request)
+    const { region, traffic, store, sample, connectedPlayers, reportDiscard } = this.#deps
+    const data = readValue(statsRequest, request, 'statistics', reportDiscard)
     if (!data) return {}
     if (data.isWatched) void store.refresh()
     return {
@@ -163,9 +177,10 @@ export class ClusterStats {
   }
 
   async #poll(name: string, isWatched: boolean): Promise<void> {
-    const { mesh, audit, runtime } = this.#deps
+    const { mesh, audit, reportDiscard, runtime } = this.#deps
     const afterSlot = this.#servers.get(name)?.report.samples.at(-1)?.[0] ?? 0
-    const { data } = serverReport.safeParse(await mesh.queryStats(name, { afterSlot, isWatched }))
+    const response = await mesh.queryStats(name, { afterSlot, isWatched })
+    const data = response !== undefined && parseReport(response, reportDiscard)
     if (!data) return
     const { sessions = [], ...report } = data
     for (const [sessionId, userId, startedAtMs] of sessions)
@@ -181,5 +196,17 @@ export class ClusterStats {
       // The charts lag by up to one slot, so they need one extra sample.
       report: { ...report, samples: samples.slice(-HISTORY_SLOTS - 1) },
     })
+  }
+}
+
+function parseReport(response: unknown, reportDiscard: ReportDiscard): ServerReport | undefined {
+  const report = readValue(serverReport, response, 'statistics', reportDiscard)
+  if (!report) return undefined
+
+  return {
+    ...report,
+    samples: readEntries(trafficSample, report.samples, 'statistics', reportDiscard),
+    store: readValue(storeHealth, report.store, 'statistics', reportDiscard),
+    sessions: readEntries(sampledSession, report.sessions, 'statistics', reportDiscard),
   }
 }

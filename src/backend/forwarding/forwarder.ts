@@ -14,8 +14,7 @@ import {
   TRACEPARENT_HEADER,
   TRACESTATE_HEADER,
 } from '../../platform/http/headers.ts'
-import { problemDocument } from '../schemas/problem.ts'
-import { startResponse } from '../schemas/session.ts'
+import { relayedProblem, relayedSession } from '../schemas/relayed.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type {
   ForwardFailure,
@@ -126,7 +125,7 @@ function checkResponse(response: IncomingResponse, request: PlacedStartRequest):
 }
 
 function readProblemCode({ body }: IncomingResponse): string | undefined {
-  return problemDocument.safeParse(tryParseJson(body)).data?.code
+  return relayedProblem.safeParse(tryParseJson(body)).data?.code
 }
 
 function checkSession(
@@ -135,7 +134,7 @@ function checkSession(
   request: PlacedStartRequest,
 ): ForwardResult {
   if (!hasContentType(response, JSON_TYPE)) return failure('invalid_response', 'the response is not JSON')
-  const session = startResponse.safeParse(tryParseJson(response.body))
+  const session = relayedSession.safeParse(tryParseJson(response.body))
   if (!session.success) return failure('invalid_response', 'the response is not a session')
   if (session.data.user_id !== request.userId)
     return failure('invalid_response', 'the session belongs to a different user')
@@ -152,7 +151,7 @@ function checkRejection(response: IncomingResponse): ForwardResult {
   const { status } = response
   if (!hasContentType(response, PROBLEM_TYPE))
     return failure('invalid_response', 'the error response is not a problem document')
-  const problem = problemDocument.safeParse(tryParseJson(response.body))
+  const problem = relayedProblem.safeParse(tryParseJson(response.body))
   if (!problem.success || problem.data.status !== status) {
     return failure('invalid_response', 'the error response is not a valid problem document')
   }

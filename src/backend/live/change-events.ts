@@ -1,7 +1,9 @@
 import { z } from 'zod'
+import type { ReportDiscard } from '../../base/discards.ts'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
+import { entryList, openTuple, readEntries, readValue } from '../../platform/tolerant-reader.ts'
 import type { WriteNotice } from '../matches/writes/write-arbiter.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
@@ -38,16 +40,28 @@ export interface ChangeListener extends Pick<PlayerListener, 'playerRemoved'> {
 
 const MATCH_ID = /^[\da-f-]{36}$/
 
-const changeBatch = z.object({
-  sessions: z.array(z.tuple([z.string(), z.int()])),
-  /** Pairs of a player ID and the timestamp of its removal. */
-  removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])),
-  tickets: z.array(ticketChangeSchema),
+/** The schema of one entry in each list of a batch. */
+const changes = {
+  sessions: openTuple([z.string(), z.int()]),
+  /** A player ID and the timestamp of its removal. */
+  removed: openTuple([z.string(), z.string().regex(/^\d{1,20}$/)]),
+  tickets: ticketChangeSchema,
   /** A member's user ID, and the ID and the version of an asynchronous match. */
-  matches: z.array(z.tuple([z.string(), z.string().regex(MATCH_ID), z.int()])),
-  writes: z.array(z.tuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly()),
+  matches: openTuple([z.string(), z.string().regex(MATCH_ID), z.int()]),
+  writes: openTuple([z.string().regex(MATCH_ID), z.number(), z.boolean()]).readonly(),
   /** The source region, the destination region, and the number of sessions that relocated. */
-  relocations: z.array(z.tuple([z.string(), z.string(), z.int().positive()])),
+  relocations: openTuple([z.string(), z.string(), z.int().positive()]),
+}
+
+type ChangeBatch = { readonly [List in keyof typeof changes]: z.infer<(typeof changes)[List]>[] }
+
+const changeBatch = z.object({
+  sessions: entryList,
+  removed: entryList,
+  tickets: entryList,
+  matches: entryList,
+  writes: entryList,
+  relocations: entryList,
 })
 
 /**
@@ -125,7 +139,7 @@ export class ChangePublisher {
       }
       return takenEntries
     }
-    const batch: z.infer<typeof changeBatch> = {
+    const batch: ChangeBatch = {
       sessions: take(this.#sessions, () => 20),
       tickets: take(this.#tickets, () => 40),
       writes: take(this.#writes, () => 0).map(([, notice]) => notice),
@@ -143,15 +157,18 @@ export class ChangePublisher {
   }
 }
 
-/** Parses a batch from another server and passes its changes to `listener`. Malformed batches are ignored. */
-export function dispatchChanges(json: string, listener: ChangeListener): void {
-  const batch = changeBatch.safeParse(tryParseJson(json)).data
+/** Parses a batch from another server and passes its changes to `listener`. */
+export function dispatchChanges(json: string, listener: ChangeListener, reportDiscard: ReportDiscard): void {
+  const batch = readValue(changeBatch, tryParseJson(json), 'change_event', reportDiscard)
   if (!batch) return
+
+  const read = <T>(schema: z.ZodType<T>, entries: readonly unknown[]) =>
+    readEntries(schema, entries, 'change_event', reportDiscard)
   const { sessions, removed, relocations, tickets, matches, writes } = batch
-  for (const [id, version] of sessions) listener.sessionChanged(id, version)
-  for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
-  for (const change of matches) listener.matchChanged(...change)
-  for (const notice of writes) listener.writeDelayed(notice)
-  for (const [from, to, count] of relocations) listener.sessionsRelocated(from, to, count)
-  for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
+  for (const change of read(changes.sessions, sessions)) listener.sessionChanged(...change)
+  for (const change of read(changes.tickets, tickets)) listener.ticketChanged(...change)
+  for (const change of read(changes.matches, matches)) listener.matchChanged(...change)
+  for (const notice of read(changes.writes, writes)) listener.writeDelayed(notice)
+  for (const change of read(changes.relocations, relocations)) listener.sessionsRelocated(...change)
+  for (const [id, timestamp] of read(changes.removed, removed)) listener.playerRemoved(id, BigInt(timestamp))
 }

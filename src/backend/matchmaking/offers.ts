@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
+import type { ReportDiscard } from '../../base/discards.ts'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { Throttle } from '../../base/throttle.ts'
+import { readEntries, readValue } from '../../platform/tolerant-reader.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { MAX_SKILL, type Queue } from './queue.ts'
 import type { Offer } from './ticket.ts'
@@ -35,9 +37,16 @@ const offerSchema = z.object({
   trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
 })
 
-const offerBatch = z.array(
-  z.object({ offer: z.union([offerSchema, vacancySchema.strict()]), isWithdrawn: z.boolean() }),
-)
+const offerBatch = z.array(z.unknown())
+
+const offerChange = z.object({
+  // `isVacancy` would take an invalid ticket for a valid one if it passed as a vacancy.
+  offer: z.union([offerSchema, vacancySchema.extend({ request: z.undefined().optional() })]),
+  isWithdrawn: z.boolean(),
+})
+
+/** Yields the original object, because a claim stores the whole offer, including the fields that the matcher ignores. */
+const unchangedOffer = z.custom<OfferChange>((change) => offerChange.safeParse(change).success)
 
 export interface OfferChange {
   readonly offer: Offer | Vacancy
@@ -57,11 +66,10 @@ export function offerKey(offer: Offer | Vacancy): string {
   return isVacancy(offer) ? `match ${offer.matchId}` : `ticket ${offer.request.queue} ${offer.userId}`
 }
 
-/** Parses a batch from an `OfferSender`. A malformed batch is ignored. */
-export function parseOffers(json: string): readonly OfferChange[] {
-  const batch = tryParseJson(json)
-  // Return the original objects, because a claim stores the whole offer, including the fields that the matcher ignores.
-  return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
+/** Parses a batch from an `OfferSender`. */
+export function parseOffers(json: string, reportDiscard: ReportDiscard): readonly OfferChange[] {
+  const batch = readValue(offerBatch, tryParseJson(json), 'offer', reportDiscard) ?? []
+  return readEntries(unchangedOffer, batch, 'offer', reportDiscard)
 }
 
 /**

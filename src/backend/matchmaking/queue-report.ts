@@ -1,4 +1,6 @@
 import { z } from 'zod'
+import type { ReportDiscard } from '../../base/discards.ts'
+import { entryList, readEntries, readValue } from '../../platform/tolerant-reader.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import { selectMatcher } from './offers.ts'
 import { QUEUE_MODES } from './queue.ts'
@@ -28,24 +30,25 @@ const recentMatch = z.object({
   startedAtMs: milliseconds,
 })
 
-/** One server's response to the mesh query. */
-const queueReport = z.object({
-  queues: z.array(
-    z.object({
-      name: z.string(),
-      mode: z.enum(QUEUE_MODES),
-      isAsync: z.literal(true).optional(),
-      waiting: count,
-      oldestWaitMs: milliseconds,
-      totals: queueTotals,
-    }),
-  ),
-  matches: z.array(recentMatch),
+const reportedQueue = z.object({
+  name: z.string(),
+  mode: z.enum(QUEUE_MODES),
+  isAsync: z.literal(true).optional(),
+  waiting: count,
+  oldestWaitMs: milliseconds,
+  totals: queueTotals,
 })
+
+const queueReport = z.object({ queues: entryList, matches: entryList })
+
+/** One server's response to the mesh query. */
+export interface QueueReport {
+  readonly queues: readonly z.infer<typeof reportedQueue>[]
+  readonly matches: readonly RecentMatch[]
+}
 
 export type QueueTotals = z.infer<typeof queueTotals>
 export type RecentMatch = z.infer<typeof recentMatch>
-export type QueueReport = z.infer<typeof queueReport>
 export type QueueOverview = ReturnType<typeof mergeReports>
 
 export const NO_TOTALS: QueueTotals = { matched: 0, timedOut: 0, voided: 0, totalWaitMs: 0, maxWaitMs: 0 }
@@ -82,12 +85,13 @@ export function mergeReports(
   own: QueueReport,
   responses: ReadonlyMap<string, unknown>,
   members: readonly MeshMember[],
+  reportDiscard: ReportDiscard,
 ) {
   const reports = [{ ...own, member: members.find(({ isSelf }) => isSelf) }]
   const unresponsive: MeshMember[] = []
   for (const member of members.filter(({ isSelf, status }) => !isSelf && status !== 'left')) {
-    const { data } = queueReport.safeParse(responses.get(member.name))
-    if (data) reports.push({ ...data, member })
+    const report = responses.has(member.name) && parseReport(responses.get(member.name), reportDiscard)
+    if (report) reports.push({ ...report, member })
     else unresponsive.push(member)
   }
   const byName = new Map<string, QueueReport['queues'][number] & { digest: string }>()
@@ -109,4 +113,15 @@ export function mergeReports(
     return { ...queue, matcher, size: isSizeKnown ? { waiting, oldestWaitMs } : undefined }
   })
   return { queues, matches: newestMatches(reports.flatMap(({ matches }) => matches)), unresponsive }
+}
+
+function parseReport(response: unknown, reportDiscard: ReportDiscard): QueueReport | undefined {
+  const report = readValue(queueReport, response, 'queue_report', reportDiscard)
+  if (!report) return undefined
+
+  return {
+    ...report,
+    queues: readEntries(reportedQueue, report.queues, 'queue_report', reportDiscard),
+    matches: readEntries(recentMatch, report.matches, 'queue_report', reportDiscard),
+  }
 }

@@ -6,11 +6,12 @@ import { regionName, sessionId } from './session.ts'
 
 const MAX_FIELD_PATH_LENGTH = 256
 
-const fieldError = z.strictObject({
+export const fieldError = z.strictObject({
   path: boundedString(MAX_FIELD_PATH_LENGTH).meta({ example: 'user_id' }),
   message: boundedString(512).meta({ example: 'must be a string' }),
 })
 
+export const MAX_LISTED_ERRORS = 32
 export const MAX_LISTED_REGIONS = 1_000
 
 /**
@@ -28,10 +29,6 @@ const problemCode = z
     example: 'session_not_found',
   })
 
-/**
- * This schema is strict, because the main server also uses it to validate error responses from regional
- * servers.
- */
 export const problemDocument = z
   .strictObject({
     type: boundedString(256).meta({ example: 'urn:gamemesh:problem:session_not_found' }),
@@ -40,7 +37,7 @@ export const problemDocument = z
     detail: boundedString(2048),
     code: problemCode,
     request_id: boundedString(128),
-    errors: boundedArray(fieldError, 32)
+    errors: boundedArray(fieldError, MAX_LISTED_ERRORS)
       .optional()
       .meta({ description: 'The invalid fields of the request.' }),
     session_id: sessionId.optional().meta({

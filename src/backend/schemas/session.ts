@@ -216,10 +216,7 @@ export function toStartRequest(
   }
 }
 
-/**
- * The fields that every view of a session has. This schema is strict, because the main server also uses it to validate
- * responses from regional servers.
- */
+/** The fields that every view of a session has. */
 export const startResponse = z
   .strictObject({
     session_id: sessionId,

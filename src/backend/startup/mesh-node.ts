@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import type { ReportDiscard } from '../../base/discards.ts'
 import { errorMessage } from '../../base/errors.ts'
-import { isObject } from '../../base/exact-json.ts'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { advertisedAddress, createNode, type NodeEnvironment } from '../../mesh/sdk/create-node.ts'
 import type { MemberInfo, NodeEvent } from '../../mesh/sdk/node-event.ts'
@@ -15,6 +15,7 @@ import {
   MESSAGE_TOPICS,
 } from '../regions/discovery/mesh-port.ts'
 import { parseServerDescriptor } from '../regions/discovery/server-registry.ts'
+import { parseMeshView } from '../schemas/mesh-view.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 
 const CLUSTER = 'gamemesh-servers'
@@ -36,7 +37,6 @@ const STORE_TIMEOUT_MS = 1_000
 const STATS_QUERY = 'stats'
 const STATS_TIMEOUT_MS = 2_000
 
-const STATUSES: readonly unknown[] = ['alive', 'suspect', 'dead', 'left']
 const WILDCARDS: readonly string[] = ['0.0.0.0', '::']
 
 interface Addresses {
@@ -66,6 +66,7 @@ export interface MeshNodeDeps {
   readonly httpPort: number
   readonly secret?: NodeOptions['secret']
   readonly events: MeshEvents
+  readonly reportDiscard: ReportDiscard
   readonly log: Logger
   /** Lets the simulator replace the clock, the random number generator and the transport. */
   readonly overrides: Partial<NodeEnvironment>
@@ -73,7 +74,7 @@ export interface MeshNodeDeps {
 
 /** Opens this server's mesh node. The node has no peers until it joins the mesh. */
 export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
-  const { addresses, httpPort, secret, events, log, overrides } = deps
+  const { addresses, httpPort, secret, events, reportDiscard, log, overrides } = deps
   const httpAddress = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
   let isOpen = true
   const node = await createNode(
@@ -94,11 +95,16 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
           events.onStop(event.reason)
         }
         if (event.kind === 'round') events.onProbeResponse()
-        if (event.kind === 'broadcast') return events.onBroadcast(event.payload.text)
+        if (event.kind === 'broadcast' && event.name === BROADCAST_NAME)
+          return events.onBroadcast(event.payload.text)
         // Ignore `forget` events, because an earlier event has already reported that the member failed or left.
         if (event.kind === 'forget') return undefined
-        if ('member' in event) events.onMemberChange(toMeshMember(event.member))
-        else logEvent(event, log)
+        if (!('member' in event)) return logEvent(event, deps)
+
+        const member = toMeshMember(event.member)
+        if (!member.descriptor && DESCRIPTOR_KEY in event.member.metadata)
+          reportDiscard('server_descriptor', { server: member.name })
+        events.onMemberChange(member)
       },
       onError: (error) => logUnexpected(log, error),
     },
@@ -132,8 +138,8 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
         if (status !== 'left') views.set(member, { name: member, members: {} })
       const startedAtMs = performance.now()
       for await (const response of node.query(VIEWS_QUERY, undefined, { timeoutMs: VIEWS_TIMEOUT_MS })) {
-        const members = response.payload.json
-        if (!response.ok || !isMemberStatuses(members)) continue
+        const members = response.ok && parseMeshView(response.payload.json, reportDiscard)
+        if (!members) continue
         views.set(response.from, {
           name: response.from,
           responseMs: performance.now() - startedAtMs,
@@ -200,10 +206,6 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   }
 }
 
-function isMemberStatuses(value: unknown): value is MeshView['members'] {
-  return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
-}
-
 /** The members are listed for every batch of offers, and a descriptor can have 100 queues. */
 const descriptors = new WeakMap<MemberInfo['metadata'], MeshMember['descriptor']>()
 
@@ -213,8 +215,18 @@ function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): 
   return { name, address, status, isSelf, ...(descriptor && { descriptor }) }
 }
 
-function logEvent(event: Exclude<NodeEvent, { readonly member: MemberInfo }>, log: Logger): void {
+function logEvent(
+  event: Exclude<NodeEvent, { readonly member: MemberInfo }>,
+  { reportDiscard, log }: MeshNodeDeps,
+): void {
   switch (event.kind) {
+    case 'broadcast':
+      return reportDiscard('mesh_message', { peer: event.from, reason: 'unknown_broadcast' })
+    case 'ignored':
+      // A frame with unknown fields has been handled.
+      if (event.reason !== 'unknown_fields')
+        reportDiscard('mesh_message', { peer: event.from, reason: event.reason })
+      return
     case 'fault':
       return log.debug('the mesh rejected a connection or frame', { peer: event.from, reason: event.reason })
     case 'join-rejected':

@@ -87,7 +87,7 @@ export async function openServices(
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
-      return openMeshNode({ addresses, httpPort: port(), secret, events, log, overrides })
+      return openMeshNode({ addresses, httpPort: port(), secret, events, reportDiscard, log, overrides })
     },
     detectPublicUrl: (mainServerUrl) => detectPublicUrl({ mainServerUrl, host: config.host, port: port() }),
     storeInfo: { kind: config.storage.kind, nodes: store.nodes },

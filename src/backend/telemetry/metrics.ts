@@ -18,7 +18,7 @@ export type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'rejected'
 export interface Metrics extends SessionEvents, StoreEvents, RegionEvents, ChangeMetrics {
   requestFinished(route: string, method: string, status: number, seconds: number): void
   storeOperationFinished(operation: string, outcome: StoreOutcome, seconds: number): void
-  dataDiscarded(kind: string): void
+  readonly dataDiscarded: (kind: string) => void
   /** Registers the gauges that are read on each scrape. Call it only once. */
   observe(sources: GaugeSources): void
   text(): Promise<{ contentType: string; text: string }>

@@ -14,7 +14,7 @@ export type ClusterFeature = ReturnType<typeof composeCluster>
 
 /** Builds this server's view of the other servers, and the messages that notify them of its changes. */
 export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
-  const { config, registry, store, storeLimit, metrics, runtime, log } = deps
+  const { config, registry, store, storeLimit, metrics, reportDiscard, runtime, log } = deps
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
@@ -28,6 +28,7 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
     servers,
     regionHealth,
     onRenewal,
+    reportDiscard,
     runtime,
     log,
   })
@@ -37,7 +38,13 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
     if (type !== 'started') publisher.sessionChanged(session)
   })
 
-  const scoreRouter = new ScoreRouter({ discovery, onScore: events.playerChanged, metrics, runtime })
+  const scoreRouter = new ScoreRouter({
+    discovery,
+    onScore: events.playerChanged,
+    metrics,
+    reportDiscard,
+    runtime,
+  })
   events.on('playerRemoved', (id, timestamp) => scoreRouter.playerRemoved(id, timestamp))
   const playerPublisher: PlayerListener = {
     playerChanged: (id, state) => scoreRouter.playerChanged(id, state),

@@ -27,7 +27,7 @@ export interface ComposedServer {
 /** Builds a main or regional server. Production and the simulation both call this function. */
 export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const deps = limitStores(unlimitedDeps)
-  const { config, storeLimit, runtime, log } = deps
+  const { config, storeLimit, reportDiscard, runtime, log } = deps
   const events = new ServerEvents()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
@@ -36,7 +36,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher])
   const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
-    { ...deps.matchmaking, region: config.region, storeLimit, findRegion, runtime, log },
+    { ...deps.matchmaking, region: config.region, storeLimit, findRegion, reportDiscard, runtime, log },
     cluster,
   )
   const requests = composeRequests(deps, events, matchmaking)

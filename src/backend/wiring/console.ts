@@ -26,6 +26,7 @@ export function composeConsole(
     client,
     matchmaking,
     demo,
+    reportDiscard,
     runtime,
     log,
   }: LimitedDeps,
@@ -49,6 +50,7 @@ export function composeConsole(
       store: new StoreMonitor(store, storeInfo, storeLimit, runtime),
       activeSessions: () => activeCount.current.activeSessions,
       connectedPlayers: () => liveFeeds.connectedPlayers,
+      reportDiscard,
       runtime,
     })
   const observer = new ClusterObserver({ servers, mesh: discovery, client, regionHealth, store, runtime })

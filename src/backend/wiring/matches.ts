@@ -1,3 +1,4 @@
+import type { ReportDiscard } from '../../base/discards.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { Semaphore } from '../../base/semaphore.ts'
@@ -63,6 +64,7 @@ export interface MatchPorts {
 export interface MatchesDeps extends MatchPorts {
   readonly region: string
   readonly storeLimit: Pick<StoreLimit, 'current' | 'lastHighShedAtMs'>
+  readonly reportDiscard: ReportDiscard
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -113,8 +115,8 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
     publisher,
     players: matchmaking,
     notifyWatchers,
+    reportDiscard: deps.reportDiscard,
     runtime,
-    log,
   })
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
   const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })

@@ -98,7 +98,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   return {
     appDeps: {
       queues,
-      queueOverview: sharedOverview(discovery, queueReport),
+      queueOverview: sharedOverview(deps, discovery, queueReport),
       tickets,
       lobbies,
       matches: matches.service,
@@ -127,13 +127,13 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
 
 /** Sends each offer to its queue's matcher, which can be this server. */
 function exchangeOffers(
-  { metrics, runtime }: MatchmakingDeps,
+  { metrics, reportDiscard, runtime }: MatchmakingDeps,
   mesh: MatchmakingCluster['discovery'],
   matchmaker: Matchmaker,
   matcherOf: (queue: string) => MeshMember | undefined,
 ) {
   const receiveOffers = (json: string) => {
-    const changes = parseOffers(json)
+    const changes = parseOffers(json, reportDiscard)
     if (changes[0]) metrics?.offersTransferred(queueOf(changes[0].offer), 'received')
     for (const change of changes) matchmaker.receive(change)
   }
@@ -150,11 +150,15 @@ function exchangeOffers(
  * Concurrent overview requests share one mesh query. The mesh limits the number of queries in flight, and matchmaking
  * offers count toward that limit. Without sharing, many overview requests could block matchmaking.
  */
-function sharedOverview(mesh: MatchmakingCluster['discovery'], ownReport: () => QueueReport) {
+function sharedOverview(
+  { reportDiscard }: MatchmakingDeps,
+  mesh: MatchmakingCluster['discovery'],
+  ownReport: () => QueueReport,
+) {
   let pending: Promise<QueueOverview> | undefined
   return () =>
     (pending ??= mesh
       .queryQueues()
-      .then((responses) => mergeReports(ownReport(), responses, mesh.members()))
+      .then((responses) => mergeReports(ownReport(), responses, mesh.members(), reportDiscard))
       .finally(() => (pending = undefined)))
 }

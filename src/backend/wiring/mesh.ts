@@ -8,7 +8,7 @@ import type { Features } from './features.ts'
 
 /** Returns what this server publishes to the mesh, and how it handles the other servers' messages. */
 export function meshParticipant(
-  { config, version, isStopping }: ComposeDeps,
+  { config, version, isStopping, reportDiscard }: ComposeDeps,
   events: ServerEvents,
   { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
@@ -34,7 +34,7 @@ export function meshParticipant(
     peerMonitor: matchmaking.followedTickets && matchmaking.matches.peerMonitor,
     onPeerChange: matchmaking.compareQueues,
     handlers: {
-      onBroadcast: (json) => dispatchChanges(json, events),
+      onBroadcast: (json) => dispatchChanges(json, events, reportDiscard),
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
       onStoreQuery: () => matchmaking.matches.outageMonitor.canUseStore,

@@ -242,11 +242,13 @@ export class FleetServer {
       new Coordinator(connection),
     )
     const players = new CassandraPlayerStore({ tables: playerTables, runtime, log })
+    const reportDiscard = (kind: string) => log.error('a server discarded data of its own version', { kind })
     const openMesh: OpenMesh = (events) =>
       openMeshNode({
         addresses: { listen: address, advertise: address },
         httpPort: PORT,
         events: mesh.withRepeats(events, simProcess),
+        reportDiscard,
         log,
         overrides: mesh.overrides(address, simProcess, runtime),
       })
@@ -270,7 +272,7 @@ export class FleetServer {
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       detectPublicUrl: async () => this.origin,
       metrics: noMetrics,
-      reportDiscard: (kind) => log.error('a server discarded data of its own version', { kind }),
+      reportDiscard,
       acceptWebSocket: acceptSimSocket,
       credentials: CLUSTER_CREDENTIALS,
       isStopping: () => this.#running?.isStopping ?? false,

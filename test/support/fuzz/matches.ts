@@ -445,7 +445,7 @@ const targets: Record<string, Target<Server>> = {
 
     assert.deepEqual(await readStored(view.match_id), row)
     assert.ok(isAccepted(await request(`POST ${path}/end`, toJson({ result: null }))))
-    return parseMatchMessage(json).rows.length > 0
+    return parseMatchMessage(json, () => {}).rows.length > 0
   },
   async 'the log in a row from another server'(server, mutate, id) {
     const { path, view } = (server.unusedMatch ??= await newLoggedMatch(server, id))
@@ -454,7 +454,7 @@ const targets: Record<string, Target<Server>> = {
     const json = toJson({ rows: [{ ...row, ...Object(mutate({ log, turn, summaryJson })) }], versions: [] })
     server.meshEvents().onMessage('matches', json)
     assert.equal(bodyOf(await server.request(`GET ${path}/log`)).entries.length, 3)
-    return parseMatchMessage(json).rows.length > 0
+    return parseMatchMessage(json, () => {}).rows.length > 0
   },
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.

@@ -19,6 +19,7 @@ import { JSON_TYPE, PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 import type { SocketListener } from '../../../src/platform/http/sockets.ts'
 import { placementExplanation } from '../../../src/backend/schemas/placement.ts'
 import { gameRegions } from '../../../src/backend/schemas/player.ts'
+import { fieldError, problemDocument } from '../../../src/backend/schemas/problem.ts'
 import { queueList } from '../../../src/backend/schemas/queue.ts'
 import { regionList, regionStatusList, serverList } from '../../../src/backend/schemas/region.ts'
 import { startResponse } from '../../../src/backend/schemas/session.ts'
@@ -90,6 +91,7 @@ async function startMain() {
         addresses: { listen: MAIN, advertise: MAIN },
         httpPort: 80,
         events,
+        reportDiscard: () => {},
         log,
         overrides: overrides(MAIN),
       }),
@@ -196,6 +198,11 @@ async function isListed({ request, page }: Main, id: string): Promise<boolean> {
   return regions.some(({ base_url }) => base_url.endsWith(`/${id}`))
 }
 
+/** Main relays a region's unknown fields. */
+const relayedProblem = problemDocument
+  .extend({ status: z.literal(409), errors: z.array(fieldError.loose()).optional() })
+  .loose()
+
 /** Starts a session in a region that responds with `respond`. Resolves with whether main relayed the response. */
 async function isRelayed(main: Main, id: string, isBatched: boolean, respond: Main['hostile']['respond']) {
   // A new address has a closed circuit breaker.
@@ -208,8 +215,12 @@ async function isRelayed(main: Main, id: string, isBatched: boolean, respond: Ma
   main.hostile.respond = respond
   const response = await main.request('POST /game/start', toJson({ user_id: id }))
   for (const value of Object.values(response.headers)) assert.equal(typeof value, 'string')
-  if (!isAccepted(response)) return true
-  const session = startResponse.parse(JSON.parse(response.body))
+  if (response.status === 409) {
+    relayedProblem.parse(JSON.parse(response.body))
+    return true
+  }
+  assert(isAccepted(response), response.body)
+  const session = startResponse.loose().parse(JSON.parse(response.body))
   assert.equal(session.user_id, id)
   return session.region !== 'main'
 }
@@ -371,6 +382,7 @@ const targets: Record<string, Target<Main>> = {
       mutate({ region: 'eu', connectedPlayers: 2, samples: [sample], store, sessions: [['id', 'ann', 1]] }),
     )
     const member = { name: 'peer', address: PEER, status: 'alive', isSelf: false } as const
+    const reportDiscard = jest.fn()
     const stats = new ClusterStats({
       sample: new SessionSample(runtime),
       region: 'main',
@@ -379,13 +391,14 @@ const targets: Record<string, Target<Main>> = {
       store: { health: undefined, refresh: async () => {} },
       activeSessions: () => 0,
       connectedPlayers: () => 0,
+      reportDiscard,
       runtime,
     })
     stats.start(() => true)
     await Promise.all([stats.stop(), advance(0)])
     const starts = stats.history().regions.flatMap((region) => region.starts)
     assert(starts.every((value) => value === null || Number.isSafeInteger(value)))
-    return stats.reports().length > 0
+    return stats.reports().length > 0 && reportDiscard.mock.calls.length === 0
   },
   async 'the queue report of a server'({ hostile, request }, mutate, id) {
     const totals = { matched: 2, timedOut: 1, voided: 1, totalWaitMs: 30, maxWaitMs: 20 }
@@ -400,7 +413,7 @@ const targets: Record<string, Target<Main>> = {
       startedAtMs: 1,
     }
     hostile.queueReport = toJson(mutate({ queues: [queue], matches: [match] }))
-    return queueList.parse(bodyOf(await request('GET /api/queues'))).unresponsive_servers.length === 0
+    return queueList.parse(bodyOf(await request('GET /api/queues'))).recent_matches.length > 0
   },
   async 'the key set of the login service'({ runtime, log }, mutate) {
     const key = { ...loginKey.publicKey.export({ format: 'jwk' }), kid: 'one', use: 'sig' }

@@ -14,7 +14,7 @@ import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
 
-const CONFIG: MainConfig = {
+export const CONFIG: MainConfig = {
   getSecrets: () => ({}),
   role: 'main',
   region: 'main',

@@ -1,6 +1,8 @@
 import { z } from 'zod'
+import type { ReportDiscard } from '../../../base/discards.ts'
 import { isObject, tryParseJson } from '../../../base/exact-json.ts'
 import { boundedArray } from '../../../platform/http/bounded.ts'
+import { entryList, readEntries, readValue } from '../../../platform/tolerant-reader.ts'
 import { isScore, isTimestamp, MAX_METADATA_LENGTH } from '../../players/player.ts'
 import { MAX_KNOWN_SERVERS } from '../../regions/discovery/known-servers.ts'
 import { userId } from '../../schemas/session.ts'
@@ -33,7 +35,7 @@ const scoreEvent = z.discriminatedUnion('type', [
   z.object({ type: z.literal('floor'), score: integer.optional() }),
 ])
 
-const scoreMessage = z.object({ from: runId, events: z.array(z.unknown()) })
+const scoreMessage = z.object({ from: runId, events: entryList })
 
 export type Role = 'writer' | 'watcher'
 export type ScoreEvent = z.output<typeof scoreEvent>
@@ -48,7 +50,11 @@ export function encodeScoreMessage(from: string, encodedEvents: readonly string[
 }
 
 /** Skips malformed events, so that one player's data cannot block the other events in a message. */
-export function parseScoreMessage(json: string): { from: string; events: ScoreEvent[] } {
-  const { from = '', events = [] } = scoreMessage.safeParse(tryParseJson(json)).data ?? {}
-  return { from, events: events.flatMap((event) => scoreEvent.safeParse(event).data ?? []) }
+export function parseScoreMessage(
+  json: string,
+  reportDiscard: ReportDiscard,
+): { from: string; events: ScoreEvent[] } {
+  const { from = '', events = [] } =
+    readValue(scoreMessage, tryParseJson(json), 'score_event', reportDiscard) ?? {}
+  return { from, events: readEntries(scoreEvent, events, 'score_event', reportDiscard) }
 }

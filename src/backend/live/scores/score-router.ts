@@ -1,3 +1,4 @@
+import type { ReportDiscard } from '../../../base/discards.ts'
 import { every } from '../../../base/runtime-port.ts'
 import { HashRing } from '../../../mesh/membership/hash-ring.ts'
 import type { PlayerListener } from '../../players/player-service.ts'
@@ -23,6 +24,7 @@ export interface ScoreRouterDeps extends ScoreOutboxDeps {
   readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerRunIds' | 'peerName' | 'send'>
   /** Called with each score from another server. */
   readonly onScore: PlayerListener['playerChanged']
+  readonly reportDiscard: ReportDiscard
 }
 
 /** The scores that this server's feeds need. */
@@ -100,7 +102,7 @@ export class ScoreRouter implements PlayerListener {
   }
 
   receive(json: string): void {
-    const { from, events } = parseScoreMessage(json)
+    const { from, events } = parseScoreMessage(json, this.#deps.reportDiscard)
     for (const event of events) this.#handle(from, event)
   }
 

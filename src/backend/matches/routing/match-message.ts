@@ -1,5 +1,7 @@
 import { z } from 'zod'
+import type { ReportDiscard } from '../../../base/discards.ts'
 import { tryParseJson } from '../../../base/exact-json.ts'
+import { entryList, readEntries, readValue } from '../../../platform/tolerant-reader.ts'
 import type { Match } from '../match.ts'
 import { type TicketChange, ticketChangeSchema } from './ticket-position.ts'
 import { isValidRow } from './row-schema.ts'
@@ -9,7 +11,8 @@ const MAX_MESSAGE_BYTES = 32_000
 /** Leaves room for the versions. */
 const MAX_ROW_BYTES = 24_000
 
-const messageSchema = z.object({ rows: z.array(z.unknown()), versions: z.array(ticketChangeSchema) })
+const messageSchema = z.object({ rows: entryList, versions: entryList })
+const rowSchema = z.custom<Match>(isValidRow)
 
 /** One write to a match, for one server. */
 export interface MatchUpdate {
@@ -22,7 +25,6 @@ export interface MatchUpdate {
 export interface MatchMessage {
   readonly rows: readonly Match[]
   readonly versions: readonly TicketChange[]
-  readonly hasInvalidRow: boolean
 }
 
 /** Versions are always sent, so that a row can be left out if it does not fit, or rejected if it is invalid. */
@@ -49,9 +51,10 @@ export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
   return { json: `{"rows":[${rows.join(',')}],"versions":${JSON.stringify(versions)}}`, omitted }
 }
 
-/** Ignores whatever is malformed. */
-export function parseMatchMessage(json: string): MatchMessage {
-  const { rows = [], versions = [] } = messageSchema.safeParse(tryParseJson(json)).data ?? {}
-  const validRows = rows.filter(isValidRow)
-  return { rows: validRows, versions, hasInvalidRow: validRows.length < rows.length }
+export function parseMatchMessage(json: string, reportDiscard: ReportDiscard): MatchMessage {
+  const message = readValue(messageSchema, tryParseJson(json), 'match_message', reportDiscard)
+  return {
+    rows: readEntries(rowSchema, message?.rows ?? [], 'match_message', reportDiscard),
+    versions: readEntries(ticketChangeSchema, message?.versions ?? [], 'match_message', reportDiscard),
+  }
 }

@@ -1,5 +1,4 @@
-import type { Logger } from '../../../base/logger-port.ts'
-import { Throttle } from '../../../base/throttle.ts'
+import type { ReportDiscard } from '../../../base/discards.ts'
 import { hasStarted, type Match, type Member } from '../match.ts'
 import type { ServerDiscovery } from '../../regions/discovery/server-discovery.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
@@ -9,15 +8,13 @@ import { parseMatchMessage } from './match-message.ts'
 import { MatchSender, type MatchSenderDeps } from './match-sender.ts'
 import { isSendable } from './row-schema.ts'
 
-const WARNING_INTERVAL_MS = 60_000
-
 export interface MatchRouterDeps extends MatchSenderDeps {
   readonly discovery: Pick<ServerDiscovery, 'runId' | 'peerName' | 'send'>
   readonly peers: Pick<PeerMonitor, 'hasStoppedRenewing'>
   readonly players: Pick<Players, 'seatChanged'>
   /** Notifies every server, including this one, of a change to a member's asynchronous match. */
   readonly notifyWatchers: (userId: string, matchId: string, version: number) => void
-  readonly log: Logger
+  readonly reportDiscard: ReportDiscard
 }
 
 /** Decides which servers learn of a write to a match: those that the row names for its members. */
@@ -27,7 +24,7 @@ export class MatchRouter {
   readonly #players: MatchRouterDeps['players']
   readonly #notifyWatchers: MatchRouterDeps['notifyWatchers']
   readonly #sender: MatchSender
-  readonly #invalidRowWarning: Throttle
+  readonly #reportDiscard: ReportDiscard
 
   constructor(deps: MatchRouterDeps) {
     this.#discovery = deps.discovery
@@ -35,11 +32,7 @@ export class MatchRouter {
     this.#players = deps.players
     this.#notifyWatchers = deps.notifyWatchers
     this.#sender = new MatchSender(deps)
-    this.#invalidRowWarning = new Throttle(deps.runtime, WARNING_INTERVAL_MS, () =>
-      deps.log.warn('another server sent an invalid match; reading it from the store instead', {
-        remedy: 'make sure that all servers run the same version of Gamemesh',
-      }),
-    )
+    this.#reportDiscard = deps.reportDiscard
   }
 
   publish(match: Match, previous: Match | undefined): void {
@@ -61,9 +54,7 @@ export class MatchRouter {
 
   /** The versions cause a read only for a player who did not get the row. */
   receive(json: string, matches: { receive(row: Match): void }): void {
-    const { rows, versions, hasInvalidRow } = parseMatchMessage(json)
-    if (hasInvalidRow) this.#invalidRowWarning.schedule()
-
+    const { rows, versions } = parseMatchMessage(json, this.#reportDiscard)
     for (const row of rows) matches.receive(row)
     for (const change of versions) this.#players.seatChanged(...change)
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { openTuple } from '../../../platform/tolerant-reader.ts'
 import type { ClockState, LogEntry, Match, MatchFields, MatchLog, Member } from '../match.ts'
 import { MAX_MEMBERS } from '../roster.ts'
 
@@ -31,7 +32,7 @@ const member = z.object({
   departure: z.object({ order: z.int(), atMs: time, stateVersion: z.int().optional() }).optional(),
   refilledAtMs: z.number().optional(),
   moveTimesMs: z.array(time).optional(),
-  moveIds: z.array(z.tuple([z.string(), z.int()])).optional(),
+  moveIds: z.array(openTuple([z.string(), z.int()])).optional(),
   forgottenVersion: z.int().optional(),
 } satisfies Shape<Member>)
 

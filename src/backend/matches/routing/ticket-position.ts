@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { openTuple } from '../../../platform/tolerant-reader.ts'
 import type { Match, Member } from '../match.ts'
 
 /** The versions of a ticket and its match. Comparing two positions shows which snapshot is newer. */
@@ -7,7 +8,7 @@ export type TicketPosition = readonly [ticketVersion: number, matchVersion: numb
 /** Announces that a player's ticket or match has reached a position. */
 export type TicketChange = readonly [userId: string, position: TicketPosition]
 
-export const ticketChangeSchema = z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])
+export const ticketChangeSchema = openTuple([z.string(), openTuple([z.int(), z.int()]).readonly()])
 
 export function memberChange({ version }: Match, { userId, ticketVersion }: Member): TicketChange {
   return [userId, [ticketVersion, version]]

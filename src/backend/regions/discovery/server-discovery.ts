@@ -1,3 +1,4 @@
+import type { ReportDiscard } from '../../../base/discards.ts'
 import { assert, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
@@ -50,6 +51,7 @@ export interface ServerDiscoveryDeps {
   /** Called after each attempt to renew this server's lease. */
   readonly onRenewal?: (hasSucceeded: boolean) => void
   readonly isShedding?: () => boolean
+  readonly reportDiscard: ReportDiscard
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -225,7 +227,7 @@ export class ServerDiscovery {
 
   /** Reads the registry immediately, without waiting for the next poll. */
   async readRegistry(): Promise<void> {
-    const { registry, regionHealth } = this.#deps
+    const { registry, regionHealth, reportDiscard } = this.#deps
     const mesh = this.#mesh
     if (!mesh) return
     const readNumber = ++this.#lastStartedRead
@@ -234,6 +236,7 @@ export class ServerDiscovery {
     if (readNumber < this.#lastAppliedRead) return
     this.#lastAppliedRead = readNumber
     this.#leases = content.servers
+    for (const server of content.unreadableServers ?? []) reportDiscard('server_lease', { server })
     regionHealth.recordSnapshot(content, mesh.name)
     this.#participant?.outageMonitor?.recordPeers(
       content.servers.flatMap(({ name, renewedAt, outages }) =>

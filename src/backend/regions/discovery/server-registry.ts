@@ -42,6 +42,8 @@ export interface ServerLease {
 
 export interface RegistryContent {
   readonly servers: readonly ServerLease[]
+  /** The names of the servers whose lease this version cannot read, for example because of an unknown role. */
+  readonly unreadableServers?: readonly string[]
   /** The last lease renewal of any server. It outlasts the lease, so that a restarted cluster knows its downtime. */
   readonly lastRenewal?: PeerOutages
   /** The names of the regions that an operator has drained. */
@@ -70,7 +72,7 @@ export interface HasServerRegistry {
   readonly serverRegistry: ServerRegistry
 }
 
-/** Name prefixes for rows that describe a region. */
+/** Name prefixes for rows that describe a region. The name of every row but a lease has a space. */
 const DRAINED = 'drained '
 const LEASED = 'leased '
 const REMOVED = 'removed '
@@ -113,7 +115,7 @@ export function toOutageRow(region: string, outageMs: number): RegistryRow {
   return { name: OUTAGE + region, entry: String(outageMs) }
 }
 
-/** Parses the registry. Skips malformed rows. */
+/** Parses the registry. Ignores the kinds of rows that a later version adds. */
 export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent {
   const sortedRows = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
@@ -123,8 +125,12 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
   const regionsWithFlag = (prefix: string) =>
     byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
   const lastRenewal = tryParseJson(rows.find(({ name }) => name === LAST_RENEWAL)?.entry ?? 'null')
+  const servers = sortedRows.flatMap(parseLeaseRow)
+  const readable = new Set(servers.map(({ name }) => name))
+  const unreadableServers = rows.flatMap(({ name }) => (name.includes(' ') || readable.has(name) ? [] : name))
   return {
-    servers: sortedRows.flatMap(parseLeaseRow),
+    servers,
+    ...(unreadableServers.length > 0 && { unreadableServers }),
     ...(isRenewal(lastRenewal) && { lastRenewal }),
     drainedRegions: regionsWithFlag(DRAINED),
     leasedRegions: regionsWithFlag(LEASED),
@@ -135,13 +141,20 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
 
 function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
   const lease = tryParseJson(entry)
-  return isStoredLease(lease) ? [{ ...lease, name }] : []
+  return isStoredLease(lease) ? [{ ...lease, name, descriptor: withPlainLocation(lease.descriptor) }] : []
 }
 
 /** Parses another server's descriptor from JSON, or returns undefined if it is malformed. */
 export function parseServerDescriptor(json: unknown): ServerDescriptor | undefined {
   const descriptor = typeof json === 'string' ? tryParseJson(json) : undefined
-  return isServerDescriptor(descriptor) ? descriptor : undefined
+  return isServerDescriptor(descriptor) ? withPlainLocation(descriptor) : undefined
+}
+
+/** Drops a location's unknown fields, because it is copied into API responses as is. */
+function withPlainLocation(descriptor: ServerDescriptor): ServerDescriptor {
+  if (!descriptor.location) return descriptor
+  const { latitude, longitude } = descriptor.location
+  return { ...descriptor, location: { latitude, longitude } }
 }
 
 /** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
@@ -158,9 +171,7 @@ const isBoolean = (value: unknown) => typeof value === 'boolean'
 const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
 const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
 const hasCoordinates = createTypeGuard<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
-/** Rejects extra fields, because a location is copied into API responses as is. */
-const isLocation = (value: unknown) =>
-  hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
+const isLocation = (value: unknown) => hasCoordinates(value) && isValidLocation(value)
 
 const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   role: (role) => role === 'main' || role === 'regional',

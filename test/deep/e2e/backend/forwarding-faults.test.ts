@@ -147,7 +147,6 @@ describe('a start request fails over to the next region', () => {
       'invalid_response',
       respondWith(201, (start) => sessionOf(start, { session_id: '../../etc' })),
     ],
-    ['adds a field', 'invalid_response', respondWith(201, (start) => sessionOf(start, { token: 'secret' }))],
     [
       'omits a field',
       'invalid_response',

@@ -70,6 +70,7 @@ function createCluster() {
       store: new StoreMonitor({ check }, { kind: 'embedded' }, state, runtime),
       activeSessions: () => state.activeSessions,
       connectedPlayers: () => state.connectedPlayers,
+      reportDiscard: () => {},
       runtime,
     })
     stats.start(() => state.isWatched)
@@ -179,10 +180,11 @@ describe('the traffic history', () => {
     const main = addServer('main')
     const slot = slotAt(runtime.wallNowMs())
     responders.set('old', () => undefined)
-    responders.set('invalid', () => ({ region: 'us', samples: [[slot, -1]] }))
+    responders.set('invalid', () => ({ region: 7, samples: [[slot, 1, 0, null, 0]] }))
     responders.set('eu', () => ({
       region: 'eu',
       samples: [
+        [slot, -1],
         [slot + 1e6, 9, 0, null, 0],
         [slot, 5, 0, null, 0],
       ],

@@ -108,6 +108,14 @@ describe('forwarding a start request', () => {
     })
   })
 
+  it.each([
+    [201, { ...session, added: { later: [1] } }],
+    [400, { ...problem, added: 1, errors: [{ path: 'user_id', message: 'is new', added: 2 }] }],
+  ])('[UPG-32] relays the unknown fields of a response with status %d', async (status, body) => {
+    const { result } = await forward(json(status, body))
+    expect(result).toMatchObject({ kind: 'responded', response: { status, body } })
+  })
+
   it.each([400, 409] as const)(
     '[FWD-8] accepts a rejection with status %d, and relays Retry-After',
     async (status) => {
@@ -135,7 +143,7 @@ describe('forwarding a start request', () => {
       json(201, { ...session, session_id: SESSION_ID.replace('5', '6') }),
     ],
     ['a missing key', json(201, { ...session, region: undefined })],
-    ['an extra key', json(201, { ...session, admin: true })],
+    ['a deeply nested field', json(201, { ...session, deep: JSON.parse('['.repeat(40) + ']'.repeat(40)) })],
     ['a rejection that is not a problem document', json(409, { oops: true })],
     ['a problem document with a mismatched status', json(409, problem)],
   ])('[FWD-8] rejects %s and counts it as a failure', async (_name, response) => {

@@ -3,6 +3,7 @@ import { ChangePublisher, dispatchChanges } from '../../../../src/backend/live/c
 import { createMetrics } from '../../../../src/backend/telemetry/metrics.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { activeSession } from '../api/fixture.ts'
+import { failOnDiscard } from '../../../support/discards.ts'
 
 it('[LIVE-3] changes are batched into messages that fit the mesh size limit', async () => {
   const { runtime, advance } = manualRuntime()
@@ -19,14 +20,18 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
   const received = { sessions: [] as unknown[], removed: new Map<string, bigint>() }
   for (const text of sent) {
     expect(Buffer.byteLength(text)).toBeLessThan(32_768)
-    dispatchChanges(text, {
-      sessionChanged: (id, version) => received.sessions.push([id, version]),
-      sessionsRelocated: () => {},
-      ticketChanged: () => {},
-      matchChanged: () => {},
-      writeDelayed: () => {},
-      playerRemoved: (id, timestamp) => received.removed.set(id, timestamp),
-    })
+    dispatchChanges(
+      text,
+      {
+        sessionChanged: (id, version) => received.sessions.push([id, version]),
+        sessionsRelocated: () => {},
+        ticketChanged: () => {},
+        matchChanged: () => {},
+        writeDelayed: () => {},
+        playerRemoved: (id, timestamp) => received.removed.set(id, timestamp),
+      },
+      failOnDiscard,
+    )
   }
   expect(received.sessions).toEqual([[activeSession.sessionId, 1]])
   expect(received.removed.size).toBe(1_000)
@@ -54,21 +59,25 @@ it('[LIVE-3] changes that do not fit in the queue are counted', async () => {
   expect(text).toContain('gamemesh_change_events_dropped_total{kind="ticket",server_region="eu"} 3')
 })
 
-it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"removed":[["a","{}"]]}', '{"sessions":7}'])(
+it.each(['', '7', 'null', '{}', '{"sessions":[["x"],["",null]],"removed":[["a","{}"]]}', '{"sessions":7}'])(
   '[LIVE-3] malformed change events are ignored: %s',
   (text) => {
     const fail = () => {
       throw new Error('this is no news')
     }
     expect(() =>
-      dispatchChanges(text, {
-        sessionChanged: fail,
-        playerRemoved: fail,
-        sessionsRelocated: fail,
-        ticketChanged: fail,
-        matchChanged: fail,
-        writeDelayed: fail,
-      }),
+      dispatchChanges(
+        text,
+        {
+          sessionChanged: fail,
+          playerRemoved: fail,
+          sessionsRelocated: fail,
+          ticketChanged: fail,
+          matchChanged: fail,
+          writeDelayed: fail,
+        },
+        () => {},
+      ),
     ).not.toThrow()
   },
 )

@@ -9,6 +9,7 @@ import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
 import { Client, leaderboardOf, OPERATOR } from './feeds-fixture.ts'
+import { failOnDiscard } from '../../../support/discards.ts'
 
 const LATENCY_MS = 20
 const TIMEOUT_MS = 1_000
@@ -45,6 +46,7 @@ export function scoreCluster() {
       },
       onScore: (id, state) => subscriptions.playerChanged(id, state),
       metrics: { changeEventDropped: (kind) => dropped.push(kind) },
+      reportDiscard: failOnDiscard,
       runtime,
     })
 

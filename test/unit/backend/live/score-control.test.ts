@@ -7,6 +7,7 @@ import { type PlayerListener, PlayerService } from '../../../../src/backend/play
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
 import { createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
+import { failOnDiscard } from '../../../support/discards.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
@@ -26,14 +27,18 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
   const publisher = new ChangePublisher(runtime, (json) => {
     mesh.sent.push(json)
     if (mesh.isLossy) return
-    dispatchChanges(json, {
-      sessionChanged: () => {},
-      sessionsRelocated: () => {},
-      ticketChanged: () => {},
-      matchChanged: () => {},
-      writeDelayed: () => {},
-      playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
-    })
+    dispatchChanges(
+      json,
+      {
+        sessionChanged: () => {},
+        sessionsRelocated: () => {},
+        ticketChanged: () => {},
+        matchChanged: () => {},
+        writeDelayed: () => {},
+        playerRemoved: (id, timestamp) => feeds.players.playerRemoved(id, timestamp),
+      },
+      failOnDiscard,
+    )
   })
   const toLocal: PlayerListener = {
     playerChanged(id, state) {

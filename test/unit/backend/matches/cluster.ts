@@ -56,6 +56,7 @@ export function createCluster(
   const deliveries: { url: string; id: string; body: string }[] = []
   const errors: unknown[] = []
   const warnings: string[] = []
+  const discards: string[] = []
   /** The direct messages with match rows, and the user IDs whose versions were broadcast. */
   const sent = { messages: [] as string[], broadcasts: [] as string[] }
   /** Tests replace these members to inject faults. */
@@ -97,6 +98,7 @@ export function createCluster(
         queues,
         store: faults.store,
         metrics: metrics[self],
+        reportDiscard: (kind) => void discards.push(kind),
         log: {
           ...silentLogger,
           error: (_message, fields) => void errors.push(fields),
@@ -262,6 +264,7 @@ export function createCluster(
     /** The fields of each error in the log. */
     errors,
     warnings,
+    discards,
     matchOf,
     context,
     history: (userId: string) => tickets.listMatches(userId, context()),

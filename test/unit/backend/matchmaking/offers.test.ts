@@ -3,6 +3,7 @@ import { MAX_MEASURED_REGIONS } from '../../../../src/backend/schemas/session.ts
 import { OfferSender, parseOffers } from '../../../../src/backend/matchmaking/offers.ts'
 import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { failOnDiscard } from '../../../support/discards.ts'
 
 it('splits large offers into batches that fit in a mesh message', async () => {
   const { runtime, advance } = manualRuntime()
@@ -21,6 +22,6 @@ it('splits large offers into batches that fit in a mesh message', async () => {
     }
     await advance(200)
   }
-  expect(batches.flatMap(parseOffers)).toHaveLength(32 * 20)
+  expect(batches.flatMap((json) => parseOffers(json, failOnDiscard))).toHaveLength(32 * 20)
   expect(Math.max(...batches.map((json) => Buffer.byteLength(json)))).toBeLessThanOrEqual(MAX_VALUE_BYTES)
 })

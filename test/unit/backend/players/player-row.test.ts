@@ -58,7 +58,9 @@ describe('sending a player to other servers', () => {
 
   function throughChangeEvent(state: PlayerState): PlayerState[] {
     const json = encodeScoreMessage('run', [encodeScoreEvent({ type: 'score', id: 'ann', state })])
-    return parseScoreMessage(json).events.flatMap((event) => (event.type === 'score' ? event.state : []))
+    return parseScoreMessage(json, () => {}).events.flatMap((event) =>
+      event.type === 'score' ? event.state : [],
+    )
   }
 
   it('[PLAYER-2] preserves any metadata that JSON.stringify can write', () => {

@@ -51,6 +51,7 @@ describe('the mesh node of a server', () => {
     await openMeshNode({
       addresses: { listen: ADDRESS, advertise: ADDRESS },
       httpPort: 80,
+      reportDiscard: () => {},
       log: silentLogger,
       events: {
         onMemberChange: ({ status }) => changes.push(status),
@@ -79,6 +80,7 @@ describe('the mesh node of a server', () => {
     const mesh = await openMeshNode({
       addresses: { listen: ADDRESS, advertise: ADDRESS },
       httpPort: 80,
+      reportDiscard: () => {},
       log: silentLogger,
       events: {
         onMemberChange: () => {},
@@ -97,13 +99,16 @@ describe('the mesh node of a server', () => {
     return { mesh, clock }
   }
 
-  it.each([null, { peer: 7 }])(
-    '[CON-7] treats the malformed view %j from a member as no response',
-    async (view) => {
-      const { mesh } = await openWithPeer(() => view)
-      expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
-    },
-  )
+  it('[CON-7] treats a malformed view from a member as no response', async () => {
+    const { mesh } = await openWithPeer(() => null)
+    expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
+  })
+
+  it('[UPG-31] leaves an unknown status out of a view', async () => {
+    const { mesh } = await openWithPeer(() => ({ peer: 'alive', other: 'paused' }))
+    const views = await mesh.queryViews()
+    expect(views.find(({ name }) => name === PEER.name)?.members).toEqual({ peer: 'alive' })
+  })
 
   it('[CLIENT-2] pings the given members, and waits at most 1 s', async () => {
     let isFrozen = false

@@ -107,15 +107,15 @@ describe('a move', () => {
     expect(sent).toEqual({ messages: [], broadcasts: ['bob'] })
   })
 
-  it('[MATCH-404] is read from the store, with a warning, if its row is invalid', async () => {
-    const { match, main, faults, sent, warnings, advance, bobSees } = await startDuel()
+  it('[MATCH-404] is read from the store, and counted, if its row is invalid', async () => {
+    const { match, main, faults, sent, discards, advance, bobSees } = await startDuel()
     faults.dropsEvents = true
     await match.move('ann', 1)
     main.matches.receive(String(sent.messages[0]).replace('"running"', '"unknown"'))
     await advance(0)
 
     expect(bobSees()).toEqual([1])
-    expect(warnings).toEqual([expect.stringContaining('invalid match')])
+    expect(discards).toEqual(['match_message'])
   })
 
   it('[MATCH-404] is read again after a failed read, even from a replica that lacks it', async () => {

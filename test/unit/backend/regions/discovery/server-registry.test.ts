@@ -30,7 +30,7 @@ it.each([
   { capacity: { toString: 1 } },
   { activeSessions: -1 },
   { location: { latitude: 1e308, longitude: 13 } },
-  { location: { latitude: 52, longitude: 13, region: 'us' } },
+  { role: 'relay' },
   { playerUrl: 7 },
 ])('ignores a server whose descriptor has %j', (invalid) => {
   expect(parseServerDescriptor(JSON.stringify({ ...descriptor, ...invalid }))).toBeUndefined()
@@ -39,4 +39,11 @@ it.each([
 
 it.each([{ meshAddress: 7 }, { renewedAt: 'now' }])('ignores a registry row with %j', (invalid) => {
   expect(readBack(invalid)).toEqual([])
+})
+
+it("[UPG-30] drops a location's unknown fields, which would otherwise appear in API responses", () => {
+  const location = { latitude: 52, longitude: 13 }
+  const newer = { ...descriptor, location: { ...location, region: 'us' } }
+  expect(parseServerDescriptor(JSON.stringify(newer))?.location).toEqual(location)
+  expect(readBack({ descriptor: newer })[0]?.descriptor.location).toEqual(location)
 })

@@ -15,6 +15,7 @@ import {
   mainAndEu,
   Servers,
 } from '../../../../support/shared-store-servers.ts'
+import { failOnDiscard } from '../../../../support/discards.ts'
 
 describe('the assignment of background work', () => {
   it('[REG-10] gives a region one leader among its own servers, and replaces a dead leader within 10 s', async () => {
@@ -231,6 +232,7 @@ describe('region failure detection', () => {
       },
       servers,
       regionHealth: new RegionHealth(servers, runtime),
+      reportDiscard: failOnDiscard,
       runtime,
       log: silentLogger,
     })
