@@ -11,8 +11,8 @@ extends Node
 signal player_changed(user_id: String, score: int)
 ## A watched player's score was deleted, or the player left the top 100.
 signal player_removed(user_id: String)
-## The server rejected a score, which is not sent again.
-signal score_rejected(code: String, detail: String)
+## The server rejected a score or another message, and the session continues. A score is not sent again.
+signal message_rejected(code: String, detail: String)
 ## The session relocated to the given region.
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
@@ -24,6 +24,11 @@ signal ended(reason: String)
 ## `ticket.status` is "waiting", "matched", "canceled", "timed_out" or "rejected". A matched ticket has a `match` with
 ## `status`, `teams` and `left`, plus `state` and `state_version`, or `epoch`, `server` and `join_token`.
 signal ticket_changed(ticket: Dictionary)
+
+## The version of Gamemesh that this file came with.
+const VERSION := "0.1.0"
+## A newer server can send other session statuses, but only these are final.
+const FINAL_STATUSES := ["exited", "expired"]
 
 ## Pass addresses at two or more sites, so that players can connect while one site is down.
 @export var servers: Array[String] = ["http://localhost:8080"]
@@ -131,7 +136,7 @@ func play(queue: String, options := {}) -> String:
 
 ## Leaves the queue, even if `play` has not returned yet. Fails if the match has already started.
 func cancel() -> String:
-	var number := int(_ticket.number) + (0 if _ticket.status == "waiting" else 1)
+	var number := int(_ticket.number) + (1 if _ticket.status in ["", "matched", "canceled", "timed_out", "rejected"] else 0)
 	return await _call(HTTPClient.METHOD_DELETE, "%s?number=%d" % [_ticket_path(), number])
 
 
@@ -173,7 +178,7 @@ func report_connected() -> void:
 
 func _is_running_on(epoch: int) -> bool:
 	var current: Dictionary = _ticket.get("match", {})
-	return current.get("status", "") == "running" and int(current.get("epoch", 0)) == epoch
+	return current.get("status", "ended") not in ["lobby", "placing", "ended"] and int(current.get("epoch", 0)) == epoch
 
 
 func _process(_delta: float) -> void:
@@ -200,6 +205,7 @@ func _process(_delta: float) -> void:
 func _open(now: int) -> void:
 	_socket_url = _urls()[0]
 	var path := "/game/sessions/%s/live?after=0" % _session.session_id
+	path += "&client=godot&client_version=" + VERSION
 	if _session.has("generation"):
 		path += "&generation=%d" % int(_session.generation)
 	# The server relocates the session only if it cannot reach the session's region either.
@@ -278,7 +284,7 @@ func _handle_close(now: int) -> void:
 ## Godot drops a message that arrives together with the close frame, such as the session's final state.
 func _fetch_final_status() -> void:
 	var response := await _request(HTTPClient.METHOD_GET, "/game/sessions/" + _session.session_id)
-	if not response.has("error") and response.status != "active":
+	if not response.has("error") and response.status in FINAL_STATUSES:
 		_end(response.status)
 
 
@@ -324,8 +330,8 @@ func _receive(message: Dictionary) -> void:
 		"saved":
 			_handle_saved(message)
 		"error":
-			_is_saved = _is_saved or int(message.get("write", 0)) == _write
-			score_rejected.emit(message.code, message.detail)
+			_is_saved = _is_saved or int(message.get("write", -1)) == _write
+			message_rejected.emit(message.code, message.detail)
 		"players":
 			for player in message.players:
 				_watched[player.id] = true
@@ -348,7 +354,7 @@ func _set_session(state: Dictionary) -> void:
 	_session = state
 	if state.has("url"):
 		_region_urls[state.region] = state.url
-	if state.status != "active":
+	if state.status in FINAL_STATUSES:
 		_end(state.status)
 	elif state.region != before.region:
 		moved.emit(state.region)

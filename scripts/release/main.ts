@@ -4,10 +4,10 @@ import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/base/errors.ts'
 import { releaseImage } from './image.ts'
 import { releasePackages } from './packages.ts'
-import { checkTag, readVersion } from './version.ts'
+import { checkTag, readVersion, syncVersion } from './version.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const USAGE = 'expected "check [TAG]", "packages FOLDER [--publish]" or "image NAME [--publish]"'
+const USAGE = 'expected "sync", "check [TAG]", "packages FOLDER [--publish]" or "image NAME [--publish]"'
 
 function main(): void {
   const { values, positionals } = parseArgs({
@@ -15,6 +15,8 @@ function main(): void {
     allowPositionals: true,
   })
   const [step, argument] = positionals
+  if (step === 'sync') return syncVersion(ROOT)
+
   const release = { root: ROOT, version: readVersion(ROOT), isDryRun: !values.publish }
 
   if (step === 'check') {

@@ -3,7 +3,7 @@ import { checkMatchId, checkOptions, checkStart, checkToken, checkUrls } from '.
 import { GamemeshError } from './errors.ts'
 import type { GameTypes } from './game-types.ts'
 import { newIdempotencyKey, retry } from './http.ts'
-import { GameSession, type SessionState } from './session.ts'
+import { GameSession, hasEnded, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
 import { SpectatedMatch, type SpectatedSnapshot, spectatePath } from './spectated-match.ts'
 import { loadItem, saveItem } from './storage.ts'
@@ -110,7 +110,7 @@ export class Gamemesh {
       return this.#servers.request<SessionState>('POST', '/game/start', { body, key, signal, order })
     }
     let state = await start(loadItem(storageKey) ?? newIdempotencyKey())
-    if (state.status !== 'active') state = await start(newIdempotencyKey())
+    if (hasEnded(state.status)) state = await start(newIdempotencyKey())
     // Fetch the ticket only if this tab had an open ticket before a reload. A failed request is harmless, because the
     // live feed sends the ticket later.
     const ticket = rememberedTicket(userId)

@@ -48,9 +48,10 @@ export interface MatchEvents<Game extends GameTypes = GameTypes> {
    *   asynchronous match expires 30 days after a player's last event, and its lobby after 14 days.
    * - `server_lost`: no game server could take over the match.
    * - `rules_failed`: the rules failed on three timers in a row.
+   * - `other`: a newer server gave a reason that this client does not know.
    */
   ended: {
-    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed'
+    readonly reason: 'finished' | 'left' | 'removed' | 'expired' | 'server_lost' | 'rules_failed' | 'other'
     readonly result: ResultOf<Game> | null
   }
   /**

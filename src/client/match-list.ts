@@ -3,7 +3,7 @@ import { retryDelayMs } from './http.ts'
 import { type MatchPlayer, toPlayers } from './lobby.ts'
 import type { SharedMatchDeps } from './match.ts'
 import type { MatchEvents } from './match-events.ts'
-import { endReason, type MatchSnapshot, toDate } from './match-snapshot.ts'
+import { endReason, knownStatus, type MatchSnapshot, toDate } from './match-snapshot.ts'
 import type { RetryBudget } from './retry-budget.ts'
 import type { Ticket } from './ticket-request.ts'
 
@@ -250,7 +250,7 @@ function toEntry(seat: Seat, userId: string): MatchEntry {
   return {
     id: seat.match_id,
     queue,
-    status,
+    status: knownStatus(status),
     isAsync: !!seat.async,
     isOpen: !reason,
     isMyTurn: turn.includes(userId),

@@ -49,7 +49,21 @@ export function hasLeft({ teams, left }: Pick<MatchSnapshot, 'teams' | 'left'>, 
 /** Returns why the match is over for this player, if it is. */
 export function endReason(snapshot: MatchSnapshot, userId: string): MatchSnapshot['end_reason'] {
   if (snapshot.removed) return 'removed'
-  return hasLeft(snapshot, userId) ? 'left' : snapshot.end_reason
+  return hasLeft(snapshot, userId) ? 'left' : knownEndReason(snapshot.end_reason)
+}
+
+const END_REASONS = ['finished', 'abandoned', 'expired', 'server_lost', 'rules_failed']
+
+/** Replaces a reason from a newer server, so that the game gets only the values that its types list. */
+export function knownEndReason<Reason extends string>(
+  reason: Reason | undefined,
+): Reason | 'other' | undefined {
+  return !reason || END_REASONS.includes(reason) ? reason : 'other'
+}
+
+/** A status from a newer server counts as running, because only `ended` is final. */
+export function knownStatus<Status extends string>(status: Status): Status | 'running' {
+  return ['lobby', 'placing', 'ended'].includes(status) ? status : 'running'
 }
 
 export function toDate(timestamp: string | undefined): Date | undefined {

@@ -7,7 +7,7 @@ import { checkLobbyUpdate, type LobbyUpdate, type MatchPlayer, toPlayers } from 
 import type { MatchClock } from './match-clock.ts'
 import type { MatchEvents } from './match-events.ts'
 import { type LogEntry, type LogPage, MatchLog, type ReadLogOptions } from './match-log.ts'
-import { endReason, type MatchSnapshot, type StateSnapshot, toDate } from './match-snapshot.ts'
+import { endReason, knownStatus, type MatchSnapshot, type StateSnapshot, toDate } from './match-snapshot.ts'
 import { newMoveId, type PendingMove, PendingMoves } from './pending-moves.ts'
 import { type OnRecovery, PendingWrite } from './pending-write.ts'
 import type { RequestOptions, Server as KnownServer, Servers } from './servers.ts'
@@ -124,7 +124,7 @@ export class Match<Game extends GameTypes = GameTypes> {
 
   /** `placing` means that the match is waiting for a game server. */
   get status(): MatchSnapshot['status'] {
-    return this.#snapshot.status
+    return knownStatus(this.#snapshot.status)
   }
 
   get region(): string {
@@ -484,7 +484,6 @@ export class Match<Game extends GameTypes = GameTypes> {
     this.#deps.updated(this.#snapshot)
     if (current.ended) return
     const {
-      status,
       region,
       started_at,
       epoch = 0,
@@ -501,7 +500,7 @@ export class Match<Game extends GameTypes = GameTypes> {
     if (started_at && !current.started) this.#events.emit('started', (current.started = { region }))
     this.#emitChange()
     if (reason) this.#deps.clock.stop()
-    if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
+    if (reason || this.status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
     if (reason || waitingFor !== current.placing?.waitingFor) current.placing = undefined
     if (reason) this.#events.emit('ended', (current.ended = { reason, result }))
     else if (waitingFor && !current.placing) this.#events.emit('placing', (current.placing = { waitingFor }))

@@ -17,6 +17,7 @@ import type { Servers } from './servers.ts'
 import type { MoveResponse } from './socket-moves.ts'
 import type { LobbyOptions, PlayOptions, Ticket } from './ticket-request.ts'
 import { Tickets } from './tickets.ts'
+import { VERSION } from './version.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface PlayerScore {
@@ -46,8 +47,8 @@ export interface SessionEvents<Game extends GameTypes = GameTypes> {
    */
   matches: readonly MatchEntry<Game>[]
   /**
-   * The server rejected a score, for example because only game servers can write scores. The client does not resend the
-   * score.
+   * The server rejected a score or another message, and the session continues. For example, only game servers may be
+   * allowed to write scores, or the server may be too old for a feature (`unsupported_message`). A score is not resent.
    */
   error: GamemeshError
   /**
@@ -79,6 +80,11 @@ export interface SessionState {
   readonly generation?: number
   readonly version?: number
   readonly url?: string
+}
+
+/** A status from a newer server counts as active, because these are the only final statuses. */
+export function hasEnded(status: string): status is 'exited' | 'expired' {
+  return status === 'exited' || status === 'expired'
 }
 
 interface ExitResponse {
@@ -210,6 +216,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       region: () => this.region,
       path: () =>
         `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}` +
+        `&client=javascript&client_version=${VERSION}` +
         (this.#state.generation === undefined ? '' : `&generation=${this.#state.generation}`) +
         (this.#tickets.isInRunningMatch ? '&playing=true' : ''),
       tickets: this.#tickets,
@@ -358,7 +365,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    */
   async exit(): Promise<void> {
     await withTimeout(RETRY_TIMEOUT_MS, Promise.allSettled([this.waitForSave(), this.#tickets.cancel()]))
-    if (this.#state.status !== 'active') return
+    if (hasEnded(this.#state.status)) return
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', {
       body,
@@ -448,16 +455,22 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       case 'saved':
         return this.#settleScore(message)
       case 'error':
-        return this.#settleScore(message, new GamemeshError(message.code, message.detail))
+        return this.#handleError(message)
       default:
       // A newer server can send other types.
     }
   }
 
+  #handleError(message: Message): void {
+    const error = new GamemeshError(message.code, message.detail)
+    this.#events.emit('error', error)
+    // Only the response to a score has a stamp.
+    if (message.write !== undefined) this.#settleScore(message, error)
+  }
+
   #settleScore(response: ScoreResponse, error?: GamemeshError): void {
     this.#connection.scoreHandled()
     if (this.#scores.settle(response, error)) this.#sendScore()
-    if (error) this.#events.emit('error', error)
     this.#wakeSaveWaiters()
   }
 
@@ -484,7 +497,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
     if ((state.version ?? 0) <= version) return
     this.#state = state
     const { region: to, status } = state
-    if (status !== 'active') return this.#markEnded(status)
+    if (hasEnded(status)) return this.#markEnded(status)
     this.#servers.discover(state.url, to)
     if (to === from) return
     const causedDisconnect =

@@ -4,7 +4,7 @@ import type { GameTypes, ResultOf, SpectatedStateOf } from './game-types.ts'
 import { retryDelayMs, sleep } from './http.ts'
 import { type LobbySnapshot, type MatchPlayer, toPlayers } from './lobby.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
-import type { MatchSnapshot } from './match-snapshot.ts'
+import { knownEndReason, knownStatus, type MatchSnapshot } from './match-snapshot.ts'
 import { RetryBudget } from './retry-budget.ts'
 import type { Servers } from './servers.ts'
 
@@ -12,9 +12,9 @@ import type { Servers } from './servers.ts'
 export interface SpectatedMatchEvents<Game extends GameTypes = GameTypes> {
   /** The state, the status, the players or the settings may have changed. It also fires on recovery from an `error`. */
   change: { readonly state: SpectatedStateOf<Game> | null }
-  /** The match is over, and polling has stopped. `abandoned` means that every player left. */
+  /** The match is over, and polling has stopped. `abandoned` means that every player left. See also `MatchEvents`. */
   ended: {
-    readonly reason: 'finished' | 'abandoned' | 'expired' | 'rules_failed'
+    readonly reason: 'finished' | 'abandoned' | 'expired' | 'rules_failed' | 'other'
     readonly result: ResultOf<Game> | null
   }
   /** The match cannot be shown for now, for example because `spectate` failed. Polling continues. */
@@ -58,7 +58,7 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
   }
 
   get status(): SpectatedSnapshot['status'] {
-    return this.#snapshot.status
+    return knownStatus(this.#snapshot.status)
   }
 
   /** What the rules' `spectate` returned. It is null in a lobby. */
@@ -146,7 +146,7 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
     if (next.version < version) return
 
     this.#clock.apply(next, requestedAtMs)
-    const { end_reason: reason, result } = next
+    const reason = knownEndReason(next.end_reason)
     if (current.change && next.version === version && !reason && !current.error) return
 
     // An ended match has no state if `spectate` failed.
@@ -156,7 +156,7 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
     if (!reason) return
 
     this.stop()
-    this.#events.emit('ended', (current.ended = { reason, result: result as ResultOf<Game> | null }))
+    this.#events.emit('ended', (current.ended = { reason, result: next.result as ResultOf<Game> | null }))
   }
 
   #fail(error: GamemeshError): void {

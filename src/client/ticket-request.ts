@@ -54,6 +54,13 @@ export interface Ticket {
   readonly match?: MatchSnapshot
 }
 
+/** A status from a newer server counts as waiting unless the ticket has a match, because no other status is final. */
+export function isWaiting(ticket: Ticket | undefined): boolean {
+  return (
+    !!ticket && !ticket.match && !['matched', 'canceled', 'timed_out', 'rejected'].includes(ticket.status)
+  )
+}
+
 /** Returns true if the ticket may lead to the target. Only the server knows which lobby a waiting ticket is for. */
 export function isFor(ticket: Ticket | void, target: Target): ticket is Ticket {
   const { queue, match } = ticket ?? {}

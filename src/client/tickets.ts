@@ -16,6 +16,7 @@ import {
   isSamePool,
   isSameRequest,
   isSeatFor,
+  isWaiting,
   type LobbyOptions,
   type PlayOptions,
   type Target,
@@ -213,7 +214,7 @@ export class Tickets {
   }
 
   get #isOpen(): boolean {
-    return this.#ticket?.status === 'waiting' || this.#isPlaying
+    return isWaiting(this.#ticket) || this.#isPlaying
   }
 
   get #isPlaying(): boolean {
@@ -231,8 +232,7 @@ export class Tickets {
     const number = await this.#openTicket(request)
     if (number instanceof Match) return number
 
-    const isWaiting = () => this.#ticket?.number === number && this.#ticket.status === 'waiting'
-    while (isWaiting() && !canceled.aborted) {
+    while (this.#ticket?.number === number && isWaiting(this.#ticket) && !canceled.aborted) {
       stopped.throwIfAborted()
       await new Promise<void>((resolve) => (this.#wake = resolve))
     }

@@ -48,6 +48,22 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
     /** Registers a gauge that has one label. The gauge's values are read on each scrape. */
     gauges: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
       registerLabeledMetric(Gauge, common(name, help), label, values),
+    /** Like `gauges`, but with several labels. */
+    multiLabelGauges: <Label extends string>(
+      name: string,
+      help: string,
+      labelNames: Label[],
+      values: () => Iterable<readonly [labels: Record<Label, string>, amount: number]>,
+    ) => {
+      const gauge: Gauge = new Gauge<string>({
+        ...common(name, help),
+        labelNames,
+        collect() {
+          gauge.reset()
+          for (const [labels, amount] of values()) gauge.set({ ...labels }, amount)
+        },
+      })
+    },
     /** Like `gauges`, but registers a counter. The caller keeps the counts. */
     counters: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
       registerLabeledMetric(Counter, common(name, help), label, values),

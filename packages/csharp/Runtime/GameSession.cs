@@ -38,7 +38,7 @@ namespace Gamemesh
         private readonly Signal _scoreSettled = new();
         private readonly Event<ConnectionStatus> _connectionChanged;
         private readonly Event<SessionRelocation> _moved;
-        private readonly Event<GamemeshException> _scoreRejected;
+        private readonly Event<GamemeshException> _messageRejected;
         private readonly Event<SessionEndReason> _ended;
         private long? _generation;
         private long _version;
@@ -56,7 +56,7 @@ namespace Gamemesh
             _events = new Dispatcher(servers.Platform.GameContext);
             _connectionChanged = new Event<ConnectionStatus>(_events);
             _moved = new Event<SessionRelocation>(_events);
-            _scoreRejected = new Event<GamemeshException>(_events);
+            _messageRejected = new Event<GamemeshException>(_events);
             _ended = new Event<SessionEndReason>(_events);
 
             _context = servers.Platform.ClientContext;
@@ -108,13 +108,14 @@ namespace Gamemesh
         }
 
         /// <summary>
-        /// The server rejected a score, for example because only game servers can write scores. It
-        /// is not resent.
+        /// The server rejected a score or another message, and the session continues. For example,
+        /// only game servers may be allowed to write scores, or the server may be too old for a
+        /// feature (<c>unsupported_message</c>). A score is not resent.
         /// </summary>
-        public event Action<GamemeshException> ScoreRejected
+        public event Action<GamemeshException> MessageRejected
         {
-            add => _scoreRejected.Add(value);
-            remove => _scoreRejected.Remove(value);
+            add => _messageRejected.Add(value);
+            remove => _messageRejected.Remove(value);
         }
 
         /// <summary>
@@ -175,6 +176,7 @@ namespace Gamemesh
 
         internal string FeedPath =>
             $"/game/sessions/{Id}/live?after={_version}"
+            + $"&client=csharp&client_version={GamemeshClient.Version}"
             + (_generation == null ? "" : $"&generation={_generation}")
             + (IsInRunningMatch ? "&playing=true" : "");
         internal bool IsInRunningMatch => _tickets.IsInRunningMatch;
@@ -404,7 +406,7 @@ namespace Gamemesh
                     SettleScore(saved.Receipt, null);
                     break;
                 case ErrorMessage error:
-                    SettleScore(error.Receipt, new GamemeshException(error.Code, error.Detail));
+                    HandleError(error);
                     break;
                 case BusyMessage:
                     _api.Budget.MarkBusy();
@@ -469,6 +471,16 @@ namespace Gamemesh
             return _scores.SavedCount >= count;
         }
 
+        private void HandleError(ErrorMessage message)
+        {
+            var error = new GamemeshException(message.Code, message.Detail);
+            _messageRejected.Raise(error);
+            if (message.Receipt != null)
+            {
+                SettleScore(message.Receipt, error);
+            }
+        }
+
         private void SettleScore(ScoreReceipt receipt, GamemeshException? error)
         {
             _connection.ScoreHandled();
@@ -476,11 +488,6 @@ namespace Gamemesh
             if (mustResend)
             {
                 SendScore();
-            }
-
-            if (error != null)
-            {
-                _scoreRejected.Raise(error);
             }
 
             _scoreSettled.Notify();
@@ -498,7 +505,7 @@ namespace Gamemesh
             _generation = session.Generation;
             _version = session.Version;
             Region = session.Region ?? previousRegion;
-            if (!session.IsActive)
+            if (session.HasEnded)
             {
                 EndWithStatus(session);
                 return;

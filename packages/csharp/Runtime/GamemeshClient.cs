@@ -15,6 +15,9 @@ namespace Gamemesh
     /// </summary>
     public sealed class GamemeshClient
     {
+        /// <summary>The version of this package.</summary>
+        public static readonly string Version = "0.1.0";
+
         private readonly Servers _servers;
 
         private GamemeshClient(Servers servers)

@@ -151,5 +151,8 @@ namespace Gamemesh
 
         /// <summary>Every player left. Only a spectator gets this reason.</summary>
         Abandoned,
+
+        /// <summary>A newer server gave a reason that this client does not know.</summary>
+        Other,
     }
 }

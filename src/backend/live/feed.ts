@@ -2,6 +2,7 @@ import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Caller } from '../../platform/http/callers.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 import type { WatchRequest } from '../matches/async/match-watchers.ts'
+import type { ClientLabel } from './client-labels.ts'
 import {
   CLOSE,
   type FeedQuery,
@@ -45,6 +46,7 @@ type MessageKind =
   | 'top'
   | 'saved'
   | 'error'
+  | 'other error'
   | 'pong'
   | 'busy'
 
@@ -63,6 +65,8 @@ export class Feed {
   caller: Caller
   /** The caller whose socket limit counts this feed. Unlike `caller`, it does not change with a new token. */
   admittedAs: Caller | undefined
+  /** The name and version that the client reported. */
+  client: ClientLabel | undefined
   /** The client's IP address. */
   address: string | undefined
   /**

@@ -14,6 +14,7 @@ import { parsingCost, RATE_LIMIT_EXCEEDED, readingCost } from '../auth/player-ra
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../players/player.ts'
+import { type ClientLabel, ClientLabels } from './client-labels.ts'
 import { Failback, type FailbackDeps } from './failback.ts'
 import { FeedAccess, type FeedAccessDeps } from './feed-access.ts'
 import { Feed } from './feed.ts'
@@ -29,6 +30,8 @@ import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 const TICK_MS = 1_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
+/** The extra rate limit units for a rejected message, which takes more work and gets a longer response than a ping. */
+const REJECTION_COST = 1
 
 export interface LiveFeedsDeps
   extends
@@ -41,6 +44,7 @@ export interface LiveFeedsDeps
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'relocate'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly tickets?: Pick<FollowedTickets, 'addFeed' | 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
+  readonly version: string
   readonly maxFeeds: number
   readonly allowsGuests: boolean
   /** Returns true if the cluster now requires authentication, but this server has no PLAYER_KEY. */
@@ -57,6 +61,7 @@ export class LiveFeeds {
   readonly #sessions: FollowedSessions
   readonly #scores: ScoreSaver
   readonly #access: FeedAccess
+  readonly #clientLabels: ClientLabels
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
 
@@ -65,6 +70,7 @@ export class LiveFeeds {
     this.#sessions = new FollowedSessions(deps)
     this.#scores = new ScoreSaver(deps, this.#stop.signal)
     this.#access = new FeedAccess(deps, (feed, session) => this.#followSession(feed, session))
+    this.#clientLabels = new ClientLabels(deps.version)
     this.players = new PlayerSubscriptions(deps, this.#stop.signal)
   }
 
@@ -75,6 +81,14 @@ export class LiveFeeds {
   /** Counts a player with several feeds once, and ignores the feeds of operators and game servers. */
   get connectedPlayers(): number {
     return this.#playerSockets.playerCount
+  }
+
+  /** Counts the feeds that follow a session, so a socket that has not authenticated does not count. */
+  countByClient(): ReadonlyMap<ClientLabel, number> {
+    const counts = new Map<ClientLabel, number>()
+    for (const { client, admittedAs } of this.#feeds)
+      if (client && admittedAs) counts.set(client, (counts.get(client) ?? 0) + 1)
+    return counts
   }
 
   start(): void {
@@ -148,6 +162,7 @@ export class LiveFeeds {
       if (this.#feeds.size === 0) this.players.pollAt(nowMs + SECOND_POLL_MS)
       const feed = new Feed(socket, sessionId, caller, query, nowMs)
       feed.address = address
+      feed.client = this.#clientLabels.find(query.client, query.client_version)
       this.#feeds.add(feed)
       this.#countAsPending(socket, address)
       if (foundSession) guardSocket(this.#deps.runtime, feed, () => this.#followSession(feed, foundSession))
@@ -255,8 +270,13 @@ export class LiveFeeds {
     if (!feed.isOpen || !this.#tryCharge(feed, 1 + parsingCost(text.length))) return
     const message = parseClientMessage(text)
     switch (message.type) {
-      case 'invalid':
+      case 'malformed':
         return feed.close(CLOSE.invalid, message.reason)
+      case 'rejected':
+        // In the backlog, another error must not replace the response that a score is waiting for.
+        if (this.#tryCharge(feed, REJECTION_COST))
+          feed.send(message.isScore ? 'error' : 'other error', message.response)
+        return
       case 'token':
         return this.#access.authenticate(feed, message.token)
       case 'ping':

@@ -23,6 +23,7 @@ export const CLOSE = {
   restart: 1012,
   /** The client is not reading its messages fast enough. */
   slow: 1013,
+  /** The message is so malformed that the server cannot respond to it. */
   invalid: 4400,
   unauthorized: 4401,
   /** The token does not permit the message, or has a different role than the socket's first token. */
@@ -50,44 +51,41 @@ const stampMs = z
   .transform(Number)
 
 /**
- * Authenticates the client. To stay connected, the client sends a new token before the current token expires.
+ * Authenticates the client. To stay connected, the client sends a new token before the current token expires. Unknown
+ * fields are ignored, because rejecting them would lock a newer client out.
  */
-const tokenMessage = z.strictObject({ type: z.literal('token'), token: z.string('must be a string') })
+const tokenMessage = z.object({ type: z.literal('token'), token: z.string('must be a string') })
 
-const clientMessage = z.discriminatedUnion(
-  'type',
-  [
-    tokenMessage,
+const clientMessage = z.discriminatedUnion('type', [
+  tokenMessage,
+  /**
+   * Sets the player's score. `write` is its stamp in milliseconds, which the server echoes once the score is saved.
+   */
+  scoreUpdate.extend({
+    type: z.literal('score'),
+    write: stampMs.optional(),
     /**
-     * Sets the player's score. `write` is its stamp in milliseconds, which the server echoes once the score is saved.
+     * Protected metadata cannot be set over a WebSocket. The schema keeps the field, so that the server can reject it.
      */
-    scoreUpdate.extend({
-      type: z.literal('score'),
-      write: stampMs.optional(),
-      /**
-       * Protected metadata cannot be set over a WebSocket. The schema keeps the field, so that the server can reject it.
-       */
-      protected_metadata: z.unknown().optional(),
-    }),
-    /** Replaces the list of players that the client watches. */
-    z.strictObject({
-      type: z.literal('watch'),
-      players: z.union(
-        [z.enum(['top', 'all']), boundedArray(userId, MAX_WATCHED_PLAYERS)],
-        'must be "top", "all" or an array of user IDs',
-      ),
-    }),
-    /** Replaces the asynchronous matches that the client has open, and sets whether it watches the player's list. */
-    z.strictObject({
-      type: z.literal('watch_matches'),
-      ids: boundedArray(matchParams.shape.match_id, MAX_OPEN_SEATS).default([]),
-      list: z.boolean('must be true or false').default(false),
-    }),
-    /** Checks that the connection still works, and optionally updates the player's nearest regions. */
-    z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
-  ],
-  'must be a JSON object whose type is token, move, score, watch, watch_matches or ping',
-)
+    protected_metadata: z.unknown().optional(),
+  }),
+  /** Replaces the list of players that the client watches. */
+  z.strictObject({
+    type: z.literal('watch'),
+    players: z.union(
+      [z.enum(['top', 'all']), boundedArray(userId, MAX_WATCHED_PLAYERS)],
+      'must be "top", "all" or an array of user IDs',
+    ),
+  }),
+  /** Replaces the asynchronous matches that the client has open, and sets whether it watches the player's list. */
+  z.strictObject({
+    type: z.literal('watch_matches'),
+    ids: boundedArray(matchParams.shape.match_id, MAX_OPEN_SEATS).default([]),
+    list: z.boolean('must be true or false').default(false),
+  }),
+  /** Checks that the connection still works, and optionally updates the player's nearest regions. */
+  z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
+])
 
 /** The response needs the `update_id`. `Moves` checks the other fields, and reports errors without closing the socket. */
 const moveEnvelope = z.object({ type: z.literal('move'), update_id: requiredUpdateId })
@@ -97,24 +95,66 @@ export type ClientMessage = z.infer<typeof clientMessage | typeof moveEnvelope>
 export type Watch = 'top' | 'all' | readonly string[]
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
-/** RFC 6455 limits a close reason to 123 bytes. A reason can quote a field name, so it is converted to ASCII first. */
-const MAX_REASON_LENGTH = 123
+/** A message that the server does not apply. */
+type UnusableMessage =
+  | { readonly type: 'malformed'; readonly reason: string }
+  | { readonly type: 'rejected'; readonly response: string; readonly isScore: boolean }
+
+/** A response quotes the client's names only up to this length, so that it stays small. */
+const MAX_QUOTED_LENGTH = 64
 const NOT_ASCII = /[^ -~]/g
 
-/** Parses a client message. For an invalid message, returns the WebSocket close reason. */
-export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
+/**
+ * Parses a client message. A message with an unknown type, field or value may come from a newer client, so it is only
+ * rejected. A malformed message closes the socket.
+ */
+export function parseClientMessage(text: string): ClientMessage | UnusableMessage {
   // Most messages are plain pings, and parsing them would take a sixth of a full server's CPU time.
   if (text === '{"type":"ping"}') return { type: 'ping' }
 
   const json = tryParseJson(text)
-  const isMove = isObject(json) && json['type'] === 'move'
-  const { data, error } = isMove
-    ? moveEnvelope.safeParse(json)
-    : clientMessage.safeParse(parseBigIntJson(text))
+  if (!isObject(json) || typeof json['type'] !== 'string')
+    return { type: 'malformed', reason: 'the message must be a JSON object with a type' }
+
+  if (json['type'] === 'move') {
+    const { data, error } = moveEnvelope.safeParse(json)
+    return data ?? { type: 'malformed', reason: `update_id ${error.issues[0]?.message}` }
+  }
+
+  const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
+
+  const isScore = json['type'] === 'score'
+  const write = isScore && Number.isSafeInteger(json['write']) ? json['write'] : undefined
+  const response = JSON.stringify({ type: 'error', ...describeRejection(quote(json['type']), error), write })
+  return { type: 'rejected', response, isScore }
+}
+
+function describeRejection(type: string, error: z.ZodError) {
+  const unknownField = error.issues.find((issue) => issue.code === 'unrecognized_keys')
+  if (unknownField) {
+    const field = quote([...unknownField.path, unknownField.keys[0]].join('.'))
+    const detail = `This server does not support the field "${field}" in a "${type}" message.`
+    return { code: 'unsupported_message', detail, message_type: type, field }
+  }
+
   const [issue] = fieldErrors(error)
-  const reason = `${issue?.path && issue.path !== 'type' ? issue.path : 'the message'} ${issue?.message}`
-  return { type: 'invalid', reason: reason.replace(NOT_ASCII, '?').slice(0, MAX_REASON_LENGTH) }
+  if (!issue || issue.path === 'type') {
+    const detail = `This server does not support "${type}" messages.`
+    return { code: 'unsupported_message', detail, message_type: type }
+  }
+
+  const field = quote(issue.path)
+  return {
+    code: 'invalid_message',
+    detail: `${field || 'the message'} ${issue.message}`,
+    message_type: type,
+    field,
+  }
+}
+
+function quote(name: string): string {
+  return name.slice(0, MAX_QUOTED_LENGTH).replace(NOT_ASCII, '?')
 }
 
 /**

@@ -143,7 +143,20 @@ export const nearestRegions = z
   .regex(REGION_LIST, REGION_LIST_ERROR)
   .transform((names) => names.split(','))
 
-export const liveQuery = z.strictObject({
+/** A value that only labels a metric must never reject a socket. */
+const clientDetail = z.string().optional().catch(undefined)
+
+/** Unknown parameters are ignored. A browser cannot read why a handshake failed, so a newer client would retry forever. */
+export const liveQuery = z.object({
+  client: clientDetail.meta({
+    description:
+      'The client library: `javascript`, `csharp`, `godot`, or `custom` for your own. It only labels a metric.',
+    example: 'custom',
+  }),
+  client_version: clientDetail.meta({
+    description: 'The version of Gamemesh that the client was built for. It only labels a metric.',
+    example: '0.1.0',
+  }),
   after: z
     .string('must appear only once')
     .refine((value) => /^\d{1,15}$/.test(value), 'must be the version from the last session message')

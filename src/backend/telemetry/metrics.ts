@@ -1,6 +1,7 @@
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
 import { version } from '../../platform/version.ts'
 import type { ChangeMetrics } from '../live/change-events.ts'
+import type { ClientLabel } from '../live/client-labels.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
@@ -28,6 +29,7 @@ export interface GaugeSources {
   /** Returns the number of active sessions in this region, or undefined if the last count query failed. */
   readonly activeSessions: () => number | undefined
   readonly liveFeeds: () => number
+  readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
@@ -38,7 +40,7 @@ export interface GaugeSources {
 
 export function createMetrics(region: string): Metrics & { readonly matches: MatchmakingMetrics } {
   const registry = createRegistry('gamemesh_', { server_region: region })
-  const { counter, counters, histogram, gauge, gauges } = registry
+  const { counter, counters, histogram, gauge, gauges, multiLabelGauges } = registry
   const ownVersion = version()
   gauges('build_info', 'The version of Gamemesh on this server. Always 1.', 'version', () => [
     [ownVersion, 1],
@@ -113,7 +115,15 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
     dataDiscarded: (kind) => discards.inc({ kind }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
-    observe({ activeSessions, liveFeeds, storeLimit, regionAvailability, regionsAlive, breakersOpen }) {
+    observe({
+      activeSessions,
+      liveFeeds,
+      feedsByClient,
+      storeLimit,
+      regionAvailability,
+      regionsAlive,
+      breakersOpen,
+    }) {
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)
       gauges(
@@ -129,6 +139,12 @@ export function createMetrics(region: string): Metrics & { readonly matches: Mat
         () => storeLimit.count('shed'),
       )
       gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', liveFeeds)
+      multiLabelGauges(
+        'client_sockets',
+        'Authenticated WebSockets, by the name and minor version that their client reported.',
+        ['client', 'version'],
+        feedsByClient,
+      )
       gauge(
         'active_sessions',
         "Active sessions in this server's region, or NaN if the count is unavailable.",

@@ -48,6 +48,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   deps.metrics.observe({
     activeSessions: () => sessions.activeCount.current.activeSessions,
     liveFeeds: () => feeds.size,
+    feedsByClient: () => feeds.countByClient(),
     storeLimit,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),
     ...role.gauges,

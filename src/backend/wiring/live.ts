@@ -7,7 +7,7 @@ import type { Features } from './features.ts'
 
 /** Builds the players' WebSockets, and subscribes them to the changes that they stream. */
 export function composeLiveFeeds(
-  { config, store, generation, guestTokens, isLocked, runtime, log }: ComposeDeps,
+  { config, version, store, generation, guestTokens, isLocked, runtime, log }: ComposeDeps,
   events: ServerEvents,
   { auth, cluster, sessions, role, players, matchmaking, requests }: Omit<Features, 'feeds' | 'webConsole'>,
 ): LiveFeeds {
@@ -34,6 +34,7 @@ export function composeLiveFeeds(
     isSilent: (region) => probe.isSilent(region),
     regionUrl: (region) =>
       gameRegionsView(cluster.servers.list()).regions.find((one) => one.region === region)?.url,
+    version,
     maxFeeds: config.maxWebSockets,
     ttlMs: config.sessionSettings.ttlMs,
     events: sessions.sessionEvents,
@@ -43,7 +44,7 @@ export function composeLiveFeeds(
   events.on('localSessionChange', (type, session) => {
     if (type !== 'started') feeds.sessionUpdated(session)
   })
-  events.on('sessionChanged', (id, version) => feeds.sessionChanged(id, version))
+  events.on('sessionChanged', (...change) => feeds.sessionChanged(...change))
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
   events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))

@@ -77,6 +77,6 @@ scenario('[CLIENT-6] Rejected score: is reported once and is not sent again', as
   await sleep(1_000)
   await player.call('exit')
   await player.event('ended')
-  expect(player.events('score_rejected')).toEqual([{ code: 'forbidden' }])
+  expect(player.events('message_rejected')).toEqual([{ code: 'forbidden' }])
   expect(player.history).toEqual(['live', 'reconnecting', 'live', 'exited'])
 })

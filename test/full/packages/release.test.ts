@@ -23,7 +23,7 @@ beforeAll(async () => {
     cpSync(join(ROOT, path), join(clone, path), { recursive: true })
 
   await shell(`npm version ${VERSION} --no-git-tag-version`, clone)
-  await shell(`npm pkg set version=${VERSION} --prefix packages/csharp`, clone)
+  await shell('node scripts/release/main.ts sync', clone)
   // This runs before the dependencies exist, as it does in the workflow.
   await shell(`node scripts/release/main.ts check v${VERSION}`, clone)
 

@@ -1,17 +1,22 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { channel, checkTag, readVersion } from '../../../scripts/release/version.ts'
+import {
+  channel,
+  checkTag,
+  readVersion,
+  syncVersion,
+  VERSIONED_FILES,
+} from '../../../scripts/release/version.ts'
 import { ROOT } from '../tidy/project-files.ts'
 
-const MANIFESTS = ['package.json', 'package-lock.json', 'packages/csharp/package.json']
+const MANIFESTS = ['package.json', 'package-lock.json']
 
 let root: string
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'gamemesh-version-'))
-  mkdirSync(join(root, 'packages/csharp'), { recursive: true })
   writeFileSync(join(root, 'CHANGELOG.md'), '## 1.1.0 (unreleased)\n\n## 1.0.0 (2030-01-31)\n')
 })
 
@@ -23,12 +28,29 @@ it('[PACK-840] all packages have the same version', () => {
   expect(() => readVersion(ROOT)).not.toThrow()
 })
 
-it.each(MANIFESTS)('[PACK-840] rejects another version in %s', (outdated) => {
-  for (const path of MANIFESTS)
-    writeFileSync(join(root, path), JSON.stringify({ version: path === outdated ? '1.0.0' : '1.1.0' }))
+/** Copies the project's files, and changes their version as a maintainer would. */
+function setVersion(version: string): void {
+  for (const path of MANIFESTS) writeFileSync(join(root, path), JSON.stringify({ version }))
+  for (const path of VERSIONED_FILES) cpSync(join(ROOT, path), join(root, path))
+  syncVersion(root)
+}
 
-  expect(() => readVersion(root)).toThrow('change it to')
+it('[UPG-142] one command copies the version to every package and client', () => {
+  setVersion('7.8.9-rc.1')
+
+  expect(readVersion(root)).toBe('7.8.9-rc.1')
 })
+
+it.each([...MANIFESTS, ...VERSIONED_FILES])(
+  '[PACK-840, UPG-142] rejects another version in %s',
+  (outdated) => {
+    setVersion('7.8.9')
+    const path = join(root, outdated)
+    writeFileSync(path, readFileSync(path, 'utf8').replace('7.8.9', '1.0.0'))
+
+    expect(() => readVersion(root)).toThrow('change it to')
+  },
+)
 
 it.each(['1.0.0', 'v1.0.1', 'v1.0.0-rc.1'])('[PACK-840] rejects the tag %s for version 1.0.0', (tag) => {
   expect(check('1.0.0', tag)).toThrow('need the tag v1.0.0')

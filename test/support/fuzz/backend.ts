@@ -121,15 +121,23 @@ function start(
   }
 }
 
-/** Sends the messages. Resolves with the first reply of type `reply`, or with undefined if the server rejects them. */
+const MAX_ERROR_LENGTH = 512
+
+/** Sends the messages. Resolves with true after a reply of type `reply`, or with false if the server rejects them. */
 async function exchange(url: string, headers: Record<string, string>, messages: string[], reply: string) {
   const socket = new WebSocket(url, { headers })
   let close = ''
   socket.on('open', () => messages.forEach((message) => socket.send(message)))
   socket.on('close', (code, reason) => (close = `${code} ${reason.toString()}`))
   try {
-    for await (const [data] of on(socket, 'message', { close: ['close'] }))
-      if (JSON.parse(String(data)).type === reply) return true
+    for await (const [data] of on(socket, 'message', { close: ['close'] })) {
+      const { type, code } = JSON.parse(String(data))
+      if (code === 'unsupported_message' || code === 'invalid_message') {
+        assert(String(data).length < MAX_ERROR_LENGTH, 'the error is too long')
+        return false
+      }
+      if (type === reply) return true
+    }
   } finally {
     socket.terminate()
   }

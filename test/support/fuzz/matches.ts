@@ -362,7 +362,8 @@ const targets: Record<string, Target<Server>> = {
     const stored = bodyOf(await server.request(`GET ${path}`))
 
     const [{ type, problem } = {}] = responses
-    assert.match(close, type ? /^$/ : /^4400 \S/)
+    const hasResponse = type || received.some((response) => response.type === 'error')
+    assert.match(close, hasResponse ? /^$/ : /^4400 \S/)
     if (type)
       assert.deepEqual(
         responses.map(({ update_id }) => update_id),
@@ -388,12 +389,27 @@ const targets: Record<string, Target<Server>> = {
     const { received, close } = await sendOnSocket(server, userId, message)
 
     assert.match(close, /^$|^4400 \S/)
-    const isWatched = close === '' && JSON.parse(message).ids?.includes(view.match_id)
+    const wasApplied = close === '' && !received.some(({ type }) => type === 'error')
+    const isWatched = wasApplied && JSON.parse(message).ids?.includes(view.match_id)
     assert.deepEqual(
       received.filter(({ type }) => type === 'match').map(({ match }) => match.match_id),
       isWatched ? [view.match_id] : [],
     )
-    return close === ''
+    return wasApplied
+  },
+  async 'live handshake'({ app, request }, mutate, id) {
+    const session = bodyOf(await request('POST /game/start', toJson({ user_id: id })))
+    const query = toQuery(mutate({ after: 1, nearest: 'us,eu', client: 'csharp', client_version: '0.1.0' }))
+    const response = await upgrade(
+      app,
+      `/game/sessions/${session.session_id}/live?${query}`,
+      bearer(OPERATOR),
+    )
+    if (response.status === 101) return true
+
+    assert(!isAccepted(response))
+    for (const { path } of JSON.parse(response.body).errors ?? []) assert.match(path, /^(after|nearest)$/)
+    return false
   },
   'PUT /game/matches/:match_id/backfill': matchWrite(
     ['PUT', 'backfill'],

@@ -19,7 +19,8 @@ const fakeFetch = () =>
     .mockImplementation(async () => Response.json({ regions: [], session_id: 'a-session', status: 'active' }))
 
 const serverAccepts = (text: string) =>
-  Buffer.byteLength(text) <= MAX_MESSAGE_BYTES && parseClientMessage(text).type !== 'invalid'
+  Buffer.byteLength(text) <= MAX_MESSAGE_BYTES &&
+  !['malformed', 'rejected'].includes(parseClientMessage(text).type)
 
 function expectInvalid(error: unknown, name: string): void {
   expect(error).toBeInstanceOf(GamemeshError)

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import { mock } from 'node:test'
 import { Servers } from '../../../src/client/servers.ts'
 import { GameSession } from '../../../src/client/session.ts'
+import { VERSION } from '../../../src/client/version.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 import { MATCH } from './virtual-match.ts'
 import { enableMockTimers } from '../../support/mock-timers.ts'
@@ -83,7 +84,7 @@ it.each([
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
   await pass(6_100)
   expect(FakeSocket.newest.url).toBe(
-    'ws://eu/game/sessions/id/live?after=0&nearest=us,eu,asia&unreachable=us',
+    `ws://eu/game/sessions/id/live?after=0&client=javascript&client_version=${VERSION}&nearest=us,eu,asia&unreachable=us`,
   )
   await pass(1_700)
   expect(hosts()).toEqual(['us', 'eu', 'asia'])

@@ -264,9 +264,9 @@ internal static class Driver
         session.ConnectionChanged += status =>
             Print(new { @event = "connection", status = Name(status) });
         session.Moved += relocation => Print(new { @event = "moved", from = relocation.From, to = relocation.To });
-        session.ScoreRejected += error => Print(new
+        session.MessageRejected += error => Print(new
         {
-            @event = "score_rejected",
+            @event = "message_rejected",
             code = error.Code,
         });
         session.Ended += reason => Print(new { @event = "ended", reason = Name(reason) });

@@ -109,7 +109,7 @@ const commands: Record<string, (command: Command) => unknown> = {
   async start({ user_id: userId, region }) {
     session = await client.start(userId, region === undefined ? {} : { region })
     for (const event of ['connection', 'moved', 'ended'] as const) session.on(event, forward(event))
-    session.on('error', ({ code }) => print({ event: 'score_rejected', code }))
+    session.on('error', ({ code }) => print({ event: 'message_rejected', code }))
     session.on('match', (next) => print({ event: 'match', match_id: follow(next).match_id }))
     return { session_id: session.id, region: session.region }
   },

@@ -112,11 +112,12 @@ describe('an object that impersonates a string or an array', () => {
     expect(await stranger.ended).toMatch(/^4401 /)
   })
 
-  it('[LIVE-6] closes the socket of a player, with the reason', async () => {
+  it('[UPG-145] gets an error on a socket', async () => {
     const client = new FeedClient(main.url, sessionId, { headers: bearer('alice') })
     await client.next('session')
     client.sendJson({ type: 'watch', players: impostor })
-    expect(await client.ended).toMatch(/^4400 players must be /)
+    expect(await client.next('error')).toMatchObject({ detail: expect.stringMatching(/^players must be /) })
+    client.socket.close()
   })
 
   it('[HTTP-2] gets 400 over HTTP', async () => {
@@ -163,7 +164,7 @@ describe('a misbehaving client', () => {
     }
     await eventually('only this feed is left', async () => (await feeds()) === '1')
     rawSocketOf(client).pause()
-    client.sendJson({ type: 'nonsense' })
+    client.socket.send('nonsense')
     const closedAtMs = performance.now()
     await eventually('no feed is left', async () => (await feeds()) === '0')
     expect(performance.now() - closedAtMs).toBeLessThan(15_000)

@@ -2,7 +2,14 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../support/ports.ts'
-import { CLOSE_FRAME, editMessages, type MessageEdit, readMessages, TEXT_FRAME } from './websocket-frames.ts'
+import {
+  CLOSE_FRAME,
+  editMessages,
+  type Message,
+  type MessageEdit,
+  readMessages,
+  TEXT_FRAME,
+} from './websocket-frames.ts'
 
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
@@ -26,6 +33,14 @@ export interface ProxiedMove {
   readonly updateId: unknown
   readonly atMs: number
 }
+
+interface JsonResponse {
+  readonly status: number
+  readonly body: Message
+}
+
+/** `path` is that of the request. */
+type ResponseEdit = (response: JsonResponse & { readonly path: string }) => JsonResponse
 
 interface LostResponse {
   readonly method: string
@@ -55,6 +70,7 @@ export class FaultyProxy {
   #nextLoss: LostResponse | undefined
   #cutsNextFrame = false
   #edit: MessageEdit | undefined
+  #responseEdit: ResponseEdit | undefined
   /** How many connections were made. */
   count = 0
   /** How many `ping` messages the servers have responded to. */
@@ -129,6 +145,11 @@ export class FaultyProxy {
     this.#edit = edit
   }
 
+  /** Replaces the servers' JSON responses. Undefined ends the fault. */
+  editResponses(edit: ResponseEdit | undefined): void {
+    this.#responseEdit = edit
+  }
+
   /** Returns the WebSocket handshakes since a time from `performance.now()`. */
   sockets(sinceMs = 0): ProxiedRequest[] {
     return this.#log.filter((request) => request.atMs >= sinceMs && isHandshake(request))
@@ -164,7 +185,11 @@ export class FaultyProxy {
     })
     this.#forward(client, server, index, (data) => data)
     this.#forward(server, client, index, (data) => {
-      const edit = this.#feeds.has(server) && this.#edit
+      const isFeed = this.#feeds.has(server)
+      if (!isFeed && lastRequest && this.#responseEdit)
+        return this.#rewritePorts(editResponse(data, lastRequest.path, this.#responseEdit))
+
+      const edit = isFeed && this.#edit
       return this.#rewritePorts(edit ? editMessages(data, edit) : data)
     })
   }
@@ -242,4 +267,16 @@ export class FaultyProxy {
     )
     return Buffer.from(changed, 'latin1')
   }
+}
+
+/** A response that spans two chunks passes unchanged. */
+function editResponse(data: Buffer, path: string, edit: ResponseEdit): Buffer {
+  const [, status, headers = '', text = ''] =
+    /^HTTP\/1\.1 (\d+) [^\r]*(.*?)\r\n\r\n(\{.*\})$/s.exec(data.toString()) ?? []
+  if (!status) return data
+
+  const edited = edit({ path, status: Number(status), body: JSON.parse(text) })
+  const body = JSON.stringify(edited.body)
+  const newHeaders = headers.replace(/(?<=content-length: )\d+/i, String(Buffer.byteLength(body)))
+  return Buffer.from(`HTTP/1.1 ${edited.status} Edited${newHeaders}\r\n\r\n${body}`)
 }

@@ -9,8 +9,8 @@ const LONG_LENGTH = 126
 
 export type Message = Readonly<Record<string, unknown>>
 
-/** Returns the message to deliver instead, or undefined to drop it. */
-export type MessageEdit = (message: Message) => Message | undefined
+/** Returns the messages to deliver instead, or undefined to drop the message. */
+export type MessageEdit = (message: Message) => Message | Message[] | undefined
 
 interface Frame {
   readonly bytes: Buffer
@@ -29,8 +29,7 @@ export function readMessages(data: Buffer): Message[] {
 export function editMessages(data: Buffer, edit: MessageEdit): Buffer {
   const frames = splitFrames(data).flatMap(({ bytes, message }) => {
     if (!message) return bytes
-    const edited = edit(message)
-    return edited ? textFrame(edited) : []
+    return [edit(message) ?? []].flat().map(textFrame)
   })
   return Buffer.concat(frames)
 }

@@ -67,16 +67,16 @@ describe('over HTTP', () => {
 })
 
 it.each([
-  ['leaderboard', 'leaderboard is not a known field'],
-  ['я'.repeat(200), '?'.repeat(123)],
+  ['leaderboard', 'leaderboard'],
+  ['я'.repeat(200), '?'.repeat(64)],
 ])(
-  '[HTTP-3] a socket closes without saving a score that has an unknown field (%#)',
-  async (field, reason) => {
+  '[HTTP-3] a socket rejects and does not save a score that has an unknown field (%#)',
+  async (field, quoted) => {
     const { connect, advance, players, withTimeout } = await createFeeds()
     const client = await connect()
     client.say({ type: 'score', score: 7, [field]: 'weekly' })
     await advance(0)
-    expect(client.closed).toEqual({ code: 4400, reason })
+    expect(client.take('error')).toMatchObject([{ code: 'unsupported_message', field: quoted }])
     const saved = await withTimeout((deadline) =>
       players.read([USER], { requestId: '', deadline, log: silentLogger }),
     )

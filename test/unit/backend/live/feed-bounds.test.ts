@@ -48,7 +48,7 @@ describe('a live feed with limits', () => {
     expect(messages.flatMap(({ text }) => JSON.parse(text).players)).toHaveLength(50)
   })
 
-  it('[LIVE-6] closes when the client sends too many messages or an invalid message', async () => {
+  it('[LIVE-6] closes when the client sends too many messages or a malformed message', async () => {
     const { connect } = await createFeeds()
     const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
     const [flood, invalid] = [await connect({ caller }), await connect()]
@@ -56,7 +56,7 @@ describe('a live feed with limits', () => {
     expect(flood.closed).toBeUndefined()
     flood.say({ type: 'ping' })
     expect(flood.closed).toMatchObject({ code: 4429 })
-    invalid.say({ type: 'score', score: 1.5 })
+    invalid.say({ score: 1 })
     expect(invalid.closed).toMatchObject({ code: 4400 })
   })
 

@@ -19,10 +19,6 @@ it('[LIVE-5] a server without PLAYER_KEY closes its feeds once the cluster is pr
 
 describe('an invalid message', () => {
   it.each([
-    [
-      { type: 'dance' },
-      'the message must be a JSON object whose type is token, move, score, watch, watch_matches or ping',
-    ],
     [{ type: 'score', score: 1.5 }, 'score must be a whole number'],
     [{ type: 'score', score: 1, write: -1 }, 'write must be an integer from 0 to 9007199254740991'],
     [{ type: 'score', score: 1, metadata: [] }, 'metadata must be a JSON object'],
@@ -31,11 +27,21 @@ describe('an invalid message', () => {
       { type: 'watch', players: { length: { toString: 1 } } },
       'players must be "top", "all" or an array of user IDs',
     ],
-  ])('[LIVE-6] closes the socket with the reason: %j', async (message, reason) => {
+  ])('[UPG-145] gets an error with the reason: %j', async (message, detail) => {
     const client = await (await createFeeds()).connect()
     client.say(message)
-    expect(client.closed).toEqual({ code: 4400, reason })
+    expect(client.take('error')).toMatchObject([{ code: 'invalid_message', detail }])
+    expect(client.closed).toBeUndefined()
   })
+
+  it.each(['', '{"type":', '[]', '{}', '{"type":1}'])(
+    '[UPG-145] closes the socket if it has no type: %j',
+    async (text) => {
+      const client = await (await createFeeds()).connect()
+      await client.listener?.message(text)
+      expect(client.closed).toEqual({ code: 4400, reason: 'the message must be a JSON object with a type' })
+    },
+  )
 })
 
 describe('a bug that affects one socket', () => {

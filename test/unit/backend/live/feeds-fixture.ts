@@ -110,6 +110,7 @@ export async function createFeeds(
     isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,
     allowsGuests: false,
+    version: '0.1.0',
     maxFeeds: Infinity,
     ttlMs: sessionSettings.ttlMs,
     events: { sessionRelocated: () => {} },

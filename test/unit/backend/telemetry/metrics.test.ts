@@ -43,6 +43,7 @@ describe('metrics', () => {
       activeSessions: () => active,
       storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
       liveFeeds: () => 3,
+      feedsByClient: () => new Map(),
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
       breakersOpen: () => new Map([['us', 1]]),

@@ -93,6 +93,7 @@ namespace Gamemesh.Internal
             return Left.Contains(userId) || !HasPlayer(userId) ? MatchEndReason.Left : EndReason;
         }
 
+        /// <summary>A status from a newer server is never final.</summary>
         private static MatchStatus ParseStatus(string? status) => status switch
         {
             "lobby" => MatchStatus.Lobby,
@@ -104,11 +105,12 @@ namespace Gamemesh.Internal
         private static MatchEndReason? ParseEndReason(string? reason) => reason switch
         {
             null => null,
+            "finished" => MatchEndReason.Finished,
             "abandoned" => MatchEndReason.Abandoned,
             "expired" => MatchEndReason.Expired,
             "server_lost" => MatchEndReason.ServerLost,
             "rules_failed" => MatchEndReason.RulesFailed,
-            _ => MatchEndReason.Finished,
+            _ => MatchEndReason.Other,
         };
     }
 

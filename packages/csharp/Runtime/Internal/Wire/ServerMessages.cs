@@ -45,7 +45,7 @@ namespace Gamemesh.Internal
                 "top" => new TopMessage(json["ids"].AsStrings()),
                 "saved" => new SavedMessage(new ScoreReceipt(json)),
                 "error" => new ErrorMessage(
-                    new ScoreReceipt(json),
+                    json["write"].Exists ? new ScoreReceipt(json) : null,
                     json["code"].AsString() ?? "",
                     json["detail"].AsString() ?? ""),
                 "busy" => new BusyMessage(),
@@ -106,8 +106,8 @@ namespace Gamemesh.Internal
 
     internal sealed record SavedMessage(ScoreReceipt Receipt) : ServerMessage;
 
-    /// <summary>The server rejected a score.</summary>
-    internal sealed record ErrorMessage(ScoreReceipt Receipt, string Code, string Detail)
+    /// <summary>The server rejected a message. Only a score has a receipt.</summary>
+    internal sealed record ErrorMessage(ScoreReceipt? Receipt, string Code, string Detail)
         : ServerMessage;
 
     /// <summary>The server has a score, and is waiting for a slow store.</summary>

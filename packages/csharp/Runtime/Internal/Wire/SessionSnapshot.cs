@@ -13,7 +13,7 @@ namespace Gamemesh.Internal
             Version = json["version"].AsLong();
             Region = json["region"].AsString();
             Url = json["url"].AsString();
-            IsActive = json["status"].AsString() == "active";
+            HasEnded = json["status"].AsString() is "exited" or "expired";
             IsExpired = json["status"].AsString() == "expired";
         }
 
@@ -23,7 +23,9 @@ namespace Gamemesh.Internal
         public long Version { get; }
         public string? Region { get; }
         public string? Url { get; }
-        public bool IsActive { get; }
         public bool IsExpired { get; }
+
+        /// <summary>A status from a newer server counts as active.</summary>
+        public bool HasEnded { get; }
     }
 }

@@ -4,7 +4,7 @@ namespace Gamemesh.Internal
 {
     internal enum TicketStatus
     {
-        Unknown,
+        None,
         Waiting,
         Matched,
         TimedOut,
@@ -26,7 +26,7 @@ namespace Gamemesh.Internal
             Pool = json["pool"].AsString() ?? "";
             PartySize = json["party_size"].AsLong();
             IsFromBackend = json["from_backend"].IsTrue;
-            Status = ParseStatus(json["status"].AsString());
+            Status = ParseStatus(json["status"].AsString(), hasMatch: json["match"].Exists);
             Reason = json["reason"].AsString();
             Match = json["match"].Exists ? new MatchSnapshot(json["match"]) : null;
         }
@@ -46,14 +46,15 @@ namespace Gamemesh.Internal
         public bool IsOlderThan(TicketSnapshot other) =>
             Version == other.Version ? MatchVersion < other.MatchVersion : Version < other.Version;
 
-        private static TicketStatus ParseStatus(string? status) => status switch
+        /// <summary>A status from a newer server is never final.</summary>
+        private static TicketStatus ParseStatus(string? status, bool hasMatch) => status switch
         {
-            "waiting" => TicketStatus.Waiting,
+            null => TicketStatus.None,
             "matched" => TicketStatus.Matched,
             "timed_out" => TicketStatus.TimedOut,
             "rejected" => TicketStatus.Rejected,
             "canceled" => TicketStatus.Canceled,
-            _ => TicketStatus.Unknown,
+            _ => hasMatch ? TicketStatus.Matched : TicketStatus.Waiting,
         };
     }
 }

@@ -106,12 +106,14 @@ describe('the API of an asynchronous queue', () => {
     expect(reader.take('match')).toEqual([])
   })
 
-  it('[LIVE-949] closes a socket that watches more than 50 matches', async () => {
+  it('[LIVE-949] rejects a watch of more than 50 matches', async () => {
     const { connect, advance, matchId } = await dailyServer()
     const bob = await connect('bob', BOB)
     bob.say({ type: 'watch_matches', ids: Array(51).fill(matchId) })
     await advance(0)
-    expect(bob.closed).toMatchObject({ code: 4400 })
+    expect(bob.messages.filter(({ type }) => type !== 'session' && type !== 'ticket')).toMatchObject([
+      { type: 'error', code: 'invalid_message', field: 'ids' },
+    ])
   })
 
   it('[LIVE-950] stops polling a match when its socket closes', async () => {
