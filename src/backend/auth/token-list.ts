@@ -11,21 +11,24 @@ export const MAX_TOKENS = 500
 /** How long an expired token stays in the list, so that an operator can see why the token stopped working. */
 const KEEP_EXPIRED_MS = 86_400_000
 
-const tokenSchema = z.object({
+const ROLES = ['game-server', 'operator', 'reader'] as const
+
+// The schemas are loose, so that a rewrite keeps the fields and the roles of a newer version.
+const tokenSchema = z.looseObject({
   id: z.number(),
   name: z.string(),
-  role: z.enum(['game-server', 'operator', 'reader']),
+  role: z.string(),
   createdAtMs: z.number(),
   expiresAtMs: z.number().optional(),
 })
 
-const generationSchema = z.object({
+const generationSchema = z.looseObject({
   /** Identifies the cluster secret that signed these tokens. */
   secretId: z.string(),
   tokens: z.array(tokenSchema),
 })
 
-export const tokenListSchema = z.object({
+export const tokenListSchema = z.looseObject({
   /** The highest ID issued. A token with a higher ID was issued after this copy of the list was read. */
   lastId: z.number(),
   current: generationSchema,
@@ -54,7 +57,7 @@ export function hasExpired({ expiresAtMs }: TokenAttributes, nowMs: number): boo
 
 export interface TokenRequest {
   readonly name: string
-  readonly role: ListedToken['role']
+  readonly role: (typeof ROLES)[number]
   readonly lifetimeMs?: number | undefined
 }
 
@@ -111,9 +114,13 @@ export function revokeTokens(list: TokenList, name: string): RevokeResult {
   }
 }
 
+export function hasKnownRole({ role }: ListedToken): boolean {
+  return ROLES.some((known) => known === role)
+}
+
 /** Returns a function that checks a token against the list in constant time. */
 export function revocationCheck({ current, previous }: TokenList): (claim: AuthenticatedClaim) => boolean {
-  const ids = new Set([...current.tokens, ...previous.tokens].map(({ id }) => id))
+  const ids = new Set([...current.tokens, ...previous.tokens].filter(hasKnownRole).map(({ id }) => id))
   // A temporary token has an expiration time but no ID. It cannot be revoked.
   return ({ id, expiresAtMs }) => (id === undefined ? expiresAtMs === undefined : !ids.has(id))
 }

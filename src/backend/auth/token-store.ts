@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import type { ReportDiscard } from '../../base/discards.ts'
 import { errorMessage } from '../../base/errors.ts'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
@@ -11,6 +12,7 @@ import {
   type AddResult,
   EMPTY_TOKEN_LIST,
   forSecret,
+  hasKnownRole,
   type ListedToken,
   revocationCheck,
   type RevokeResult,
@@ -93,11 +95,19 @@ const POLL_INTERVAL_MS = 2_000
 const MIN_READ_INTERVAL_MS = 100
 const REFRESH_TIMEOUT_MS = 3_000
 
+export interface TokenCacheDeps {
+  readonly values: ClusterValues
+  readonly reportDiscard: ReportDiscard
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
 /** A server's copy of the token list. If the store is unreachable, the last copy stays in use. */
 export class TokenCache {
   readonly #values: ClusterValues
   readonly #runtime: Runtime
   readonly #log: Logger
+  readonly #reportDiscard: ReportDiscard
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #stored: string | undefined
@@ -108,15 +118,16 @@ export class TokenCache {
   #nextRead: Promise<void> | undefined
   #hasFailed = false
 
-  private constructor(values: ClusterValues, runtime: Runtime, log: Logger) {
+  private constructor({ values, runtime, log, reportDiscard }: TokenCacheDeps) {
     this.#values = values
     this.#runtime = runtime
     this.#log = log
+    this.#reportDiscard = reportDiscard
   }
 
   /** Loads the list before the server accepts requests, so that a restarted server never accepts a revoked token. */
-  static async open(values: ClusterValues, runtime: Runtime, log: Logger): Promise<TokenCache> {
-    const cache = new TokenCache(values, runtime, log)
+  static async open(deps: TokenCacheDeps): Promise<TokenCache> {
+    const cache = new TokenCache(deps)
     await cache.#read()
     return cache
   }
@@ -189,5 +200,7 @@ export class TokenCache {
     this.#stored = stored
     this.#lastId = list.lastId
     this.#isRevoked = revocationCheck(list)
+    for (const token of list.current.tokens)
+      if (!hasKnownRole(token)) this.#reportDiscard('token', { token_name: token.name })
   }
 }

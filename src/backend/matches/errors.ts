@@ -47,6 +47,28 @@ export class MatchRejectedError extends OperatingError {
   }
 }
 
+/**
+ * A newer version wrote a match or a ticket that this version cannot interpret. Unlike a `MatchRejectedError`, this is
+ * no decision about the request, so it must not cancel a ticket or void a claim.
+ */
+export class UnsupportedRowError extends OperatingError {
+  readonly code = 'match_unsupported'
+
+  constructor(kind: 'match' | 'ticket') {
+    super(
+      `A newer version of Gamemesh wrote this ${kind}. Nothing was changed. Try another server, or upgrade this server.`,
+    )
+  }
+}
+
+/** Returns a handler for `catch` that replaces an `UnsupportedRowError` with `fallback`. */
+export function ifUnsupported<T>(fallback: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof UnsupportedRowError) return fallback
+    throw error
+  }
+}
+
 /** The rules returned an error. */
 export class RulesRejectedError extends MatchRejectedError {
   /** The players whom the rules named in `reject`. */

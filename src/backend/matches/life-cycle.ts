@@ -29,6 +29,32 @@ import {
 
 // Every change of a match's status is in this file. docs/architecture.md has the diagram.
 
+type KeyOfAny<T> = T extends unknown ? keyof T : never
+
+/** The fields that belong to a status, and end with it. */
+const STATUS_FIELDS: Record<Exclude<KeyOfAny<Match>, keyof MatchFields>, true> = {
+  status: true,
+  startedAtMs: true,
+  wait: true,
+  mode: true,
+  rulesSecret: true,
+  presenceEventCount: true,
+  rejectedJoinCount: true,
+  excludedUserHashes: true,
+  clock: true,
+  timerAtMs: true,
+  failedTimers: true,
+  remindAtMs: true,
+  openTurn: true,
+  serverJson: true,
+  endedAtMs: true,
+  endReason: true,
+  resultJson: true,
+  hasRules: true,
+  rematchOffer: true,
+  rejection: true,
+}
+
 export function draftMatch(
   matchId: string,
   { name, teams, teamSize, isAsync }: Pick<MatchConfig, 'name' | 'teams' | 'teamSize' | 'isAsync'>,
@@ -212,32 +238,8 @@ function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs:
   }
 }
 
-/** Spreading the match itself would also store the fields of its previous status. */
+/** Keeps every field that no status claims, including those that only a newer version knows. */
 function keptFields(match: MatchFields): MatchFields {
-  return {
-    matchId: match.matchId,
-    version: match.version,
-    queue: match.queue,
-    pool: match.pool,
-    isAsync: match.isAsync,
-    regions: match.regions,
-    teams: match.teams,
-    teamSize: match.teamSize,
-    members: match.members,
-    rosterVersion: match.rosterVersion,
-    backfill: match.backfill,
-    expiresAtMs: match.expiresAtMs,
-    stateJson: match.stateJson,
-    stateVersion: match.stateVersion,
-    updateIds: match.updateIds,
-    updateTimesMs: match.updateTimesMs,
-    log: match.log,
-    turn: match.turn,
-    summaryJson: match.summaryJson,
-    settingsJson: match.settingsJson,
-    lobby: match.lobby,
-    hosting: match.hosting,
-    webhook: match.webhook,
-    trace: match.trace,
-  }
+  const kept = Object.entries(match).filter(([field]) => !Object.hasOwn(STATUS_FIELDS, field))
+  return Object.fromEntries(kept) as unknown as MatchFields
 }

@@ -10,7 +10,7 @@ import type { BackgroundTasks } from './background-tasks.ts'
 import { hasFullTail, storeTail } from './log/log-chunks.ts'
 import { isActive, isGameServerSave, isRunningWithRules, type Match } from './match.ts'
 import { type Action, LINGER_MS, nextAction, type ScheduleDeps } from './next-action.ts'
-import type { MatchFeed, MatchListener, MatchReadLevel, MatchStore, Players } from './ports.ts'
+import type { MatchFeed, MatchListener, MatchReadLevel, Players } from './ports.ts'
 import { type Follower, LocalPresence, type LocalPresenceDeps } from './presence/local-presence.ts'
 import { connectedMembers } from './presence/presence.ts'
 import { addReminder } from './reminders/reminders.ts'
@@ -18,7 +18,7 @@ import { isCurrentMember } from './roster.ts'
 import type { MatchRouter } from './routing/match-router.ts'
 import { pauseKey } from './rules/failover-pauses.ts'
 import { VacancyOffer } from './vacancy.ts'
-import { nextVersion, readRow, tryWriteRow } from './versioned-rows.ts'
+import { nextVersion, readMatchRow, type RowReader, tryWriteRow } from './versioned-rows.ts'
 import { reminderBefore, resultReminder } from './webhooks/result-schedule.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
 import { MatchQueue, type MatchQueueDeps, type QueuedMatch } from './writes/match-queue.ts'
@@ -32,8 +32,8 @@ const MAX_RETRY_MS = { catchUp: 2_000, poll: 2_000, checkPresence: 16_000 }
 
 export type LocalMatchDeps = ScheduleDeps &
   MatchQueueDeps &
-  LocalPresenceDeps & {
-    readonly store: MatchStore
+  LocalPresenceDeps &
+  RowReader & {
     readonly listener: MatchListener
     readonly players: Pick<Players, 'offerSeats'>
     readonly router: Pick<MatchRouter, 'publish' | 'publishVersion'>
@@ -177,9 +177,9 @@ export class LocalMatch implements QueuedMatch {
 
   /** Reads the store at once, without waiting in the queue. */
   async load(level: MatchReadLevel, deadline: Deadline): Promise<Match | undefined> {
-    const { store, runtime } = this.#deps
+    const { runtime } = this.#deps
     const [startedAtMs, hintCount] = [runtime.monotonicNowMs(), this.#hintCount]
-    const row = await readRow<Match>(store, 'matches', this.matchId, level, deadline)
+    const row = await readMatchRow(this.#deps, this.matchId, level, deadline)
 
     if (level === 'serial') {
       this.#serialReadAtMs = startedAtMs

@@ -5,7 +5,8 @@ const MAX_UPDATE_IDS = 100
 
 /**
  * A match is one row, stored as JSON. Only `life-cycle.ts` changes its status, and only a write raises its version.
- * A function that changes a match returns the same object if there is nothing to write.
+ * A function that changes a match returns the same object if there is nothing to write. Otherwise, it spreads each object
+ * that it changes, so that the fields of a newer version survive.
  */
 export type Match = ActiveMatch | EndedMatch | VoidMatch
 export type ActiveMatch = LobbyMatch | PlacingMatch | RunningMatch
@@ -167,8 +168,8 @@ export interface EndedMatch extends MatchFields {
   readonly endedAtMs: number
   readonly endReason: EndReason
   readonly resultJson: string
-  /** If true, players still receive only their view of the state. */
-  readonly hasRules: boolean
+  /** Unless this is false, players still receive only their view of the state. */
+  readonly hasRules?: boolean
   readonly rematchOffer?: RematchOffer
 }
 
@@ -286,19 +287,19 @@ export interface Wait {
    */
   readonly step: 'calling' | 'starting' | 'backing-off'
   /** How long the step may take. Absent while `calling`, which takes up to the allocator's timeout. */
-  readonly stepMs?: number
+  readonly stepMs?: number | undefined
   /** The total duration of the earlier steps. */
   readonly waitedMs: number
   /** The number of consecutive failed allocations. */
   readonly failures: number
   /** True if any allocation in the current round has failed. */
-  readonly hasFailed?: true
+  readonly hasFailed?: true | undefined
   /** The number of rounds that found no capacity. */
   readonly rounds: number
   /** The regions that the current round has tried. */
   readonly tried: readonly string[]
   /** The longest `Retry-After` in this round. Absent until a region has had no capacity. */
-  readonly retryAfterMs?: number
+  readonly retryAfterMs?: number | undefined
 }
 
 /** One request to the allocator. */
@@ -308,6 +309,24 @@ export interface Epoch {
   readonly startedAtMs: number
   /** True if the allocator provided a game server for this epoch. */
   readonly isAllocated: boolean
+}
+
+const STATUSES: Record<Match['status'], true> = {
+  lobby: true,
+  placing: true,
+  running: true,
+  ended: true,
+  void: true,
+}
+const MODES: Record<RunningMatch['mode'], true> = { shared_state: true, rules: true, game_server: true }
+const WAIT_STEPS: Record<Wait['step'], true> = { calling: true, starting: true, 'backing-off': true }
+
+/** Returns false if a newer version gave the match a value that decides who may read or change it. */
+export function isSupported(match: Match): boolean {
+  if (!Object.hasOwn(STATUSES, match.status)) return false
+  if (match.status === 'placing' && !Object.hasOwn(WAIT_STEPS, match.wait.step)) return false
+  // A newer version can keep its mode after the end, when the state must still be hidden.
+  return match.status === 'running' || 'mode' in match ? Object.hasOwn(MODES, String(match.mode)) : true
 }
 
 /** Returns when the match first became `running`, or undefined if it never has. */
@@ -356,7 +375,7 @@ export function isGameServerSave(match: Match, previous: Match | undefined): boo
 }
 
 export function hasRules(match: Match): boolean {
-  return match.status === 'ended' ? match.hasRules : isRunningWithRules(match)
+  return match.status === 'ended' ? (match.hasRules ?? true) : isRunningWithRules(match)
 }
 
 export function acceptsBackfill(match: Match): boolean {

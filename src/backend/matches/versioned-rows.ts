@@ -1,4 +1,7 @@
+import type { ReportDiscard } from '../../base/discards.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
+import { UnsupportedRowError } from './errors.ts'
+import { isSupported, type Match } from './match.ts'
 import type { Expiring, MatchReadLevel, MatchStore, MatchTable, VersionedRow } from './ports.ts'
 
 /** A match or a ticket. Only a write raises its version. */
@@ -17,6 +20,25 @@ export interface RowWrite<T extends Versioned> extends Expiring {
 /** Returns the version that the row's next write stores. */
 export function nextVersion({ version }: Versioned): number {
   return version + 1
+}
+
+export interface RowReader {
+  readonly store: MatchStore
+  readonly reportDiscard: ReportDiscard
+}
+
+/** Every read of a match goes through here, so no other code meets a status or a mode that it does not know. */
+export async function readMatchRow(
+  { store, reportDiscard }: RowReader,
+  matchId: string,
+  level: MatchReadLevel,
+  deadline: Deadline,
+): Promise<Match | undefined> {
+  const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
+  if (!match || isSupported(match)) return match
+
+  reportDiscard('match', { match_id: matchId })
+  throw new UnsupportedRowError('match')
 }
 
 export async function readRow<T extends Versioned>(

@@ -1,7 +1,7 @@
 // A player's matches. The ticket has their IDs, so adding one is atomic with the next ticket, and needs no index.
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
-import { MatchRejectedError } from '../matches/errors.ts'
+import { ifUnsupported, MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { isActive, isRunningWithRules, type Match } from '../matches/match.ts'
 import { currentTurn, findMember, hasOpenSeat, isListed } from '../matches/roster.ts'
@@ -16,6 +16,14 @@ export interface MatchListDeps {
   readonly runtime: Runtime
 }
 
+export interface ListedMatches {
+  readonly matches: readonly Match[]
+  /** The matches that only a newer version can read. */
+  readonly unsupportedIds: readonly string[]
+}
+
+export const NO_MATCHES: ListedMatches = { matches: [], unsupportedIds: [] }
+
 /** Returns the IDs of the matches in which the player can have a seat, open or ended. */
 export function listedMatchIds(ticket: Ticket): string[] {
   return [...new Set([...possiblyOpenIds(ticket), ...(ticket.history?.endedMatchIds ?? [])])]
@@ -23,7 +31,7 @@ export function listedMatchIds(ticket: Ticket): string[] {
 
 /** Returns the player's open matches, and the last ones that have ended. */
 export async function readList(deps: MatchListDeps, ticket: Ticket, deadline: Deadline): Promise<Match[]> {
-  const matches = await readMatches(
+  const { matches } = await readMatches(
     deps,
     ticket.userId,
     listedMatchIds(ticket),
@@ -40,7 +48,7 @@ export async function readMatches(
   matchIds: readonly string[],
   deadline: Deadline,
   openIds = matchIds,
-): Promise<Match[]> {
+): Promise<ListedMatches> {
   // A stale row must not hide an open seat, reopen an ended one, or show a match that has expired.
   const isUsable = (row: Match) => {
     if (!isActive(row)) return true
@@ -55,10 +63,15 @@ export async function readMatches(
   // With the request's deadline, all of these reads would skip the store limit's queue.
   const rows = await Promise.all(
     matchIds.map((matchId) =>
-      withDeadline(runtime, deadline.remainingMs(), (own) => read(matchId, own), deadline.priority),
+      withDeadline(runtime, deadline.remainingMs(), (own) => read(matchId, own), deadline.priority).catch(
+        ifUnsupported(matchId),
+      ),
     ),
   )
-  return rows.filter((row): row is Match => row !== undefined && isListed(row, userId))
+  return {
+    matches: rows.filter((row) => typeof row === 'object').filter((row) => isListed(row, userId)),
+    unsupportedIds: rows.filter((row) => typeof row === 'string'),
+  }
 }
 
 function possiblyOpenIds({ matchId, closed, history }: Ticket): readonly string[] {
@@ -93,9 +106,10 @@ export function recordSeat(history: PlayerHistory, match: Match, userId: string)
 export function makeRoomForSeat(
   history: PlayerHistory,
   userId: string,
-  matches: readonly Match[],
+  { matches, unsupportedIds }: ListedMatches,
 ): PlayerHistory {
-  const openMatchIds = matches.filter((match) => hasOpenSeat(match, userId)).map(({ matchId }) => matchId)
+  const seats = matches.filter((match) => hasOpenSeat(match, userId))
+  const openMatchIds = [...seats.map(({ matchId }) => matchId), ...unsupportedIds]
   if (openMatchIds.length >= MAX_OPEN_SEATS)
     throw new MatchRejectedError(
       'too_many_matches',

@@ -1,19 +1,23 @@
+import type { ReportDiscard } from '../../base/discards.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../matches/async/async-match.ts'
+import { UnsupportedRowError } from '../matches/errors.ts'
 import type { Attempt } from '../matches/match-rows.ts'
 import type { MatchStore } from '../matches/ports.ts'
 import { type RowWrite, tryWriteRow } from '../matches/versioned-rows.ts'
 import type { TicketListener } from './ports.ts'
 import { claimTicket, closeTicket, hasOutlivedMatch, reasonToClose } from './ticket-commands.ts'
-import { type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
+import { CLOSED_STATUSES, type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
 
 /** Reads and writes tickets. An operation uses one `Attempt` for a ticket and its match, so a conflict on either restarts it. */
 export class TicketRows {
   readonly #store: MatchStore
+  readonly #reportDiscard: ReportDiscard
   readonly #listener: TicketListener
 
-  constructor(store: MatchStore, listener: TicketListener) {
+  constructor(store: MatchStore, reportDiscard: ReportDiscard, listener: TicketListener) {
     this.#store = store
+    this.#reportDiscard = reportDiscard
     this.#listener = listener
   }
 
@@ -33,8 +37,12 @@ export class TicketRows {
     return reason ? this.write(attempt, ticket, closeTicket(state, reason)) : state
   }
 
-  readRow(attempt: Attempt, userId: string): Promise<Ticket | undefined> {
-    return attempt.readRow<Ticket>('tickets', userId)
+  async readRow(attempt: Attempt, userId: string): Promise<Ticket | undefined> {
+    const ticket = await attempt.readRow<Ticket>('tickets', userId)
+    if (ticket?.closed === undefined || CLOSED_STATUSES.includes(ticket.closed)) return ticket
+
+    this.#reportDiscard('ticket')
+    throw new UnsupportedRowError('ticket')
   }
 
   async write(attempt: Attempt, previous: Ticket | undefined, next: Ticket): Promise<TicketState> {

@@ -11,7 +11,15 @@ import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { matchLock, systemTicketLock, ticketLock } from '../matches/writes/row-locks.ts'
 import { TicketRejectedError } from './errors.ts'
 import type { LobbyService } from './lobby-service.ts'
-import { listedMatchIds, type MatchListDeps, makeRoomForSeat, readList, readMatches } from './match-list.ts'
+import {
+  type ListedMatches,
+  listedMatchIds,
+  type MatchListDeps,
+  makeRoomForSeat,
+  NO_MATCHES,
+  readList,
+  readMatches,
+} from './match-list.ts'
 import { addMatch } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
 import {
@@ -99,9 +107,9 @@ export class TicketService {
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
 
-        const matches =
-          queue.isAsync && current ? await this.#readOpen(attempt, current, request, deadline) : []
-        const seat = this.#findSeat(matches, command.userId, request)
+        const open =
+          queue.isAsync && current ? await this.#readOpen(attempt, current, request, deadline) : NO_MATCHES
+        const seat = this.#findSeat(open.matches, command.userId, request)
         if (seat) {
           isExistingSeat = true
           return seat
@@ -109,7 +117,7 @@ export class TicketService {
 
         let created = createTicket(current, command, request, queue, runtime.wallNowMs())
         if (queue.isAsync && created.history)
-          created = { ...created, history: makeRoomForSeat(created.history, command.userId, matches) }
+          created = { ...created, history: makeRoomForSeat(created.history, command.userId, open) }
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
@@ -133,12 +141,14 @@ export class TicketService {
     current: TicketState,
     request: TicketRequest,
     deadline: Deadline,
-  ): Promise<Match[]> {
+  ): Promise<ListedMatches> {
     const matchIds = addMatch(current)?.openMatchIds ?? []
-    const matches = await readMatches(this.#deps, current.ticket.userId, matchIds, deadline)
+    const open = await readMatches(this.#deps, current.ticket.userId, matchIds, deadline)
     const confirm = async (match: Match) =>
       (this.#deps.lobbies.isTarget(match, request) && (await attempt.readMatch(match.matchId))) || match
-    return attempt.level === 'serial' ? Promise.all(matches.map(confirm)) : matches
+    return attempt.level === 'serial'
+      ? { ...open, matches: await Promise.all(open.matches.map(confirm)) }
+      : open
   }
 
   #findSeat(matches: readonly Match[], userId: string, request: TicketRequest): TicketState | undefined {

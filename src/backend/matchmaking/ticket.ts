@@ -57,7 +57,7 @@ export interface TicketRequest {
   readonly team?: number | undefined
 }
 
-/** What a ticket remembers of its player's earlier tickets. */
+/** What a ticket remembers of its player's earlier tickets. Of a newer version's fields, only those in here reach the next ticket. */
 export interface PlayerHistory {
   /** The asynchronous matches in which the player's seat was open when they were last read. */
   readonly openMatchIds?: readonly string[]
@@ -77,7 +77,8 @@ export interface Party {
 /** A waiting ticket, as it is sent to the matcher. */
 export type Offer = Ticket & { readonly request: TicketRequest }
 
-export type ClosedStatus = 'canceled' | 'timed_out' | 'rejected'
+export const CLOSED_STATUSES = ['canceled', 'timed_out', 'rejected'] as const
+export type ClosedStatus = (typeof CLOSED_STATUSES)[number]
 export type TicketStatus = 'waiting' | 'matched' | ClosedStatus
 
 /** A ticket, the match that claimed it, and the status that is derived from both rows. */

@@ -1,6 +1,7 @@
 // In an asynchronous queue, a player who finds nobody gets a seat in the pool's one waiting lobby, and can go offline.
 import type { Runtime } from '../../base/runtime-port.ts'
 import { ASYNC_LOBBY_MS, ASYNC_MATCH_TTL_MS } from '../matches/async/async-match.ts'
+import { ifUnsupported } from '../matches/errors.ts'
 import { closeMatch, draftMatch, openLobby } from '../matches/life-cycle.ts'
 import type { Attempt } from '../matches/match-rows.ts'
 import type { Match } from '../matches/match.ts'
@@ -41,7 +42,9 @@ export async function openWaitingLobby(
   const key = poolKey({ queue: queue.name, pool })
   let row = await attempt.readRow<PoolRow>('match_values', key)
 
-  const current = row && (await attempt.readMatch(row.matchId))
+  // A lobby that a newer server has started in a new mode must not block its pool.
+  const current =
+    row && (await attempt.readMatch(row.matchId).catch(ifUnsupported({ status: 'unsupported' } as const)))
   if (current?.status === 'lobby') {
     if (current.members.length < MAX_MEMBERS) return current
     // Players who join and leave in a loop must not block the pool.
@@ -49,7 +52,7 @@ export async function openWaitingLobby(
   }
 
   if (!row || current) {
-    const next = { version: 0, matchId: runtime.newId() }
+    const next = { ...row, version: 0, matchId: runtime.newId() }
     row = await attempt.writeRow({
       table: 'match_values',
       key,

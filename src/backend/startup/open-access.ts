@@ -1,5 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { assert } from '../../base/errors.ts'
+import type { ReportDiscard } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
@@ -23,6 +24,7 @@ export interface OpenAccessDeps {
   readonly runtime: Runtime
   readonly log: Logger
   readonly lifecycle: Lifecycle
+  readonly reportDiscard: ReportDiscard
 }
 
 export function generateSecret(): string {
@@ -32,7 +34,7 @@ export function generateSecret(): string {
 /** Sets up authentication: loads the cluster secret, the token list and, if PLAYER_KEY is set, the keys for player tokens. */
 export async function openAccess(
   config: ServerConfig,
-  { values, client, runtime, log, lifecycle }: OpenAccessDeps,
+  { values, client, runtime, log, lifecycle, reportDiscard }: OpenAccessDeps,
 ): Promise<
   Pick<ComposeDeps, 'credentials' | 'tokens' | 'playerTokens' | 'guestTokens' | 'isLocked'> & {
     readonly secret: ClusterSecret
@@ -46,7 +48,7 @@ export async function openAccess(
   await secret.joinRenewal()
   secret.start()
   lifecycle.opened('cluster secret', () => secret.stop())
-  const tokens = await TokenCache.open(values, runtime, log)
+  const tokens = await TokenCache.open({ values, reportDiscard, runtime, log })
   tokens.start()
   lifecycle.opened('token list', () => tokens.stop())
   const credentials = new ClusterCredentials(secret)

@@ -54,7 +54,14 @@ export async function openServices(
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())
   const values = store.clusterValues
-  const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
+  const { secret, ...access } = await openAccess(config, {
+    values,
+    client,
+    runtime,
+    log,
+    lifecycle,
+    reportDiscard,
+  })
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
   const webhookClient = new HttpWebhookClient(webhookSecrets)
   const blockedTime = new BlockedTime()

@@ -88,7 +88,7 @@ export interface MatchmakingHooks extends MatchListener, Players {
 
 /** Builds the match runtime. `localMatches` is its center, so its callbacks refer to services that come later. */
 export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, matchmaking: MatchmakingHooks) {
-  const { queues, store, storeLimit, metrics, runtime, log } = deps
+  const { queues, store, storeLimit, metrics, reportDiscard, runtime, log } = deps
   const { servers, regionHealth, discovery, publisher } = cluster
   const tasks = new BackgroundTasks(runtime, log, deps.tracer)
 
@@ -120,7 +120,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
   })
   const writeArbiter = new WriteArbiter(runtime, (notice) => publisher.writeDelayed(notice))
   const reminderWriter = new ReminderWriter({ store, tasks, runtime, log })
-  const shared = { queues, store, rules, clock, peers, outageMonitor, tasks, runtime }
+  const shared = { queues, store, reportDiscard, rules, clock, peers, outageMonitor, tasks, runtime }
   const asyncReminders = new AsyncReminders(shared)
   const localMatches: LocalMatches = new LocalMatches({
     ...shared,

@@ -61,7 +61,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   })
   const { localMatches, rows, rules, gameServers, failedStarts, tasks, regions } = matches
 
-  const ticketRows = new TicketRows(store, {
+  const ticketRows = new TicketRows(store, deps.reportDiscard, {
     ticketChanged(ticket) {
       monitor.ticketChanged(ticket)
       followedTickets.changed(ticket.userId, [ticket.version, 0])

@@ -35,7 +35,15 @@ export const MAX_ROUND_BACKOFF_MS = 4_000
 
 const REJECTED = 'The allocator rejected the ticket. Check the pool and the data.'
 
-const NEW_WAIT: Wait = { step: 'calling', waitedMs: 0, failures: 0, rounds: 0, tried: [] }
+const NEW_ROUND: Omit<Wait, 'waitedMs' | 'rounds'> = {
+  step: 'calling',
+  stepMs: undefined,
+  failures: 0,
+  hasFailed: undefined,
+  tried: [],
+  retryAfterMs: undefined,
+}
+const NEW_WAIT: Wait = { ...NEW_ROUND, waitedMs: 0, rounds: 0 }
 
 /** `timer` means that the current step has taken all the time that it may take. */
 export type WaitEvent = Allocation | { readonly kind: 'failed' | 'timer' }
@@ -102,8 +110,7 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
       ? giveUp('rejected')
       : rejectMatch(match, { userIds: event.userIds ?? [], reason: REJECTED })
   if (step === 'starting') return giveUp()
-  if (step === 'backing-off')
-    return beginEpoch(match, { ...NEW_WAIT, waitedMs: current.waitedMs, rounds }, available, nowMs)
+  if (step === 'backing-off') return beginEpoch(match, { ...current, ...NEW_ROUND }, available, nowMs)
 
   // If the response was never recorded, the allocator may not have failed, so only the time limit applies.
   const isUnknown = event.kind === 'timer' && hasStarted(match)
@@ -144,10 +151,11 @@ function chooseRegion(
   return ranked.find((region) => !tried.includes(region)) ?? ranked[0] ?? currentRegion(match)
 }
 
-function addEpoch({ secret, epochs }: Hosting, region: string, nowMs: number): Hosting {
+function addEpoch(hosting: Hosting, region: string, nowMs: number): Hosting {
+  const { epochs } = hosting
   const number = (epochs.at(-1)?.number ?? 0) + 1
   const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
-  return { secret, epochs: [...kept, { number, region, startedAtMs: nowMs, isAllocated: false }] }
+  return { ...hosting, epochs: [...kept, { number, region, startedAtMs: nowMs, isAllocated: false }] }
 }
 
 function withWait(match: PlacingMatch, wait: Wait): PlacingMatch {

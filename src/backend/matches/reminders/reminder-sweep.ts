@@ -1,9 +1,11 @@
-import { between } from '../../../base/rng.ts'
+import { between, jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
+import { UnsupportedRowError } from '../errors.ts'
 import type { MatchStore } from '../ports.ts'
 import {
+  addToShard,
   BUCKET_MS,
   type DueReminder,
   parseReminder,
@@ -20,6 +22,8 @@ const IDLE_SAVE_INTERVAL_MS = 60_000
 const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
+/** How long a reminder waits for a newer server, if this version cannot read its match. The match's TTL ends the retries. */
+const POSTPONE_MS = 2 * 60_000
 
 export interface ReminderHandler {
   readonly topics: readonly string[]
@@ -87,7 +91,7 @@ export class ReminderSweep {
       this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
       const end = reminderKey(Math.max(0, this.#nowMs() - handler.lagMs))
       const { due, next } = await this.#readPage(shard, cursor, end)
-      if (!(await this.#checkAll(due))) return
+      if (!(await this.#checkAll(shard, due))) return
       cursor = next
       const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - parseReminder(saved?.data ?? '').dueAtMs)
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
@@ -122,14 +126,29 @@ export class ReminderSweep {
   }
 
   /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
-  async #checkAll(reminders: readonly string[]): Promise<boolean> {
-    const { handler, tasks } = this.#deps
+  async #checkAll(shard: string, reminders: readonly string[]): Promise<boolean> {
+    const { tasks } = this.#deps
     const pending = new Map(reminders.map(parseReminder).map((one) => [`${one.matchId} ${one.version}`, one]))
     const check = ([key, reminder]: [string, DueReminder]) =>
-      tasks.run(() => handler.check(reminder).then(() => pending.delete(key)))
+      tasks.run(() => this.#check(shard, reminder).then(() => pending.delete(key)))
     do await Promise.all([...pending].map(check))
     while (pending.size > 0 && (await this.#pause()))
     return pending.size === 0
+  }
+
+  /** A match that this version cannot read must neither block its shard nor lose its reminder. */
+  async #check(shard: string, reminder: DueReminder): Promise<void> {
+    const { handler, store, tasks, runtime } = this.#deps
+    try {
+      await handler.check(reminder)
+    } catch (error) {
+      if (!(error instanceof UnsupportedRowError)) throw error
+
+      const dueAtMs = this.#nowMs() + jittered(runtime.random('reminders'), POSTPONE_MS, 0.5)
+      await tasks.withTimeout('low', (deadline) =>
+        addToShard(store, shard, { ...reminder, dueAtMs }, deadline),
+      )
+    }
   }
 
   /** Resolves to false if the server is stopping. */

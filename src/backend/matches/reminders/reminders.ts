@@ -46,11 +46,21 @@ export function reminderPartition(shard: string, key: string): string {
 
 export function addReminder(
   store: Pick<MatchStore, 'putEntry'>,
-  { topic, matchId, dueAtMs, version }: Reminder,
+  reminder: Reminder,
+  deadline: Deadline,
+  ttlMs?: number,
+): Promise<void> {
+  const shard = shardName(reminder.topic, fnv1a(reminder.matchId) % SHARDS)
+  return addToShard(store, shard, reminder, deadline, ttlMs)
+}
+
+export function addToShard(
+  store: Pick<MatchStore, 'putEntry'>,
+  shard: string,
+  { matchId, dueAtMs, version }: Omit<Reminder, 'topic'>,
   deadline: Deadline,
   ttlMs?: number,
 ): Promise<void> {
   const key = reminderKey(dueAtMs, matchId, version)
-  const partition = reminderPartition(shardName(topic, fnv1a(matchId) % SHARDS), key)
-  return store.putEntry('match_reminders', partition, { key, value: '', ttlMs }, deadline)
+  return store.putEntry('match_reminders', reminderPartition(shard, key), { key, value: '', ttlMs }, deadline)
 }

@@ -1,6 +1,14 @@
 import { z } from 'zod'
 import { openTuple } from '../../../platform/tolerant-reader.ts'
-import type { ClockState, LogEntry, Match, MatchFields, MatchLog, Member } from '../match.ts'
+import {
+  type ClockState,
+  isSupported,
+  type LogEntry,
+  type Match,
+  type MatchFields,
+  type MatchLog,
+  type Member,
+} from '../match.ts'
 import { MAX_MEMBERS } from '../roster.ts'
 
 /** Makes the compiler require a schema for every field of `T`. */
@@ -131,5 +139,5 @@ export function isSendable({ status, hosting }: Match): boolean {
  * Callers keep the original object, because parsing would drop the optional fields that the schema does not list.
  */
 export function isValidRow(row: unknown): row is Match {
-  return match.safeParse(row).success
+  return match.safeParse(row).success && isSupported(row as Match)
 }

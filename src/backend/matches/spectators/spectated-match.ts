@@ -2,9 +2,8 @@ import { type Runtime, withDeadline, within } from '../../../base/runtime-port.t
 import { MatchRejectedError } from '../errors.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
-import type { MatchStore } from '../ports.ts'
 import type { ClockReading, MatchClock } from '../rules/match-clock.ts'
-import { readRow } from '../versioned-rows.ts'
+import { readMatchRow, type RowReader } from '../versioned-rows.ts'
 import { spectateFailed, type SpectatorViews } from './spectator-views.ts'
 
 const READ_INTERVAL_MS = 1_000
@@ -16,8 +15,7 @@ const MAX_STALE_MS = 5_000
 /** If anyone still follows an expired match, its real end is stored within this time. */
 const EXPIRY_GRACE_MS = 60_000
 
-export interface SpectatedMatchDeps {
-  readonly store: MatchStore
+export interface SpectatedMatchDeps extends RowReader {
   readonly views: SpectatorViews
   /** Returns the response without its clock. */
   readonly serialize: (match: Match, viewJson: string | undefined) => string
@@ -110,16 +108,11 @@ export class SpectatedMatch {
 
   /** Bypasses `MatchRows`, which would fire a due timer. Unlike a serial read, a local read contends with no write. */
   #read(): Promise<Match | undefined> {
-    const { store, runtime } = this.#deps
     return withDeadline(
-      runtime,
+      this.#deps.runtime,
       READ_TIMEOUT_MS,
       (deadline) =>
-        within(
-          deadline,
-          'reading the match',
-          readRow<Match>(store, 'matches', this.#matchId, 'local', deadline),
-        ),
+        within(deadline, 'reading the match', readMatchRow(this.#deps, this.#matchId, 'local', deadline)),
       'low',
     )
   }

@@ -124,7 +124,11 @@ export class EmbeddedMatchStore implements MatchStore {
   #put(key: MatchKey, stored: MatchRow | undefined, row: VersionedRow, ttlMs: number): void {
     if (stored) this.#environment.tables.matchExpiry.removeSync([stored.expiresAtMs, ...key])
     else this.deleteExpired()
-    putMatchRow(this.#environment, key, { ...row, expiresAtMs: this.#runtime.wallNowMs() + ttlMs })
+    putMatchRow(this.#environment, key, {
+      ...this.#unlessExpired(stored),
+      ...row,
+      expiresAtMs: this.#runtime.wallNowMs() + ttlMs,
+    })
   }
 
   #remove(key: MatchKey): void {

@@ -1,7 +1,7 @@
 import { stringify as formatUuid } from 'uuid'
 import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
-import { type Session, SESSION_STATUSES } from '../../sessions/session.ts'
+import type { Session } from '../../sessions/session.ts'
 
 /**
  * Keys in the `users` and `regions` tables have this layout:
@@ -94,7 +94,11 @@ export function decodeSession(
   { startedAtMs, sessionId }: ListPosition,
 ): Session {
   const session: Session = { sessionId, startedAtMs, [ownerField]: owner, ...JSON.parse(row.toString()) }
-  assert(SESSION_STATUSES.includes(session.status), 'a stored session must have a known status')
+  // A newer version can have another way to end a session.
+  assert(
+    session.status === 'active' || 'exitedAtMs' in session,
+    'a stored session must be active or have ended',
+  )
   return session
 }
 

@@ -16,7 +16,14 @@ export async function guestServer(environment: Record<string, string> = {}, day 
   const config = loadConfig({ GUESTS: 'true', PLAYER_KEY: KEY, ...environment })
   const runtime = { ...httpRuntime().runtime, wallNowMs: () => day * 86_400_000 }
   const client = { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} }
-  const deps = { values: new MemoryValues(), client, runtime, log, lifecycle: new Lifecycle(log) }
+  const deps = {
+    values: new MemoryValues(),
+    client,
+    runtime,
+    log,
+    lifecycle: new Lifecycle(log),
+    reportDiscard: () => {},
+  }
   const { playerTokens: players, guestTokens } = await openAccess(config, deps)
 
   const credentials = clusterCredentials()

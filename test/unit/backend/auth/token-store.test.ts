@@ -28,8 +28,14 @@ function createCluster({ isOpen = false } = {}) {
 
   async function startServer() {
     const lines: LogLine[] = []
+    const discards: string[] = []
     const secret = await readSecret()
-    const tokens = await TokenCache.open(values, runtime, recordingLog(lines))
+    const tokens = await TokenCache.open({
+      values,
+      runtime,
+      log: recordingLog(lines),
+      reportDiscard: (kind) => void discards.push(kind),
+    })
     secret.start()
     tokens.start()
     const credentials = new ClusterCredentials(secret)
@@ -48,7 +54,7 @@ function createCluster({ isOpen = false } = {}) {
       await advance(100)
       return Promise.all(results)
     }
-    return { identify, check, lines }
+    return { identify, check, lines, discards }
   }
 
   return {
@@ -234,6 +240,21 @@ describe('a server', () => {
     expect(await server.check(token)).toEqual(['game-server'])
     await expect(startServer()).rejects.toThrow('the token list is corrupt')
     await expect(issue('arena')).rejects.toThrow('the token list is corrupt')
+  })
+
+  it('[UPG-9] starts with a token of an unknown role, which grants nothing and survives a rewrite', async () => {
+    const { startServer, values, store, issue } = createCluster()
+    const [ann, bob] = [await issue('ann', { role: 'operator' }), await issue('bob')]
+    const stored = await values.read('tokens')
+    await values.replace('tokens', stored, stored?.replace('"operator"', '"auditor"'))
+
+    const server = await startServer()
+    expect(await server.check(ann, bob)).toEqual([REVOKED, 'game-server'])
+    expect(server.discards).toEqual(['token'])
+
+    await issue('cat')
+    await store.revoke('bob')
+    expect(await store.list()).toMatchObject([{ name: 'ann', role: 'auditor' }, { name: 'cat' }])
   })
 })
 

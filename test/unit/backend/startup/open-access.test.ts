@@ -35,7 +35,14 @@ async function checkWith(handler: RequestListener, environment = {}) {
   const lifecycle = new Lifecycle(log)
   const client = new UndiciRegionClient()
   try {
-    const deps = { values: new MemoryValues(), client, runtime: systemRuntime(), log, lifecycle }
+    const deps = {
+      values: new MemoryValues(),
+      client,
+      runtime: systemRuntime(),
+      log,
+      lifecycle,
+      reportDiscard: () => {},
+    }
     const { playerTokens } = await openAccess(loaded.config, deps)
     return {
       result: await Promise.resolve(playerTokens?.check(token)).catch((error: unknown) => error),
@@ -86,7 +93,7 @@ async function openWithoutKey() {
   const lines: LogLine[] = []
   const log = recordingLog(lines)
   const client = { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} }
-  const deps = { values, client, runtime, log, lifecycle: new Lifecycle(log) }
+  const deps = { values, client, runtime, log, lifecycle: new Lifecycle(log), reportDiscard: () => {} }
   return { access: await openAccess(loaded.config, deps), values, lines, advance }
 }
 

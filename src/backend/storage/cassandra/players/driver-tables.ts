@@ -174,7 +174,7 @@ function statements(keyspace: string) {
     trimEntries:
       `BEGIN UNLOGGED BATCH ${deleteEntries} AND score < ?; ` +
       `${deleteEntries} AND score = ? AND stamp > ?; APPLY BATCH`,
-    readState: `SELECT * FROM ${state} WHERE id = 0`,
+    readState: `SELECT stamp, cutoff_score, cutoff_stamp, is_refilling, refill_stamp, depth FROM ${state} WHERE id = 0`,
     replaceState:
       `UPDATE ${state} SET stamp = ?, cutoff_score = ?, cutoff_stamp = ?, is_refilling = ?, refill_stamp = ?, ` +
       'depth = ? WHERE id = 0 IF stamp = ?',

@@ -57,7 +57,9 @@ describe('rows of the embedded store', () => {
     'are never read as a session if they are corrupt: %j',
     (row) => {
       const at = { startedAtMs: 0, sessionId: randomUUID() }
-      expect(() => decodeSession(Buffer.from(row), 'userId', 'ann', at)).toThrow(/JSON|known status/)
+      expect(() => decodeSession(Buffer.from(row), 'userId', 'ann', at)).toThrow(
+        /JSON|be active or have ended/,
+      )
     },
   )
 
