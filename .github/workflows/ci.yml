@@ -51,6 +51,8 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+          # The rolling upgrade starts from the last release's tag.
+          fetch-depth: 0
       - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 8.0.x

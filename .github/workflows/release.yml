@@ -48,9 +48,22 @@ jobs:
     needs: dry-run
     uses: ./.github/workflows/ci.yml
 
+  # Upgrades a cluster from the last release and rolls it back, on both stores. Cassandra runs in Docker.
+  upgrade:
+    needs: dry-run
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+          # Without the tags and their history, the test would upgrade from this same commit.
+          fetch-depth: 0
+      - run: npm run test:full -- rolling-upgrade
+
   publish-packages:
     if: github.event_name == 'push'
-    needs: gate
+    needs: [gate, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release

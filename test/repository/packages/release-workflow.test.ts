@@ -1,0 +1,34 @@
+import { expect, it } from '@jest/globals'
+import { parse } from 'yaml'
+import { readProjectFile } from '../tidy/project-files.ts'
+
+interface Job {
+  readonly needs?: string | readonly string[]
+  readonly steps?: readonly { readonly run?: string; readonly with?: object }[]
+}
+
+function readJobs(workflow: string): Readonly<Record<string, Job>> {
+  return parse(readProjectFile(`.github/workflows/${workflow}`)).jobs
+}
+
+function runs({ steps = [] }: Job, text: string): boolean {
+  return steps.some(({ run }) => run?.includes(text))
+}
+
+it('[UPG-186] every job that publishes waits for the rolling upgrade', () => {
+  const jobs = readJobs('release.yml')
+  const waitsForUpgrade = ({ needs = [] }: Job): boolean =>
+    [needs]
+      .flat()
+      .map((name) => jobs[name] ?? {})
+      .some((job) => runs(job, 'test:full -- rolling-upgrade') || waitsForUpgrade(job))
+
+  const publishers = Object.values(jobs).filter((job) => runs(job, '--publish'))
+  expect(publishers.map(waitsForUpgrade)).toEqual([true, true])
+})
+
+it.each(['release.yml', 'ci.yml'])('[UPG-186] %s fetches the tags for the rolling upgrade', (workflow) => {
+  const job = Object.values(readJobs(workflow)).find((candidate) => runs(candidate, 'test:full'))
+
+  expect(job?.steps?.[0]?.with).toMatchObject({ 'fetch-depth': 0 })
+})
