@@ -4,6 +4,7 @@ import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
+import { checkRollout } from '../backend/matches/rollout-check.ts'
 import { hasLease } from '../backend/regions/failover/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/discovery/server-registry.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
@@ -14,16 +15,20 @@ import { rejectUnfinishedImport } from '../backend/storage/transfer.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
 import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
+import { describeRolloutCheck } from './doctor-matches.ts'
 import { findCluster } from './find-cluster.ts'
-import { type Command, runCommand } from './flags.ts'
+import { type Command, count, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, SHELL_COMMAND } from './terminal.ts'
 
 const DOCTOR = {
   name: 'doctor',
   description:
     "Checks the configuration, the store, Cassandra's replication and settings, and every region and server.\n" +
+    'Tries the queues and rules of MATCH_QUEUES on the stored matches without saving anything.\n' +
     'Prints a fix for each error and warning. Exits with status 1 if it finds an error.',
-  flags: {},
+  flags: {
+    scanSeconds: { ...count('the time limit for checking the stored matches', 1, 3_600), default: '20' },
+  },
 } satisfies Command
 
 const CONNECT_TIMEOUT_MS = 3_000
@@ -38,11 +43,17 @@ const ok = (message: string): Finding => ({ severity: 'ok', message })
 const failure = (message: string, remedy: string): Finding => ({ severity: 'error', message, remedy })
 
 const NO_SERVER = failure('no server is running with this store', 'start one with the same configuration')
+/** This is no error, because a command that finds the cluster of `npm start` does not get its queue file. */
+const NO_QUEUE_FILE: Finding = {
+  severity: 'note',
+  message: 'the open matches were not checked, because this command has no MATCH_QUEUES',
+  remedy: 'set MATCH_QUEUES to the queue file that you want to deploy',
+}
 
 export function doctor(argv: readonly string[]): Promise<number> {
-  return runCommand(DOCTOR, argv, async () => {
+  return runCommand(DOCTOR, argv, async ({ flags }) => {
     let status = EXIT_OK
-    for await (const { severity, message, remedy } of diagnose(findCluster())) {
+    for await (const { severity, message, remedy } of diagnose(findCluster(), flags.scanSeconds * 1_000)) {
       if (severity === 'error') status = EXIT_FAILED
       process.stdout.write(`${severity.padEnd(LABEL_WIDTH)}${message}\n`)
       if (remedy !== undefined) process.stdout.write(`${' '.repeat(LABEL_WIDTH)}${remedy}\n`)
@@ -51,7 +62,7 @@ export function doctor(argv: readonly string[]): Promise<number> {
   })
 }
 
-async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
+async function* diagnose(config: ServerConfig, scanMs: number): AsyncGenerator<Finding> {
   const { storage } = config
   yield ok('the configuration is valid')
   // Check that the store exists first. Opening a missing store would create it and save this environment's session
@@ -68,8 +79,10 @@ async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
       yield* await checkCluster(cassandraOptions(storage, config), systemRuntime())
     }
     store = await openStore(config, systemRuntime(), { sessionExpired() {} }, silentLogger)
+    // Leave the store's background work to the servers.
+    store.setPolicy({ mayExpire: () => false, shouldRepair: () => false })
     await rejectUnfinishedImport(store.clusterValues)
-    yield* checkDeployment(store, config)
+    yield* checkDeployment(store, config, scanMs)
   } catch (error) {
     // The error message already says how to fix the problem.
     yield failure('the store is unavailable', errorMessage(error))
@@ -78,7 +91,11 @@ async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
   }
 }
 
-async function* checkDeployment(store: OpenedStore, config: ServerConfig): AsyncGenerator<Finding> {
+async function* checkDeployment(
+  store: OpenedStore,
+  config: ServerConfig,
+  scanMs: number,
+): AsyncGenerator<Finding> {
   const { storage } = config
   const name = storage.kind === 'embedded' ? storage.dataDir : `Cassandra, keyspace ${storage.keyspace}`
   const regionsWithSessions = await withDeadline(systemRuntime(), STORE_TIMEOUT_MS, async (deadline) => {
@@ -96,6 +113,16 @@ async function* checkDeployment(store: OpenedStore, config: ServerConfig): Async
       yield { severity: 'note', message: `region ${region} is drained and accepts no sessions` }
   yield* checkQueueFiles(registry)
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
+
+  const { queues } = config.getSecrets()
+  const deps = { store: store.matches, queues: queues ?? new Map(), runtime: systemRuntime() }
+  const check = await checkRollout(deps, scanMs)
+  if (queues) yield* describeRolloutCheck(check, queues, servedQueues(registry))
+  else if (check.queues.size > 0) yield NO_QUEUE_FILE
+}
+
+function servedQueues({ servers }: RegistryContent): Set<string> {
+  return new Set(servers.flatMap(({ descriptor }) => Object.keys(descriptor.queueDigests ?? {})))
 }
 
 /** A region can be removed before the leases of its dead servers expire. */
@@ -151,9 +178,9 @@ function findUnavailableRegions(
 }
 
 /** If two servers define a queue differently, their players cannot meet in it. */
-function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
-  const descriptors = servers.map(({ descriptor }) => descriptor)
-  const queues = new Set(descriptors.flatMap(({ queueDigests = {} }) => Object.keys(queueDigests)))
+function* checkQueueFiles(registry: RegistryContent): Generator<Finding> {
+  const descriptors = registry.servers.map(({ descriptor }) => descriptor)
+  const queues = servedQueues(registry)
   const failures = [...queues].flatMap((queue) => {
     const byDigest = Map.groupBy(descriptors, ({ queueDigests = {} }) =>
       Object.hasOwn(queueDigests, queue) ? `digest ${queueDigests[queue]}` : 'missing',
@@ -201,12 +228,12 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
       ),
     )
   if (serverInfo.version !== version())
-    findings.push(
-      failure(
-        `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
-        'run the same version of Gamemesh on every server and for this command',
-      ),
-    )
+    findings.push({
+      // This is expected before and during an upgrade.
+      severity: 'warn',
+      message: `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
+      remedy: 'only consecutive minor versions can run side by side; see docs/upgrading.md',
+    })
   if (!(await canConnect(meshAddress)))
     findings.push(
       failure(

@@ -72,8 +72,23 @@ export interface MatchStore {
   check(deadline: Deadline): Promise<void>
 }
 
+export interface ScannedMatch extends VersionedRow {
+  readonly matchId: string
+}
+
+export interface MatchScanner {
+  /**
+   * Reads one page of the matches with one statement. A page can be empty, and `next` is absent after the last one. The
+   * order is undefined, and a match can be returned twice.
+   */
+  scanMatches(
+    cursor: string | undefined,
+    deadline: Deadline,
+  ): Promise<{ readonly rows: readonly ScannedMatch[]; readonly next?: string | undefined }>
+}
+
 export interface HasMatchStore {
-  readonly matches: MatchStore
+  readonly matches: MatchStore & MatchScanner
 }
 
 /** The body of the request to the studio's allocator. */

@@ -3,8 +3,11 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
 import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
+import { ProcessCluster } from '../../support/cluster.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
+import { SECRET_RULES } from '../../support/queues.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
+import { readCassandraRows } from '../../support/stored-rows.ts'
 import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
 
 let keyspace: TestKeyspace
@@ -21,6 +24,31 @@ it('[SITE-21] doctor accepts a single node with group commit', async () => {
   expect(stdout).toMatch(/^note +the keyspace \(SimpleStrategy:1 on 1 node, QUORUM\) does not survive/m)
   expect(stdout).toMatch(/^ok +every Cassandra node has suitable settings \(commitlog_sync\)/m)
   expect(stdout).not.toMatch(/^warn/m)
+})
+
+it('[UPG-102] doctor runs the rules on a match in Cassandra, and changes no row', async () => {
+  await using cluster = new ProcessCluster({
+    STORAGE: 'cassandra',
+    CASSANDRA_HOSTS: testHosts().join(','),
+    CASSANDRA_KEYSPACE: keyspace.name,
+    MATCH_QUEUES: { solo: { teams: 1, team_size: 1, rules: SECRET_RULES, async: true } },
+  })
+  const server = await cluster.addServer()
+  const response = await fetch(`${server.url}/game/players/ann/ticket`, {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ queue: 'solo', lobby: 'new' }),
+  })
+  expect(await response.json()).toMatchObject({ match: { status: 'running' } })
+  await server.kill()
+
+  // The server's lease expires by itself.
+  const readRows = async () =>
+    [...(await readCassandraRows(keyspace))].filter(([table]) => table !== 'servers')
+  const before = await readRows()
+  const { stdout } = await cluster.run(['doctor'])
+  expect(stdout).toMatch(/^ok +queue solo: found 1 open match, and ran the rules on 1$/m)
+  expect(await readRows()).toEqual(before)
 })
 
 it('[SITE-21] startup logs one line that says which failures the keyspace can survive', async () => {

@@ -10,6 +10,7 @@ import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
+import { matchScanContract } from './match-scan-contract.ts'
 import { matchStoreClient, matchStoreContract, row } from './match-store-contract.ts'
 
 const LEASE = {
@@ -68,6 +69,16 @@ matchStoreContract('embedded', async () => {
       await other.close()
       await folder[Symbol.asyncDispose]()
     },
+  }
+})
+
+matchScanContract('embedded', async () => {
+  const folder = await openFolder()
+  return {
+    store: folder.store.matches,
+    runtime: folder.runtime,
+    rowCount: 1_001,
+    [Symbol.asyncDispose]: () => folder[Symbol.asyncDispose](),
   }
 })
 

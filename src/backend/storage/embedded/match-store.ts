@@ -5,6 +5,7 @@ import {
   type EntryTable,
   type Expiring,
   type MatchReadLevel,
+  type MatchScanner,
   type MatchStore,
   type MatchTable,
   ROW_TTL_MS,
@@ -17,11 +18,12 @@ type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
 /** The maximum number of expired rows to delete per transaction, which keeps transactions short. */
 const MAX_EXPIRED_PER_WRITE = 100
+const SCAN_PAGE_SIZE = 1_000
 /** Sorts after the key of every entry. */
 const LAST_KEY = '\uffff'
 
 /** Stores tickets, matches, heartbeats, reminders and logs in the data folder. Both `local` and `serial` reads see the latest commit. */
-export class EmbeddedMatchStore implements MatchStore {
+export class EmbeddedMatchStore implements MatchStore, MatchScanner {
   readonly #environment: Environment
   readonly #commits: GroupCommit
   readonly #read: Read
@@ -78,6 +80,24 @@ export class EmbeddedMatchStore implements MatchStore {
       }
       return entries
     })
+  }
+
+  /** Most match IDs sort by time, so a reverse scan begins with the matches that may still be running. */
+  async scanMatches(cursor: string | undefined, deadline: Deadline) {
+    const range = {
+      start: ['matches', cursor ?? LAST_KEY],
+      end: ['matches'],
+      exclusiveStart: true,
+      reverse: true,
+      limit: SCAN_PAGE_SIZE,
+    }
+    const page = this.#read('the scan of matches', deadline, () =>
+      Array.from(this.#environment.tables.matchRows.getRange(range)),
+    )
+    const rows = page
+      .filter(({ value }) => this.#unlessExpired(value))
+      .map(({ key: [, matchId = ''], value: { version, data } }) => ({ matchId, version, data }))
+    return { rows, next: page[SCAN_PAGE_SIZE - 1]?.key[1] }
   }
 
   /** Waits for the write lock. After a failed commit, only a real write shows whether the disk has recovered. */

@@ -7,6 +7,7 @@ import { consistencyLevels } from '../../../../src/backend/storage/cassandra/con
 import { CassandraMatchStore } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'
+import { matchScanContract } from '../../contract/match-scan-contract.ts'
 import { matchStoreClient, matchStoreContract, row } from '../../contract/match-store-contract.ts'
 
 const { consistencies } = cassandra.types
@@ -41,6 +42,19 @@ matchStoreContract('Cassandra', async () => ({
   runtime,
   stores: [openStore(), openStore()],
   dispose: async () => {},
+}))
+
+/** Small pages let a few rows fill several pages of each token range. */
+const withSmallPages: Intercept = (send, _query, options) => {
+  if (options.fetchSize !== undefined) options.fetchSize = 2
+  return send()
+}
+
+matchScanContract('Cassandra', async () => ({
+  store: openStore(withSmallPages),
+  runtime,
+  rowCount: 50,
+  [Symbol.asyncDispose]: async () => {},
 }))
 
 describe('the Cassandra match store', () => {

@@ -134,4 +134,6 @@ it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response 
 
   const { stdout } = await own.run(['doctor'])
   expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])
+  // Another version is no error, because doctor also runs before an upgrade.
+  expect(stdout).toMatch(/^warn +eu at \S+ runs version 0,/m)
 })

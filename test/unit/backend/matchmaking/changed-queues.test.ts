@@ -99,8 +99,8 @@ describe.each([
   ['adds', testQueues({ name: 'solo' }, DUEL, DAILY, ARENA)],
 ])('a rollout that %s a queue', (_change, next) => {
   it("[UPG-90] lets the other queues' players meet", async () => {
-    const { canMeet } = createServers({ main: CURRENT, eu: CURRENT, us: next })
-    expect(await canMeet('duel', 'eu', 'us')).toBe(true)
+    const servers = createServers({ main: CURRENT, eu: CURRENT, us: next })
+    expect(await servers.canMeet('duel', 'eu', 'us')).toBe(true)
   })
 
   it("[UPG-90] leaves each shard of the other queues' reminders with its one server", async () => {
@@ -126,13 +126,15 @@ describe('a queue that the servers define differently', () => {
 
   it('[UPG-92] is swept even if the main server lacks the queue or its webhook', async () => {
     const servers = createServers({ main: testQueues(ARENA), eu: next })
-    expect(Object.values(await servers.sweepers(/^(arena \d|duel)/))).toEqual(Array(3 * SHARDS).fill(['eu']))
+    expect(Object.values(await servers.sweepers(/^(arena \d|duel)/)).flat()).toEqual(
+      Array(3 * SHARDS).fill('eu'),
+    )
   })
 
   it('[UPG-92] includes a queue whose webhooks go to a hook that only one server has', async () => {
     const { queues } = routeMatchEvents(() => {}, CURRENT, { send: async () => {} })
     const servers = createServers({ main: CURRENT, eu: queues })
-    expect(Object.values(await servers.sweepers(/^arena \d/))).toEqual(Array(SHARDS).fill(['eu']))
+    expect(Object.values(await servers.sweepers(/^arena \d/)).flat()).toEqual(Array(SHARDS).fill('eu'))
     expect(await servers.canMeet('duel', 'main', 'eu')).toBe(true)
   })
 

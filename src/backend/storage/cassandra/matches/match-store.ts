@@ -6,6 +6,7 @@ import {
   type EntryTable,
   type Expiring,
   type MatchReadLevel,
+  type MatchScanner,
   type MatchStore,
   type MatchTable,
   ROW_TTL_MS,
@@ -16,11 +17,14 @@ import { Call, RetryBudget } from '../connection/call.ts'
 import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import type { Statement } from '../connection/statement.ts'
+import { scanPage } from '../connection/token-scan.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 
 const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
 /** More than the number of checks that can be in flight. */
 const CHECKED_ROWS = 8
+/** A match's row can have tens of kilobytes. */
+const SCAN_PAGE_SIZE = 200
 
 export const KEY_COLUMNS: Readonly<Record<MatchTable, string>> = {
   tickets: 'user_id',
@@ -37,7 +41,7 @@ interface MatchStoreDeps {
 }
 
 /** Stores tickets, matches, heartbeats, reminders and logs. The consistency levels follow docs/decisions/0008-multiple-sites.md. */
-export class CassandraMatchStore implements MatchStore {
+export class CassandraMatchStore implements MatchStore, MatchScanner {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #retryBudget = new RetryBudget()
@@ -97,6 +101,29 @@ export class CassandraMatchStore implements MatchStore {
       call.read(() => this.#execute(statement, this.#deps.levels.read('quorum'))),
     )
     return rows.map((row) => ({ key: String(row['key']), value: String(row['value'] ?? '') }))
+  }
+
+  async scanMatches(cursor: string | undefined, deadline: Deadline) {
+    const { client, levels } = this.#deps
+    const options = {
+      prepare: true,
+      consistency: levels.read('plain'),
+      isIdempotent: true,
+      fetchSize: SCAN_PAGE_SIZE,
+    }
+    const readPage = () =>
+      scanPage(cursor, (range, pageState) =>
+        client.execute(this.#cql.scanMatches, [...range], { ...options, ...(pageState && { pageState }) }),
+      ).catch((error: unknown) => {
+        throw toUnavailableError(error)
+      })
+    const page = await this.#runCall('scanning the matches', deadline, (call) => call.read(readPage))
+    const rows = page.rows.map((row) => ({
+      matchId: String(row['match_id']),
+      version: Number(row['version']),
+      data: String(row['data']),
+    }))
+    return { rows, next: page.next }
   }
 
   async check(deadline: Deadline): Promise<void> {
@@ -172,6 +199,7 @@ function statements(keyspace: string) {
     match_heartbeats: entries('match_heartbeats'),
     match_reminders: entries('match_reminders'),
     match_log: entries('match_log'),
+    scanMatches: `SELECT match_id, version, data FROM ${keyspace}.matches WHERE token(match_id) > ? AND token(match_id) <= ?`,
     deleteTicket: `DELETE FROM ${keyspace}.tickets WHERE user_id = ? IF version = ?`,
   }
 }
