@@ -75,12 +75,26 @@ interface RemovalRecord {
 
 export type Direction = 'export' | 'import'
 
+/** What later versions have added to a store. `read` omits their data. */
+export interface Additions {
+  /** The latest version that has opened the store. */
+  readonly writer: string | undefined
+  /** Describes each table or schema step that this version does not know. */
+  readonly unknown: readonly string[]
+}
+
 /** Bulk access to a store that no server is using. */
 export interface TransferStore extends HasClusterValues, HasServerRegistry {
   /** Yields every record once, starting with the settings. Expired records may be included. */
   read(): AsyncIterable<StoreRecord> | Iterable<StoreRecord>
   /** Writes the records and their indexes. Safe to repeat with the same records. */
   write(batches: AsyncIterable<readonly StoreRecord[]>): Promise<void>
+  /**
+   * An import marks a store as it creates it, which keeps servers out until the store can hold `UNFINISHED_IMPORT`. Call
+   * this method once that value is set.
+   */
+  clearCreationMark(): Promise<void>
+  findAdditions(): Promise<Additions>
 }
 
 export function toScoreRecord(id: string, row: StoredScore): ScoreRecord {
@@ -133,9 +147,10 @@ export function recordExpiryMs(record: StoreRecord): number {
 /** This cluster value holds the checksum of the file whose import has begun, until that import is complete. */
 export const UNFINISHED_IMPORT = 'unfinished_import'
 
+export const UNFINISHED_IMPORT_MESSAGE =
+  'an import into this store is not complete; wait for it, or run "gamemesh import" again with the same file if it was interrupted'
+
 export async function rejectUnfinishedImport(values: ClusterValues): Promise<void> {
-  if ((await values.read(UNFINISHED_IMPORT)) === undefined) return
-  throw new StoreUnavailableError(
-    'an import into this store is not complete; wait for it, or run "gamemesh import" again with the same file if it was interrupted',
-  )
+  if ((await values.read(UNFINISHED_IMPORT)) !== undefined)
+    throw new StoreUnavailableError(UNFINISHED_IMPORT_MESSAGE)
 }

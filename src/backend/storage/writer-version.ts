@@ -17,3 +17,30 @@ export function commandOfWriter(version: string | undefined, command: string): s
     ? `"gamemesh ${command}" with the version that wrote the data`
     : `"npx gamemesh@${version} ${command}"`
 }
+
+/** The steps that move data from a store in another format to a new store. */
+export function describeMove(
+  version: string | undefined,
+  variable: 'DATA_DIR' | 'CASSANDRA_KEYSPACE',
+  value: string,
+): string {
+  return (
+    `To keep the data, stop all servers, set ${variable}=${value}, and run ${commandOfWriter(version, 'export FILE')}. ` +
+    `Then set ${variable} to a new name, and run "gamemesh import FILE" with this version`
+  )
+}
+
+/** A store records the latest version that has opened it, because only that version can export all of its data. */
+export function isLaterVersion(version: string, other: string | undefined): boolean {
+  if (other === undefined) return true
+  const [release = '', prerelease] = version.split(/-(.*)/)
+  const [otherRelease = '', otherPrerelease] = other.split(/-(.*)/)
+
+  if (release !== otherRelease) return sortsAfter(release, otherRelease)
+  if (otherPrerelease === undefined) return false
+  return prerelease === undefined || sortsAfter(prerelease, otherPrerelease)
+}
+
+function sortsAfter(a: string, b: string): boolean {
+  return a.localeCompare(b, 'en', { numeric: true }) > 0
+}

@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs'
 import { access, constants, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { rejectUnfinishedImport, type TransferStore } from '../../backend/storage/transfer.ts'
+import { type Additions, rejectUnfinishedImport, type TransferStore } from '../../backend/storage/transfer.ts'
+import { commandOfWriter, describeWriter, isLaterVersion } from '../../backend/storage/writer-version.ts'
+import { version } from '../../platform/version.ts'
 import { withServerConfig } from '../find-cluster.ts'
 import { type Command, runCommand } from '../flags.ts'
-import { CommandError } from '../terminal.ts'
+import { CommandError, printable } from '../terminal.ts'
 import { type Counts, describeCounts } from './counts.ts'
 import { verifyExportFile, writeExportFile } from './export-file.ts'
 import { type Advance, withProgress } from './record-progress.ts'
@@ -23,10 +25,25 @@ export function exportData(argv: readonly string[]): Promise<number> {
     withServerConfig(async (config) => {
       await checkDestination(path)
 
-      const counts = await withStoppedStore(config, 'export', (store) => exportStore(store, path))
-      return [`exported ${describeStore(config)} to ${path}`, ...describeCounts(counts)].join('\n')
+      const report = await withStoppedStore(config, 'export', async (store) => {
+        const omissions = describeOmissions(await store.findAdditions())
+        const counts = await exportStore(store, path)
+        return [`exported ${describeStore(config)} to ${path}`, ...describeCounts(counts), ...omissions]
+      })
+      return report.join('\n')
     }),
   )
+}
+
+/** A later version may also have added fields, which this version cannot list. */
+function describeOmissions({ writer, unknown }: Additions): string[] {
+  const laterVersion = writer !== undefined && isLaterVersion(writer, version()) ? writer : undefined
+  if (laterVersion === undefined && unknown.length === 0) return []
+  return [
+    `the file omits any tables and columns that ${describeWriter(laterVersion)} added to this store; ` +
+      `to include them, run ${commandOfWriter(laterVersion, 'export FILE')}`,
+    ...unknown.map((name) => `  ${printable(name)}`),
+  ]
 }
 
 async function checkDestination(path: string): Promise<void> {

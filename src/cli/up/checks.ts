@@ -1,5 +1,5 @@
 import { connect, createServer } from 'node:net'
-import { hasStore, listFolder, LOCK_FILE } from '../../backend/storage/embedded/data-file.ts'
+import { hasStore, listFolder, LOCK_FILE, VERSION_FILE } from '../../backend/storage/embedded/data-file.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 
 // Preflight checks for `gamemesh up`.
@@ -67,7 +67,7 @@ function acceptsConnections(address: string, port: number): Promise<boolean> {
 }
 
 /** `lost+found` exists if the data folder is the root of a file system. */
-const IGNORED_NAMES = new Set([LOCK_FILE, 'logs', 'lost+found'])
+const IGNORED_NAMES = new Set([LOCK_FILE, VERSION_FILE, 'logs', 'lost+found'])
 const MAX_LISTED_NAMES = 3
 
 /** Returns an error message if the folder seems to belong to another program. */

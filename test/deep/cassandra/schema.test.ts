@@ -169,8 +169,8 @@ describe('a migration', () => {
   })
 
   it.each([
-    ['no format number', '', /an earlier format \(0\).*CASSANDRA_KEYSPACE.*DROP KEYSPACE/],
-    ['a later format', `Gamemesh format ${FORMAT + 1}`, /a later format.*upgrade Gamemesh/],
+    ['no format number', '', /another format \(found 0,.*To keep the data/],
+    ['a later format', `Gamemesh format ${FORMAT + 1}`, /"gamemesh export FILE" with the version that wrote/],
   ])('[CAS-42] rejects a keyspace with %s, and changes nothing', async (_name, comment, message) => {
     await migrate(addTable(13, 'other'))
     await keyspace.cql(`ALTER TABLE KS.schema_steps WITH comment = '${comment}'`)

@@ -189,8 +189,10 @@ describe('the embedded store and its data folder', () => {
         () => backUpDataFolder(folder, join(folder, 'backup'), silentLogger),
       ]) {
         const message = await rejection(use())
-        expect(message).toContain(`${folder} was written by another version of Gamemesh (found ${file}`)
-        expect(message).toContain('delete the folder or set DATA_DIR to a new one')
+        expect(message).toContain(
+          `${folder} was written by another version of Gamemesh in another format (found ${file}`,
+        )
+        expect(message).toContain('run "gamemesh export FILE" with the version that wrote the data')
       }
       expect(snapshotFolder(folder)).toEqual(before)
     },

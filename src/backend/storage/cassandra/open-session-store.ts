@@ -21,6 +21,7 @@ import { CassandraMatchStore } from './matches/match-store.ts'
 import { readNodes } from './checks/node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { SLOW_SWEEP } from './sessions/repair.ts'
+import { KeyspaceVersion } from './schema/keyspace-version.ts'
 import { Schema } from './schema/schema.ts'
 import { DriverPlayerTables } from './players/driver-tables.ts'
 import { CassandraPlayerStore } from './players/player-store.ts'
@@ -66,7 +67,10 @@ export async function openCassandraSessionStore(
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     const schema = new Schema(client, options, levels, runtime, log)
-    await schema.prepare(() => initSettings(settings, options))
+    await schema.prepare(async () => {
+      await new KeyspaceVersion(client, keyspace, levels).record()
+      await initSettings(settings, options)
+    })
     const dataCenters = client.hosts.values().map((host) => host.datacenter)
     checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
@@ -143,6 +147,21 @@ export function withCassandraValues<T>(
   )
 }
 
+/** Rejects if a backup in another format was restored into the keyspace. */
+export function checkRestoredKeyspace(
+  options: CassandraOptions,
+  runtime: Runtime,
+  log: Logger,
+): Promise<void> {
+  return withKeyspace(options, runtime, log, (_, { client }) =>
+    new KeyspaceVersion(
+      client,
+      keyspaceName(options),
+      consistencyLevels(options),
+    ).rejectBackupInOtherFormat(),
+  )
+}
+
 async function withKeyspace<T>(
   options: CassandraOptions,
   runtime: Runtime,
@@ -152,7 +171,9 @@ async function withKeyspace<T>(
   const connection = await connect(options, runtime, log)
   const { client } = connection
   try {
-    await new Schema(client, options, consistencyLevels(options), runtime, log).prepare()
+    const levels = consistencyLevels(options)
+    const version = new KeyspaceVersion(client, keyspaceName(options), levels)
+    await new Schema(client, options, levels, runtime, log).prepare(() => version.record())
     return await use(sharedValues(client, options), connection)
   } finally {
     await connection.close()

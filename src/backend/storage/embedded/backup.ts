@@ -13,7 +13,7 @@ import { dirname, join, resolve } from 'node:path'
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import { DATA_FILE, hasStore } from './data-file.ts'
+import { DATA_FILE, hasStore, readFolderVersion, recordFolderVersion } from './data-file.ts'
 import { withDataFolder } from './data-folder.ts'
 import { OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
@@ -39,6 +39,7 @@ export async function backUpDataFolder(dataDir: string, target: string, log: Log
       await root.backup(copy, true)
       chmodSync(copy, OWNER_ONLY)
       flush(copy)
+      recordFolderVersion(tempDir, readFolderVersion(dataDir))
       renameSync(tempDir, target)
       return statSync(join(target, DATA_FILE)).size
     } catch (error) {

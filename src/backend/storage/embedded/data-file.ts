@@ -1,12 +1,14 @@
-import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isError } from '../../../base/errors.ts'
+import { version } from '../../../platform/version.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
+import { describeMove, describeWriter, isLaterVersion, parseVersion } from '../writer-version.ts'
 
 /**
- * The version of the table layout. Raise it when existing data would be misread. A new table or a new optional field
- * needs no new format.
+ * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
+ * export and import it. A new table or field needs no new format.
  */
 export const FORMAT = 13
 
@@ -16,19 +18,40 @@ export const LOCK_FILE = `${DATA_FILE}-lock`
 
 const DATA_FILE_OF_ANY_FORMAT = /^data(-v\d+)?\.mdb$/
 
-/** Returns true if the folder has an embedded store, in any format. */
+/** Holds the latest version of Gamemesh that has opened the folder. Every format must keep this file. */
+export const VERSION_FILE = 'gamemesh-version'
+/** An import creates this file before it creates the store. See `TransferStore.clearCreationMark`. */
+export const IMPORT_MARK_FILE = 'unfinished-import'
+
+/** Returns true if the folder has an embedded store in any format, or if an import has begun to create one. */
 export function hasStore(folder: string): boolean {
-  return listFolder(folder).some((name) => DATA_FILE_OF_ANY_FORMAT.test(name))
+  return listFolder(folder).some((name) => DATA_FILE_OF_ANY_FORMAT.test(name) || name === IMPORT_MARK_FILE)
 }
 
 /** Returns an error message if the folder has a store in another format. */
 export function findFormatProblem(folder: string): string | undefined {
   const other = listFolder(folder).find((name) => name !== DATA_FILE && DATA_FILE_OF_ANY_FORMAT.test(name))
   if (other === undefined) return undefined
+
+  const writer = readFolderVersion(folder)
   return (
-    `the data folder ${folder} was written by another version of Gamemesh (found ${other}, expected ${DATA_FILE}). ` +
-    'To start with no data, delete the folder or set DATA_DIR to a new one. To keep the data, run the version that wrote it'
+    `the data folder ${folder} was written by ${describeWriter(writer)} in another format ` +
+    `(found ${other}, expected ${DATA_FILE}), and was not changed. ${describeMove(writer, 'DATA_DIR', folder)}`
   )
+}
+
+/** Returns undefined if the version is missing or unreadable. */
+export function readFolderVersion(folder: string): string | undefined {
+  try {
+    return parseVersion(readFileSync(join(folder, VERSION_FILE), 'utf8').trim())
+  } catch {
+    return undefined
+  }
+}
+
+export function recordFolderVersion(folder: string, writer = version()): void {
+  if (isLaterVersion(writer, readFolderVersion(folder)))
+    writeFileSync(join(folder, VERSION_FILE), `${writer}\n`, { flush: true })
 }
 
 /**

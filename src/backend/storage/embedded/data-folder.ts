@@ -1,4 +1,13 @@
-import { closeSync, fsyncSync, openSync, realpathSync, rmSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { assert, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
@@ -6,8 +15,16 @@ import { SettingsMismatchError, StoreUnavailableError } from '../../sessions/err
 import { DEFAULT_SESSION_SETTINGS, sameSettings, type SessionSettings } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
+import { UNFINISHED_IMPORT_MESSAGE } from '../transfer.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
-import { checkDataFile, corruptDataError, findFormatProblem } from './data-file.ts'
+import {
+  checkDataFile,
+  corruptDataError,
+  findFormatProblem,
+  hasStore,
+  IMPORT_MARK_FILE,
+  recordFolderVersion,
+} from './data-file.ts'
 import { Environment } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 import { EmbeddedServerRegistry } from './server-registry.ts'
@@ -54,8 +71,9 @@ export async function withDataFolder<T>(
   dataDir: string,
   log: Logger,
   work: (environment: Environment) => T | Promise<T>,
+  { isImport = false } = {},
 ): Promise<T> {
-  const sharedEnvironment = await openShared(dataDir, log)
+  const sharedEnvironment = await openShared(dataDir, log, isImport)
   try {
     return await work(sharedEnvironment.environment)
   } finally {
@@ -63,11 +81,15 @@ export async function withDataFolder<T>(
   }
 }
 
-async function openShared(dataDir: string, log: Logger): Promise<SharedEnvironment> {
+async function openShared(dataDir: string, log: Logger, isImport = false): Promise<SharedEnvironment> {
   const formatProblem = findFormatProblem(dataDir)
   if (formatProblem !== undefined) throw new StoreUnavailableError(formatProblem)
-  const path = prepareDirectory(dataDir)
+  const path = writeToFolder(dataDir, () => prepareDirectory(dataDir, isImport))
   await checkDataFile(path)
+  if (!isImport && existsSync(join(path, IMPORT_MARK_FILE)))
+    throw new StoreUnavailableError(UNFINISHED_IMPORT_MESSAGE)
+  writeToFolder(dataDir, () => recordFolderVersion(path))
+
   const sharedEnvironment = environments.get(path) ?? { environment: openEnvironment(path, log), refCount: 0 }
   environments.set(path, sharedEnvironment)
   sharedEnvironment.refCount += 1
@@ -90,25 +112,31 @@ async function release(sharedEnvironment: SharedEnvironment): Promise<void> {
   await sharedEnvironment.environment.close()
 }
 
-function prepareDirectory(dataDir: string): string {
+function prepareDirectory(dataDir: string, isImport: boolean): string {
+  makeFolder(dataDir)
+  if (isImport && !hasStore(dataDir)) writeFileSync(join(dataDir, IMPORT_MARK_FILE), '', { flush: true })
+
+  const path = realpathSync(dataDir)
+  // Write a test file to detect a full disk. LMDB memory-maps its files, so a full disk would crash the
+  // process instead of throwing an error.
+  const probe = join(path, `.probe-${process.pid}`)
   try {
-    makeFolder(dataDir)
-    const path = realpathSync(dataDir)
-    // Write a test file to detect a full disk. LMDB memory-maps its files, so a full disk would crash the
-    // process instead of throwing an error.
-    const probe = join(path, `.probe-${process.pid}`)
+    const file = openSync(probe, 'w')
     try {
-      const file = openSync(probe, 'w')
-      try {
-        writeSync(file, Buffer.alloc(PROBE_BYTES))
-        fsyncSync(file)
-      } finally {
-        closeSync(file)
-      }
+      writeSync(file, Buffer.alloc(PROBE_BYTES))
+      fsyncSync(file)
     } finally {
-      rmSync(probe, { force: true })
+      closeSync(file)
     }
-    return path
+  } finally {
+    rmSync(probe, { force: true })
+  }
+  return path
+}
+
+function writeToFolder<T>(dataDir: string, write: () => T): T {
+  try {
+    return write()
   } catch (error) {
     throw new StoreUnavailableError(
       `cannot write to the data folder ${dataDir}: ${errorMessage(error)}. Set DATA_DIR to a writable folder with free space`,

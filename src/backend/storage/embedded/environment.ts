@@ -26,7 +26,7 @@ export interface MatchRow {
 /** A row's key is `[table, key]`, and an entry's key is `[table, partition, key]`. */
 export type MatchKey = [table: string, ...key: string[]]
 
-/** Renaming a table or a stored field requires a new `FORMAT`. */
+/** Renaming a table or a stored field requires a new `FORMAT`. The previous version ignores a table that you add. */
 interface Tables {
   /** Holds the session settings. */
   readonly root: RootDatabase<SessionSettings, string>
@@ -101,6 +101,13 @@ export class Environment {
 
   get root(): Tables['root'] {
     return this.tables.root
+  }
+
+  /** Lists the keys of the root table that are not tables of this version. */
+  listOtherRootKeys(): string[] {
+    // The type definitions lack a table's name.
+    const known = new Set(Object.values(this.tables).map((table: { name: unknown }) => table.name))
+    return [...this.root.getKeys()].filter((key) => !known.has(key))
   }
 
   /** Makes subsequent reads see everything that any process has committed. */
@@ -209,6 +216,7 @@ function openTables(path: string): Tables {
   const options = {
     path: join(path, DATA_FILE),
     noSubdir: true,
+    // This limits the tables that this process opens, not the tables in the file.
     maxDbs: 32,
     overlappingSync: false,
     eventTurnBatching: false,

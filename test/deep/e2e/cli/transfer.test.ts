@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { DATA_FILE } from '../../../../src/backend/storage/embedded/data-file.ts'
 import { withDataFolder } from '../../../../src/backend/storage/embedded/data-folder.ts'
 import { SessionTables } from '../../../../src/backend/storage/embedded/session-tables.ts'
 import { withEmbeddedTransfer } from '../../../../src/backend/storage/embedded/transfer/transfer-store.ts'
@@ -80,6 +81,26 @@ describe('export and import', () => {
     await withDataFolder(cluster.dataDir, silentLogger, (environment) =>
       expect(new SessionTables(environment).countActive('main')).toBe(MANY_PLAYERS / 10),
     )
+  })
+
+  it('[UPG-66] keep servers out from the first file that an import creates, whenever it is killed', async () => {
+    const nodeFlags = ['--import', new URL('../../../support/kill-on-folder-change.ts', import.meta.url).href]
+    let hasKilledAfterCreation = false
+
+    for (let change = 1; ; change++) {
+      const store = { DATA_DIR: inFolder(`killed-${change}`) }
+      const environment = cluster.environment({ ...store, KILL_AT_CHANGE: String(change) })
+      const killed = runGamemesh(['import', 'small'], { folder: cluster.folder, environment, nodeFlags })
+      if ((await killed.finished).status === 0) break
+
+      const files = readdirSync(store.DATA_DIR)
+      hasKilledAfterCreation ||= files.includes(DATA_FILE)
+      if (files.length > 0) await expect(cluster.addServer(store)).rejects.toThrow('is not complete')
+
+      expect((await cluster.run(['import', 'small'], store)).stdout).toContain('sessions: 3\n')
+      expect(await cluster.run(['token', 'ann'], store)).toMatchObject({ status: 0 })
+    }
+    expect(hasKilledAfterCreation).toBe(true)
   })
 })
 

@@ -227,7 +227,7 @@ describe('gamemesh up', () => {
     const before = snapshotFolder(dataDir)
     const rejected = await up().finished
     expect(rejected.status).toBe(1)
-    expect(rejected.stderr).toMatch(/^gamemesh: .* another version of Gamemesh .* delete the folder .*\n$/)
+    expect(rejected.stderr).toMatch(/^gamemesh: .* another version of Gamemesh .* To keep the data, .*\n$/)
     expect(snapshotFolder(dataDir)).toEqual(before)
   })
 

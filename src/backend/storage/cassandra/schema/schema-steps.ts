@@ -2,14 +2,17 @@ import { REMOVAL_TTL_SECONDS } from '../../../players/player-row.ts'
 import { SESSION_CQL } from '../sessions/session-columns.ts'
 
 /**
- * The version of the schema and of the data in it. Servers reject a keyspace that has any other format. Until a release
- * is tagged, edit the one step below and raise this number instead of adding a step.
+ * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
+ * export and import it. A new table, column or field needs no new format: add a `SchemaStep` instead.
  */
 export const FORMAT = 12
 
 /**
- * One schema migration. Every statement must be idempotent, because several servers may migrate at once and any of them
- * may crash midway. All statements must work on Cassandra 4.1.
+ * One addition to the schema. The previous version keeps running on the keyspace and ignores the steps that it does not
+ * know, so a step can only add tables and columns. A keyspace runs each step once, so never change a released step.
+ *
+ * Every statement must work on Cassandra 4.1 and be idempotent, because several servers may migrate at once and any of
+ * them may crash midway. Use `CREATE TABLE IF NOT EXISTS` and `ALTER TABLE … ADD IF NOT EXISTS`.
  */
 export interface SchemaStep {
   readonly step: number

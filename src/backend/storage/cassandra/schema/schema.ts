@@ -4,9 +4,12 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import { between } from '../../../../base/rng.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { SettingsMismatchError } from '../../../sessions/errors.ts'
+import { UNFINISHED_IMPORT_MESSAGE } from '../../transfer.ts'
+import { describeMove, describeWriter } from '../../writer-version.ts'
 import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
+import { KeyspaceVersion } from './keyspace-version.ts'
 import { FORMAT, SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
 
 const { types } = cassandra
@@ -16,12 +19,14 @@ const { unauthorized, configError, syntaxError } = types.responseErrorCodes
  * The table comment of `schema_steps` is the keyspace's format. That table is created first, and its comment is part of
  * the same statement, so even a half-created keyspace has a format.
  */
-const FORMAT_COMMENT = /^Gamemesh format (\d+)$/
+const FORMAT_COMMENT = /^Gamemesh format (\d+)/
+/** Ends the comment if an import created the keyspace. Only an import opens such a keyspace until it has recorded steps. */
+const IMPORT_MARK = ', created by an import'
 
-function createStepsTable(keyspace: string): string {
+function createStepsTable(keyspace: string, isImport: boolean): string {
   return (
     `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp) ` +
-    `WITH comment = 'Gamemesh format ${FORMAT}'`
+    `WITH comment = 'Gamemesh format ${FORMAT}${isImport ? IMPORT_MARK : ''}'`
   )
 }
 
@@ -66,14 +71,33 @@ export class Schema {
   }
 
   /** Runs the migrations and then `afterMigration`. If either step fails, both steps are retried. */
-  async prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
+  prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
+    return this.#retry(async () => {
+      await this.#migrate({ isImport: false })
+      await afterMigration()
+    })
+  }
+
+  /** Like `prepare`, but does not record the steps, so a new keyspace keeps servers out until `recordAllSteps`. */
+  prepareImport(afterMigration: () => Promise<void>): Promise<void> {
+    return this.#retry(async () => {
+      await this.#migrate({ isImport: true })
+      await afterMigration()
+    })
+  }
+
+  /** Writes to every replica, so that a server at any site can start after the import. */
+  recordAllSteps(): Promise<void> {
+    return this.#retry(() => this.#recordSteps(this.#steps, types.consistencies.all))
+  }
+
+  async #retry(work: () => Promise<void>): Promise<void> {
     const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
     const random = this.#runtime.random('cassandra-schema')
     try {
       for (;;) {
         try {
-          await this.#migrate()
-          return await afterMigration()
+          return await work()
         } catch (error) {
           this.#throwIfFatal(error)
           this.#log.info('retrying the Cassandra schema migration', { reason: describeError(error) })
@@ -101,10 +125,12 @@ export class Schema {
     return storedReplication
   }
 
-  async #migrate(): Promise<void> {
-    const format = await this.#readFormat()
-    if (format !== undefined) this.#checkFormat(format)
-    const done = format === undefined ? new Set<number>() : await this.#completedSteps()
+  async #migrate({ isImport }: { readonly isImport: boolean }): Promise<void> {
+    const comment = await this.#readComment()
+    await this.#checkFormat(comment)
+    const done = comment === undefined ? new Set<number>() : await this.#completedSteps()
+    if (!isImport && done.size === 0 && comment?.endsWith(IMPORT_MARK))
+      throw new CassandraStartError(UNFINISHED_IMPORT_MESSAGE)
     const pending = this.#steps.filter(({ step }) => !done.has(step))
     if (pending.length === 0) return
     const keyspace = this.#keyspace
@@ -113,31 +139,31 @@ export class Schema {
     // An interrupted migration may have created tables through another node. Wait until this node has those tables,
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
-    if (format === undefined) await this.#rejectForeignSessionsTable(node)
+    if (comment === undefined) await this.#rejectForeignSessionsTable(node)
     if (!(await this.replication())) await this.#createKeyspace(node)
-    await this.#client.execute(createStepsTable(keyspace), [], node)
+    await this.#client.execute(createStepsTable(keyspace, isImport), [], node)
     // A server with another format may have created the table first.
-    this.#checkFormat((await this.#readFormat(node)) ?? FORMAT)
+    await this.#checkFormat(await this.#readComment(node))
     for (const statement of pending.flatMap((step) => step.statements(keyspace)))
       await this.#client.execute(statement, [], node)
     // Schema agreement takes seconds, so wait only once, after all steps have run. The steps are recorded as done only
     // after the nodes agree.
     await this.#waitForAgreement(node)
-    await Promise.all(pending.map((step) => this.#recordStep(step)))
+    if (!isImport) await this.#recordSteps(pending, this.#levels.write)
     this.#log.info('schema migration applied', {
       steps: pending.map(({ step }) => step).join(', '),
       keyspace,
     })
   }
 
-  /** Returns undefined if the keyspace has no schema yet, or 0 if its schema has no format number. */
-  async #readFormat(node: cassandra.QueryOptions = {}): Promise<number | undefined> {
+  /** Returns undefined if the keyspace has no schema yet. */
+  async #readComment(node: cassandra.QueryOptions = {}): Promise<string | undefined> {
     const { rows } = await this.#client.execute(
       "SELECT comment FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'schema_steps'",
       [this.#keyspace],
       node,
     )
-    return rows[0] && Number(FORMAT_COMMENT.exec(rows[0]['comment'])?.[1] ?? 0)
+    return rows[0] && (rows[0]['comment'] ?? '')
   }
 
   /** Rejects if another program created the `sessions` table, which would then lack most of our columns. */
@@ -153,16 +179,19 @@ export class Schema {
     )
   }
 
-  #checkFormat(format: number): void {
+  async #checkFormat(comment: string | undefined): Promise<void> {
+    if (comment === undefined) return
+    const format = Number(FORMAT_COMMENT.exec(comment)?.[1] ?? 0)
     if (format === FORMAT) return
+
     const keyspace = this.#keyspace
-    const [age, remedy] =
-      format < FORMAT
-        ? ['an earlier', `delete its data with DROP KEYSPACE ${keyspace}`]
-        : ['a later', 'upgrade Gamemesh']
+    // A half-created keyspace has no table for the version.
+    const writer = await new KeyspaceVersion(this.#client, keyspace, this.#levels)
+      .read(format)
+      .catch(() => undefined)
     throw new CassandraStartError(
-      `keyspace ${keyspace} has ${age} format (${format}) than this version of Gamemesh supports (${FORMAT}), ` +
-        `and was not changed; set CASSANDRA_KEYSPACE to a new name, or ${remedy}`,
+      `keyspace ${keyspace} was written by ${describeWriter(writer)} in another format ` +
+        `(found ${format}, expected ${FORMAT}), and was not changed. ${describeMove(writer, 'CASSANDRA_KEYSPACE', keyspace)}`,
     )
   }
 
@@ -176,11 +205,15 @@ export class Schema {
     }
   }
 
-  async #recordStep({ step, name }: SchemaStep): Promise<void> {
-    await this.#client.execute(
-      `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`,
-      [step, name],
-      { prepare: true, consistency: this.#levels.write },
+  async #recordSteps(
+    steps: readonly SchemaStep[],
+    consistency: cassandra.types.consistencies,
+  ): Promise<void> {
+    const query = `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`
+    await Promise.all(
+      steps.map(({ step, name }) =>
+        this.#client.execute(query, [step, name], { prepare: true, consistency }),
+      ),
     )
   }
 

@@ -3,7 +3,8 @@ import type { EndedSession, Session, SessionStatus } from '../../../sessions/ses
 
 /**
  * Maps a session to the columns of `user_sessions`, `sessions` and `sessions_by_region_and_user`. The schema, the
- * statements and the row parser all derive from `COLUMNS`. After you change it, raise `FORMAT` in `schema-steps.ts`.
+ * statements and the row parser all derive from `COLUMNS`. A new column must be optional, and needs a `SchemaStep` that
+ * adds it to these tables in existing keyspaces.
  */
 
 /** A session with one field per column. */

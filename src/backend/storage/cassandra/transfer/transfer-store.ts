@@ -6,6 +6,8 @@ import { connect } from '../connection/connect.ts'
 import { consistencyLevels } from '../connection/levels.ts'
 import { sharedValues } from '../open-session-store.ts'
 import { type CassandraOptions, CassandraStartError, keyspaceName } from '../options.ts'
+import { KeyspaceVersion } from '../schema/keyspace-version.ts'
+import { SCHEMA_STEPS } from '../schema/schema-steps.ts'
 import { Schema } from '../schema/schema.ts'
 import { BulkClient } from './bulk-client.ts'
 import { readRecords } from './read-records.ts'
@@ -27,7 +29,10 @@ export async function withCassandraTransfer<T>(
     const schema = new Schema(client, options, levels, runtime, silentLogger)
     if (direction === 'export' && !(await schema.replication()))
       throw new CassandraStartError(`keyspace ${keyspace} does not exist; check CASSANDRA_KEYSPACE`)
-    await schema.prepare()
+
+    const version = new KeyspaceVersion(client, keyspace, levels)
+    if (direction === 'import') await schema.prepareImport(() => version.record())
+    else await schema.prepare(() => version.record())
 
     const { settings, clusterValues } = sharedValues(client, options)
     const bulk = new BulkClient(client, keyspace, runtime)
@@ -36,8 +41,17 @@ export async function withCassandraTransfer<T>(
       serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
       read: () => readRecords(bulk, settings, runtime),
       write: (batches) => new RecordWriter(bulk, settings, options, runtime).write(batches),
+      clearCreationMark: () => schema.recordAllSteps(),
+      findAdditions: async () => ({ writer: await version.read(), unknown: await listUnknownSteps(bulk) }),
     })
   } finally {
     await connection.close()
   }
+}
+
+async function listUnknownSteps(bulk: BulkClient): Promise<string[]> {
+  const unknown: string[] = []
+  for await (const { step, name } of bulk.scan('schema_steps', 'step', 'step, name'))
+    if (!SCHEMA_STEPS.some((known) => known.step === step)) unknown.push(`schema step ${step} (${name})`)
+  return unknown.toSorted()
 }

@@ -1,9 +1,12 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { silentLogger } from '../../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
-import type { Direction, TransferStore } from '../../transfer.ts'
+import type { Additions, Direction, TransferStore } from '../../transfer.ts'
 import { EmbeddedClusterValues } from '../cluster-values.ts'
-import { hasStore } from '../data-file.ts'
-import { withDataFolder } from '../data-folder.ts'
+import { hasStore, IMPORT_MARK_FILE, readFolderVersion } from '../data-file.ts'
+import { SETTINGS_KEY, withDataFolder } from '../data-folder.ts'
+import type { Environment } from '../environment.ts'
 import { EmbeddedServerRegistry } from '../server-registry.ts'
 import { readRecords } from './read-records.ts'
 import { writeRecords } from './write-records.ts'
@@ -17,12 +20,19 @@ export async function withEmbeddedTransfer<T>(
   if (direction === 'export' && !hasStore(dataDir))
     throw new StoreUnavailableError(`there is no embedded store in ${dataDir}; check DATA_DIR`)
 
-  return withDataFolder(dataDir, silentLogger, (environment) =>
+  const useStore = (environment: Environment) =>
     use({
       clusterValues: new EmbeddedClusterValues(environment),
       serverRegistry: new EmbeddedServerRegistry(environment),
       read: () => readRecords(environment),
       write: (batches) => writeRecords(environment, batches),
-    }),
-  )
+      clearCreationMark: () => rm(join(dataDir, IMPORT_MARK_FILE), { force: true }),
+      findAdditions: async () => findAdditions(environment),
+    })
+  return withDataFolder(dataDir, silentLogger, useStore, { isImport: direction === 'import' })
+}
+
+function findAdditions(environment: Environment): Additions {
+  const tables = environment.listOtherRootKeys().filter((key) => key !== SETTINGS_KEY)
+  return { writer: readFolderVersion(environment.path), unknown: tables.map((name) => `table ${name}`) }
 }
