@@ -61,7 +61,7 @@ export class ResultSender {
     const body = matchEndedJson(match)
     try {
       await withDeadline(runtime, DELIVERY_TIMEOUT_MS, (deadline) =>
-        webhooks.send(url, webhookId(matchId, body), body, deadline),
+        webhooks.send(url, webhookId(match), body, deadline),
       )
     } catch (error) {
       return this.#recordFailure(match, error)
@@ -98,9 +98,15 @@ function asDelivered(match: Match): Match {
   return isUndelivered(match) ? { ...match, webhook: 'delivered' } : match
 }
 
-/** The ID depends on the body, because a match that is restored from a backup can end again with another result. */
-function webhookId(matchId: string, body: string): string {
-  return `${matchId}_${createHash('sha256').update(body).digest('hex').slice(0, ID_HASH_LENGTH)}`
+/**
+ * The ID depends on the outcome, because a match that is restored from a backup can end again with another one. It does
+ * not depend on the body, to which a newer version can add fields between two deliveries.
+ */
+function webhookId(match: EndedMatch): string {
+  const { matchId, endedAtMs, endReason, resultJson } = match
+  const teams = groupByTeam(match, participants(match)).map((team) => team.map(({ userId }) => userId))
+  const outcome = JSON.stringify([endedAtMs, endReason, resultJson, teams, departedUserIds(match)])
+  return `${matchId}_${createHash('sha256').update(outcome).digest('hex').slice(0, ID_HASH_LENGTH)}`
 }
 
 /** These fields never change after the end, so every delivery has the same body. */
