@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/base/errors.ts'
+import { checkFixtures } from './fixtures.ts'
 import { releaseImage } from './image.ts'
 import { releasePackages } from './packages.ts'
 import { checkTag, readVersion, syncVersion } from './version.ts'
@@ -21,6 +22,7 @@ function main(): void {
 
   if (step === 'check') {
     if (argument) checkTag(release, argument)
+    checkFixtures(release)
     console.log(`All packages have version ${release.version}.`)
   } else if (step === 'packages' && argument) releasePackages(release, argument)
   else if (step === 'image' && argument) releaseImage(release, argument)

@@ -76,7 +76,7 @@ function fixedKey(cluster: string, secret: string): PskKeys {
 
 const FINGERPRINT_BYTES = 6
 
-function renewableKeys(cluster: string, secret: RenewableSecret): PskKeys {
+export function renewableKeys(cluster: string, secret: RenewableSecret): PskKeys {
   const connectionKey = (bytes: Uint8Array) => {
     const fingerprint = Buffer.from(
       hkdfSync('sha256', bytes, 'gamemesh-psk-mark', cluster, FINGERPRINT_BYTES),

@@ -1,7 +1,9 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { checkFixtures, checkUnreleased, FIXTURES } from '../../../scripts/release/fixtures.ts'
 import {
   channel,
   checkTag,
@@ -64,4 +66,24 @@ it('requires dated release notes, except for a prerelease', () => {
 
 it('[PACK-840] a prerelease does not become latest', () => {
   expect(['1.0.0', '1.0.0-rc.1'].map(channel)).toEqual(['latest', 'next'])
+})
+
+it('[UPG-175] requires the fixtures of the minor version, except for a prerelease', () => {
+  const checkVersion = (version: string) => () => checkFixtures({ root, version, isDryRun: true })
+  mkdirSync(join(root, FIXTURES, '1.0'), { recursive: true })
+
+  expect(checkVersion('1.1.0')).toThrow('npm run fixtures')
+  expect(checkVersion('1.0.3')).not.toThrow()
+  expect(checkVersion('1.1.0-rc.1')).not.toThrow()
+})
+
+it('[UPG-175] does not record the fixtures of a released minor version again', () => {
+  const git = (...args: string[]) => execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' })
+  git('init')
+  // Tagging a file needs no commit, and so no Git identity.
+  const object = git('hash-object', '-w', 'CHANGELOG.md').trim()
+  for (const tag of ['v1.0.0', 'v1.1.0-rc.1', 'v1.10.0']) git('update-ref', `refs/tags/${tag}`, object)
+
+  expect(() => checkUnreleased(root, '1.0.1')).toThrow('v1.0.0 is released')
+  expect(() => checkUnreleased(root, '1.1.0')).not.toThrow()
 })

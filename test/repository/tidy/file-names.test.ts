@@ -1,7 +1,8 @@
 import { expect, it } from '@jest/globals'
 import { readProject } from './project-files.ts'
 
-const KEBAB_CASE = /^[\w/-]*\/[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+)+$/
+/** A folder can also be named after a minor version. */
+const KEBAB_CASE = /^[\w/-]*\/(\d+\.\d+\/)?[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+)+$/
 
 it('names files in kebab-case', () => {
   const paths = [...readProject('{src,test,bin,scripts}/**/*.{ts,js}').keys()]

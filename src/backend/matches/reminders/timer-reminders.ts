@@ -79,6 +79,6 @@ export class TimerReminders implements ReminderHandler {
   }
 }
 
-function timerTopic(queue: string): string {
+export function timerTopic(queue: string): string {
   return `${queue} timers`
 }

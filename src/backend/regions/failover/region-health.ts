@@ -324,8 +324,11 @@ export class RegionHealth {
 }
 
 /** Chooses a server by rendezvous hashing, so all servers agree as long as they read the same registry. */
-function assignee(task: string, servers: readonly ServerLease[]): ServerLease | undefined {
-  const rank = ({ name }: ServerLease) => fnv1a(`${task} ${name}`)
+export function assignee<Server extends Pick<ServerLease, 'name'>>(
+  task: string,
+  servers: readonly Server[],
+): Server | undefined {
+  const rank = ({ name }: Server) => fnv1a(`${task} ${name}`)
   return servers.reduce((best, server) => (best && rank(best) >= rank(server) ? best : server), servers[0])
 }
 
