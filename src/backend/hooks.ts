@@ -211,7 +211,7 @@ export function routeMatchEvents(
     const event = { ...JSON.parse(body), id, signal: deadline.signal }
     await within(deadline, 'the onMatchEvent hook', Promise.resolve(onMatchEvent(event)))
   }
-  // A server without the hook neither records nor sweeps these webhooks, so it must not do this server's share of a queue.
+  // A server without the hook neither records nor sweeps these webhooks, so its queue needs a different digest.
   const withHook = (queue: Queue): Queue =>
     queue.webhook === undefined ? { ...queue, webhook: MATCH_EVENT_HOOK, digest: `${queue.digest}+` } : queue
   return {

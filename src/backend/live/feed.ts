@@ -46,7 +46,7 @@ type MessageKind =
   | 'top'
   | 'saved'
   | 'error'
-  | 'other error'
+  | 'rejection'
   | 'pong'
   | 'busy'
 

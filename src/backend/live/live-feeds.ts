@@ -30,8 +30,8 @@ import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 const TICK_MS = 1_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
-/** The extra rate limit units for a rejected message, which takes more work and gets a longer response than a ping. */
-const REJECTION_COST = 1
+/** The extra rate limit units for a rejected message. Collecting its validation errors can take a millisecond. */
+const REJECTION_COST = 20
 
 export interface LiveFeedsDeps
   extends
@@ -275,7 +275,7 @@ export class LiveFeeds {
       case 'rejected':
         // In the backlog, another error must not replace the response that a score is waiting for.
         if (this.#tryCharge(feed, REJECTION_COST))
-          feed.send(message.isScore ? 'error' : 'other error', message.response)
+          feed.send(message.isScore ? 'error' : 'rejection', message.response)
         return
       case 'token':
         return this.#access.authenticate(feed, message.token)

@@ -23,7 +23,7 @@ export const CLOSE = {
   restart: 1012,
   /** The client is not reading its messages fast enough. */
   slow: 1013,
-  /** The message is so malformed that the server cannot respond to it. */
+  /** The message has no type, or is a move without a valid `update_id`. */
   invalid: 4400,
   unauthorized: 4401,
   /** The token does not permit the message, or has a different role than the socket's first token. */
@@ -145,12 +145,10 @@ function describeRejection(type: string, error: z.ZodError) {
   }
 
   const field = quote(issue.path)
-  return {
-    code: 'invalid_message',
-    detail: `${field || 'the message'} ${issue.message}`,
-    message_type: type,
-    field,
-  }
+  // The message is an object, so only the parser can reject all of it.
+  if (field === '')
+    return { code: 'invalid_message', detail: 'The message is nested too deeply.', message_type: type }
+  return { code: 'invalid_message', detail: `${field} ${issue.message}`, message_type: type, field }
 }
 
 function quote(name: string): string {

@@ -48,16 +48,14 @@ export class MatchRejectedError extends OperatingError {
 }
 
 /**
- * A newer version wrote a match or a ticket that this version cannot interpret. Unlike a `MatchRejectedError`, this is
- * no decision about the request, so it must not cancel a ticket or void a claim.
+ * A newer version wrote a match or a ticket that this version cannot interpret. Unlike a `MatchRejectedError`, it is
+ * temporary, so it must not cancel a ticket or void a claim.
  */
 export class UnsupportedRowError extends OperatingError {
   readonly code = 'match_unsupported'
 
   constructor(kind: 'match' | 'ticket') {
-    super(
-      `A newer version of Gamemesh wrote this ${kind}. Nothing was changed. Try another server, or upgrade this server.`,
-    )
+    super(`A newer version of Gamemesh wrote this ${kind}. Try another server, or upgrade this server.`)
   }
 }
 

@@ -31,7 +31,7 @@ import {
 
 type KeyOfAny<T> = T extends unknown ? keyof T : never
 
-/** The fields that belong to a status, and end with it. */
+/** The fields that only some statuses have. A change of status drops them. */
 const STATUS_FIELDS: Record<Exclude<KeyOfAny<Match>, keyof MatchFields>, true> = {
   status: true,
   startedAtMs: true,
@@ -238,7 +238,7 @@ function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs:
   }
 }
 
-/** Keeps every field that no status claims, including those that only a newer version knows. */
+/** Keeps every field except `STATUS_FIELDS`, including those that only a newer version knows. */
 function keptFields(match: MatchFields): MatchFields {
   const kept = Object.entries(match).filter(([field]) => !Object.hasOwn(STATUS_FIELDS, field))
   return Object.fromEntries(kept) as unknown as MatchFields

@@ -27,7 +27,7 @@ export interface RowReader {
   readonly reportDiscard: ReportDiscard
 }
 
-/** Every read of a match goes through here, so no other code meets a status or a mode that it does not know. */
+/** Every read of a match goes through here, so no other code receives an unknown status or mode. */
 export async function readMatchRow(
   { store, reportDiscard }: RowReader,
   matchId: string,

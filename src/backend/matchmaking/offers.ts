@@ -40,7 +40,7 @@ const offerSchema = z.object({
 const offerBatch = z.array(z.unknown())
 
 const offerChange = z.object({
-  // `isVacancy` would take an invalid ticket for a valid one if it passed as a vacancy.
+  // A vacancy has no `request`, so an invalid ticket cannot pass as one.
   offer: z.union([offerSchema, vacancySchema.extend({ request: z.undefined().optional() })]),
   isWithdrawn: z.boolean(),
 })

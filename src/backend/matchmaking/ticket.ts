@@ -57,7 +57,7 @@ export interface TicketRequest {
   readonly team?: number | undefined
 }
 
-/** What a ticket remembers of its player's earlier tickets. Of a newer version's fields, only those in here reach the next ticket. */
+/** What a ticket remembers of its player's earlier tickets. The next ticket keeps this object's unknown fields, and no others. */
 export interface PlayerHistory {
   /** The asynchronous matches in which the player's seat was open when they were last read. */
   readonly openMatchIds?: readonly string[]

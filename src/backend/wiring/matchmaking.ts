@@ -7,7 +7,7 @@ import { OfferSender, parseOffers, queueOf, selectMatcher } from '../matchmaking
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import { createQueueComparer } from '../matchmaking/queue-digests.ts'
 import { QueueMonitor } from '../matchmaking/queue-monitor.ts'
-import { mergeReports, type QueueOverview, type QueueReport } from '../matchmaking/queue-report.ts'
+import { mergeReports, type QueueOverview } from '../matchmaking/queue-report.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import { TicketRows } from '../matchmaking/ticket-rows.ts'
 import { type TicketGuard, TicketService, type TicketServiceDeps } from '../matchmaking/ticket-service.ts'
@@ -93,12 +93,11 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     tasks,
     runtime,
   })
-  const queueReport = (): QueueReport => monitor.report()
 
   return {
     appDeps: {
       queues,
-      queueOverview: sharedOverview(deps, discovery, queueReport),
+      queueOverview: sharedOverview(deps, discovery, monitor),
       tickets,
       lobbies,
       matches: matches.service,
@@ -111,7 +110,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     descriptor: isEnabled ? { queueDigests } : {},
     compareQueues: createQueueComparer(queues, deps.log),
     receiveOffers,
-    queueReport,
+    queueReport: () => monitor.report(),
     start(): void {
       if (!isEnabled) return
       matches.start()
@@ -153,12 +152,12 @@ function exchangeOffers(
 function sharedOverview(
   { reportDiscard }: MatchmakingDeps,
   mesh: MatchmakingCluster['discovery'],
-  ownReport: () => QueueReport,
+  monitor: QueueMonitor,
 ) {
   let pending: Promise<QueueOverview> | undefined
   return () =>
     (pending ??= mesh
       .queryQueues()
-      .then((responses) => mergeReports(ownReport(), responses, mesh.members(), reportDiscard))
+      .then((responses) => mergeReports(monitor.report(), responses, mesh.members(), reportDiscard))
       .finally(() => (pending = undefined)))
 }

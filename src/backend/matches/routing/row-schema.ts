@@ -124,7 +124,7 @@ const match = z.discriminatedUnion('status', [
     endedAtMs: time,
     endReason: z.string(),
     resultJson: z.string(),
-    hasRules: z.boolean(),
+    hasRules: z.boolean().optional(),
     rematchOffer: z.object({ userIds: z.array(z.string()), revision: z.int() }).optional(),
   }),
 ])

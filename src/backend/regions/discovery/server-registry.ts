@@ -72,7 +72,7 @@ export interface HasServerRegistry {
   readonly serverRegistry: ServerRegistry
 }
 
-/** Name prefixes for rows that describe a region. The name of every row but a lease has a space. */
+/** Name prefixes for rows that describe a region. Only a lease's name has no space. */
 const DRAINED = 'drained '
 const LEASED = 'leased '
 const REMOVED = 'removed '

@@ -148,7 +148,7 @@ describe('a message from a newer client', () => {
     expect(Math.max(...lengths)).toBeLessThan(512)
   })
 
-  it('[UPG-146] exhausts the rate limit twice as fast as a ping', async () => {
+  it('[UPG-146] costs as much of the rate limit as 21 pings', async () => {
     async function countResponses(type: string): Promise<number> {
       const client = await (await createFeeds()).connect({ caller: PLAYER })
       client.messages.length = 0
@@ -157,6 +157,6 @@ describe('a message from a newer client', () => {
       return client.messages.length
     }
 
-    expect([await countResponses('ping'), await countResponses('dance')]).toEqual([100, 50])
+    expect([await countResponses('ping'), await countResponses('dance')]).toEqual([100, 4])
   })
 })
