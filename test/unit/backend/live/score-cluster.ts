@@ -9,7 +9,6 @@ import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
 import { Client, leaderboardOf, OPERATOR } from './feeds-fixture.ts'
-import { failOnDiscard } from '../../../support/discards.ts'
 
 const LATENCY_MS = 20
 const TIMEOUT_MS = 1_000
@@ -35,6 +34,7 @@ export function scoreCluster() {
   function start(runId: string) {
     const received: string[] = []
     const dropped: string[] = []
+    const discarded: string[] = []
     const scoreRouter: ScoreRouter = new ScoreRouter({
       discovery: {
         runId,
@@ -46,7 +46,7 @@ export function scoreCluster() {
       },
       onScore: (id, state) => subscriptions.playerChanged(id, state),
       metrics: { changeEventDropped: (kind) => dropped.push(kind) },
-      reportDiscard: failOnDiscard,
+      reportDiscard: (kind) => discarded.push(kind),
       runtime,
     })
 
@@ -70,6 +70,7 @@ export function scoreCluster() {
     return {
       received,
       dropped,
+      discarded,
       scoreRouter,
       subscriptions,
       put: (id: string, score: number) =>

@@ -41,6 +41,7 @@ describe('a score', () => {
 
     await advance(1_000)
     expect([...client.scores().keys()]).toEqual(['ann'])
+    expect(watcher.discarded).toEqual(['score_event'])
   })
 
   it('[PLAYER-11] is not sent to a new watcher after it was removed', async () => {
