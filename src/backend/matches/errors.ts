@@ -55,7 +55,7 @@ export class UnsupportedRowError extends OperatingError {
   readonly code = 'match_unsupported'
 
   constructor(kind: 'match' | 'ticket') {
-    super(`A newer version of Gamemesh wrote this ${kind}. Try another server, or upgrade this server.`)
+    super(`a newer version of Gamemesh wrote this ${kind}; upgrade this server`)
   }
 }
 

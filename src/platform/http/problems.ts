@@ -129,7 +129,13 @@ export const PROBLEM_KINDS = {
   },
   overloaded: { status: 503, title: 'Server overloaded', detail: RETRY, retryAfterSeconds: 1 },
   match_not_running: { status: 503, title: 'Match is not running yet', detail: RETRY, retryAfterSeconds: 1 },
-  match_unsupported: { status: 503, title: 'Match needs a newer server', retryAfterSeconds: 1 },
+  match_unsupported: {
+    status: 503,
+    title: 'Newer server required',
+    detail:
+      'A newer version of Gamemesh wrote this match or ticket. Try another server, or upgrade this server.',
+    retryAfterSeconds: 1,
+  },
   no_region: {
     status: 503,
     title: 'No region available',
