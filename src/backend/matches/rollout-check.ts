@@ -1,8 +1,10 @@
 // Checks whether the stored matches would survive a new queue file and new rules. `gamemesh doctor` prints the result.
 import { errorMessage } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger-port.ts'
+import { integerBelow, type RandomStream } from '../../base/rng.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { RulesRejectedError, RulesThrottledError } from './errors.ts'
+import { expireMatch } from './life-cycle.ts'
 import type { MatchConfig, MatchConfigs } from './match-config.ts'
 import {
   type ActiveMatch,
@@ -20,16 +22,20 @@ import { QueueRules, RulesFailedError } from './rules/queue-rules.ts'
 import { reduce } from './rules/reduce.ts'
 import type { RulesRunner } from './rules/rules-runner.ts'
 import { TIMEOUT_MS } from './rules/time-budget.ts'
+import { failureOutcome } from './webhooks/result-schedule.ts'
+import { isUndelivered } from './webhooks/result-sender.ts'
 
-/** The scan continues after a queue's sample is full, so that it also finds the matches of rare queues. */
 export const MAX_CHECKED_PER_QUEUE = 200
 const MAX_PROBLEMS_PER_QUEUE = 10
-/** Limits the statements of a scan, which reads one page at a time. */
-const PAGES_PER_SECOND = 50
+/** One slow state must not end a queue's sample, but rules that always time out would use up the time limit. */
+const MAX_TIMEOUTS_PER_QUEUE = 3
+/** Limits the load on a store that is serving players. */
+const MIN_PAGE_INTERVAL_MS = 20
 const PAGE_TIMEOUT_MS = 10_000
 /** A busy machine can interrupt a call that is fast. */
 const MAX_CALL_ATTEMPTS = 4
 const RETRY_MS = 500
+/** An error message can quote the whole state. */
 const MAX_MESSAGE_LENGTH = 200
 
 export type QueueChange = 'missing' | 'async_changed' | 'rules_added' | 'rules_removed' | 'allocator_removed'
@@ -53,16 +59,21 @@ export interface QueueCheck {
   /** The number of matches on which the rules ran. */
   checkedCount: number
   readonly problems: Map<string, AffectedMatches & { readonly cause: QueueChange | RulesFailure }>
+  /** The ended matches whose webhook is still being retried. Set only if the queue is missing. */
+  undelivered?: AffectedMatches
 }
 
 export interface RolloutCheck {
-  /** Has every configured queue, and every queue with an open match. */
+  /** Has every configured queue, and every missing queue that a match still needs. */
   readonly queues: Map<string, QueueCheck>
   /** The matches that this version cannot read. */
   unreadable: AffectedMatches | undefined
   rowCount: number
-  /** False if the scan stopped at its limit. */
+  /** False if the scan reached its time limit or failed. */
   isComplete: boolean
+  scanError: string | undefined
+  /** False if the rules reached their time limit. */
+  isSampleComplete: boolean
 }
 
 export interface RolloutCheckDeps {
@@ -71,96 +82,176 @@ export interface RolloutCheckDeps {
   readonly runtime: Runtime
 }
 
-/** Reads stored matches for about `limitMs` at most, and tries `queues` on the open ones. It saves nothing. */
-export async function checkRollout(
-  { store, queues, runtime }: RolloutCheckDeps,
-  limitMs: number,
-): Promise<RolloutCheck> {
+/** A reservoir sample. The first matches of a scan would not do, because the embedded store returns the newest first. */
+class Sample {
+  readonly matches: RulesMatch[] = []
+  timeoutCount = 0
+  #seenCount = 0
+
+  add(match: RulesMatch, random: RandomStream): void {
+    this.#seenCount += 1
+    const isFull = this.matches.length === MAX_CHECKED_PER_QUEUE
+    const index = isFull ? integerBelow(random, this.#seenCount) : this.matches.length
+    if (index < MAX_CHECKED_PER_QUEUE) this.matches[index] = match
+  }
+}
+
+/**
+ * Reads the stored matches, and then tries the rules of `queues` on a sample of the running ones. Each phase takes about
+ * `limitMs` at most. It saves nothing.
+ */
+export async function checkRollout(deps: RolloutCheckDeps, limitMs: number): Promise<RolloutCheck> {
+  const { queues, runtime } = deps
   const result: RolloutCheck = {
     queues: new Map(queues.keys().map((name) => [name, emptyCheck()])),
     unreadable: undefined,
     rowCount: 0,
     isComplete: false,
+    scanError: undefined,
+    isSampleComplete: false,
   }
-  const endsAtMs = runtime.monotonicNowMs() + limitMs
-  const hasTime = () => runtime.monotonicNowMs() < endsAtMs
+  const samples = new Map(queues.values().map((queue) => [queue, new Sample()]))
+  const random = runtime.random('rollout-check')
 
+  try {
+    result.isComplete = await scan(deps, limitMs, (row) => {
+      const match = checkRow(row, queues, result, runtime.wallNowMs())
+      const queue = match && queues.get(match.queue)
+      if (queue) samples.get(queue)?.add(match, random)
+    })
+  } catch (error) {
+    result.scanError = errorMessage(error)
+  }
+  result.isSampleComplete = await checkSamples(samples, result, runtime, limitMs)
+  return result
+}
+
+/** Returns false if it reached the time limit. */
+async function scan(
+  { store, runtime }: RolloutCheckDeps,
+  limitMs: number,
+  visit: (row: ScannedMatch) => void,
+): Promise<boolean> {
+  const endsAtMs = runtime.monotonicNowMs() + limitMs
   let cursor: string | undefined
-  for (let pages = 0; pages < (limitMs / 1_000) * PAGES_PER_SECOND && hasTime(); pages++) {
+  while (runtime.monotonicNowMs() < endsAtMs) {
+    const nextPageAtMs = runtime.monotonicNowMs() + MIN_PAGE_INTERVAL_MS
     const { rows, next } = await withDeadline(runtime, PAGE_TIMEOUT_MS, (deadline) =>
       store.scanMatches(cursor, deadline),
     )
-    for (const row of rows) {
-      if (!hasTime()) return result
+    for (const row of rows) visit(row)
+    if (next === undefined) return true
 
-      result.rowCount += 1
-      const match = parseOpenMatch(row, runtime.wallNowMs())
-      if (match === 'unreadable') (result.unreadable ??= { exampleId: row.matchId, count: 0 }).count += 1
-      else if (match) {
-        const check = result.queues.get(match.queue) ?? emptyCheck()
-        result.queues.set(match.queue, check)
-        await checkMatch(match, queues.get(match.queue), check, runtime)
-      }
-    }
-    if (next === undefined) return { ...result, isComplete: true }
     cursor = next
+    const waitMs = nextPageAtMs - runtime.monotonicNowMs()
+    if (waitMs > 0) await runtime.sleep(waitMs)
   }
-  return result
+  return false
+}
+
+/** Adds the row to `result`. Returns its match if the new rules can be tried on it. */
+function checkRow(
+  row: ScannedMatch,
+  queues: MatchConfigs,
+  result: RolloutCheck,
+  nowMs: number,
+): RulesMatch | undefined {
+  const exampleId = row.matchId
+  const match = parseMatch(row, nowMs)
+  result.rowCount += 1
+  if (!match) {
+    result.unreadable ??= { exampleId, count: 0 }
+    result.unreadable.count += 1
+    return undefined
+  }
+
+  const queue = queues.get(match.queue)
+  if (!queue && isUndelivered(match) && failureOutcome(nowMs - match.endedAtMs) !== 'dropped') {
+    const check = queueCheck(result, match.queue)
+    check.undelivered ??= { exampleId, count: 0 }
+    check.undelivered.count += 1
+  }
+  if (!isActive(match) || isEmpty(match)) return undefined
+
+  const check = queueCheck(result, match.queue)
+  check.openCount += 1
+  const change = findChange(match, queue)
+  if (change) recordProblem(check, change, change, exampleId)
+  return !change && isRunningWithRules(match) ? match : undefined
+}
+
+/** Returns undefined if this version cannot read the match. */
+function parseMatch({ version, data }: ScannedMatch, nowMs: number): Match | undefined {
+  try {
+    const match: Match = { ...JSON.parse(data), version }
+    // An expired match keeps its status until a server reads it.
+    return isSupported(match) ? expireMatch(match, nowMs) : undefined
+  } catch {
+    return undefined
+  }
 }
 
 function emptyCheck(): QueueCheck {
   return { openCount: 0, checkedCount: 0, problems: new Map() }
 }
 
-function parseOpenMatch(
-  { version, data }: ScannedMatch,
-  nowMs: number,
-): ActiveMatch | 'unreadable' | undefined {
-  try {
-    const match: Match = { ...JSON.parse(data), version }
-    if (!isSupported(match)) return 'unreadable'
-    // An expired match keeps its status until a server reads it.
-    return isActive(match) && !isEmpty(match) && nowMs < match.expiresAtMs ? match : undefined
-  } catch {
-    return 'unreadable'
-  }
+function queueCheck({ queues }: RolloutCheck, name: string): QueueCheck {
+  const check = queues.get(name) ?? emptyCheck()
+  queues.set(name, check)
+  return check
 }
 
-async function checkMatch(
-  match: ActiveMatch,
-  queue: MatchConfig | undefined,
-  check: QueueCheck,
+function recordProblem(
+  { problems }: QueueCheck,
+  key: string,
+  cause: QueueChange | RulesFailure,
+  exampleId: string,
+): void {
+  const known = problems.get(key)
+  if (known) known.count += 1
+  else if (typeof cause === 'string' || problems.size < MAX_PROBLEMS_PER_QUEUE)
+    problems.set(key, { cause, exampleId, count: 1 })
+}
+
+/** The queues take turns, so that slow rules cannot use up another queue's time. Returns false at the time limit. */
+async function checkSamples(
+  samples: ReadonlyMap<MatchConfig, Sample>,
+  result: RolloutCheck,
   runtime: Runtime,
-): Promise<void> {
-  check.openCount += 1
-  const record = (key: string, cause: QueueChange | RulesFailure) => {
-    const known = check.problems.get(key)
-    if (known) known.count += 1
-    else if (typeof cause === 'string' || check.problems.size < MAX_PROBLEMS_PER_QUEUE)
-      check.problems.set(key, { cause, exampleId: match.matchId, count: 1 })
-  }
+  limitMs: number,
+): Promise<boolean> {
+  const endsAtMs = runtime.monotonicNowMs() + limitMs
+  for (let index = 0; index < MAX_CHECKED_PER_QUEUE; index++)
+    for (const [queue, sample] of samples) {
+      const match = sample.matches[index]
+      if (!match || !queue.rules || sample.timeoutCount === MAX_TIMEOUTS_PER_QUEUE) continue
+      if (runtime.monotonicNowMs() >= endsAtMs) return false
 
-  const change = findChange(match, queue)
-  if (change) return record(change, change)
-  if (!queue?.rules || !isRunningWithRules(match) || !needsMoreMatches(check)) return
+      // The rules' console output would flood the report.
+      const runner = queue.rules.createRunner(silentLogger)
+      const check = queueCheck(result, queue.name)
+      check.checkedCount += 1
+      for (const [key, failure] of await tryCalls(listCalls(match, queue), runner, runtime)) {
+        recordProblem(check, key, failure, match.matchId)
+        if (failure.isTimeout) sample.timeoutCount += 1
+      }
+    }
+  return true
+}
 
-  check.checkedCount += 1
-  // The rules' console output can contain the state.
-  const runner = queue.rules.createRunner(silentLogger)
-  // A bug usually fails every member's view, and counts once for the match.
+/** Returns each distinct failure once, because a bug usually fails every member's view. */
+async function tryCalls(
+  calls: Iterable<Call>,
+  runner: RulesRunner,
+  runtime: Runtime,
+): Promise<Map<string, RulesFailure>> {
   const failures = new Map<string, RulesFailure>()
-  for (const call of listCalls(match, queue)) {
+  for (const call of calls) {
     const failure = await tryCall(call, runner, runtime)
     if (failure) failures.set(`${failure.step} ${failure.frame ?? failure.message}`, failure)
     if (failure?.isTimeout) break
   }
-  for (const [key, failure] of failures) record(key, failure)
-}
-
-/** Rules that time out would use up the time of the other queues. */
-function needsMoreMatches({ checkedCount, problems }: QueueCheck): boolean {
-  const hasTimedOut = problems.values().some(({ cause }) => typeof cause !== 'string' && cause.isTimeout)
-  return checkedCount < MAX_CHECKED_PER_QUEUE && !hasTimedOut
+  return failures
 }
 
 function findChange(match: ActiveMatch, queue: MatchConfig | undefined): QueueChange | undefined {
@@ -220,17 +311,9 @@ async function tryCall(
       if (error instanceof RulesThrottledError || failure?.reason === 'timeout') continue
 
       const prefix = error instanceof RulesRejectedError ? 'it returned an error: ' : ''
-      const message = prefix + withoutState(errorMessage(error))
+      const message = prefix + errorMessage(error).replace(/\s+/g, ' ').slice(0, MAX_MESSAGE_LENGTH)
       return { step, message, frame: failure?.rulesStack?.split('\n')[0], isTimeout: false }
     }
   }
   return { step, message: `it ran for more than ${TIMEOUT_MS} ms`, frame: undefined, isTimeout: true }
-}
-
-/** Cuts a message where JSON begins, because rules often put their state into an error. */
-function withoutState(message: string): string {
-  return message
-    .replace(/[[{]\s*[-"[{\d].*/s, '…')
-    .replace(/\s+/g, ' ')
-    .slice(0, MAX_MESSAGE_LENGTH)
 }

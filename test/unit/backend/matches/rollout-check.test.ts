@@ -1,8 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
 import type { MatchScanner, ScannedMatch } from '../../../../src/backend/matches/ports.ts'
-import { checkRollout, MAX_CHECKED_PER_QUEUE } from '../../../../src/backend/matches/rollout-check.ts'
+import {
+  checkRollout,
+  MAX_CHECKED_PER_QUEUE,
+  type RolloutCheck,
+} from '../../../../src/backend/matches/rollout-check.ts'
 import type { Rules } from '../../../../src/backend/matches/rules/rules.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
+import { describeRolloutCheck } from '../../../../src/cli/doctor-matches.ts'
 import { directRules, type VirtualCpu } from '../../../support/direct-rules.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
@@ -58,6 +63,11 @@ async function check(rows: readonly ScannedMatch[], ...queues: Partial<Queue>[])
   }
 }
 
+function listErrors(result: RolloutCheck, ...servedQueues: string[]): string[] {
+  const findings = [...describeRolloutCheck(result, new Map(), new Set(servedQueues))]
+  return findings.filter(({ severity }) => severity === 'error').map(({ message }) => message)
+}
+
 describe('new rules', () => {
   it('[UPG-100] pass if they accept the stored state', async () => {
     const row = await storeMatch({ rules })
@@ -92,12 +102,33 @@ describe('new rules', () => {
       )
   })
 
-  it('[UPG-103] are tried on only one match if they time out', async () => {
+  it('[UPG-103] are tried on only three matches if they time out', async () => {
     const cpu: VirtualCpu = { neededMs: 0, share: 1 }
     const looping = directRules({ ...WORKING, view: () => (cpu.neededMs = Infinity) }, cpu)
     const row = await storeMatch({ rules })
-    const { problems } = await check([row, row], { rules: looping })
-    expect(problems).toMatchObject([{ cause: { step: 'view', isTimeout: true }, count: 1 }])
+    const { problems } = await check([row, row, row, row], { rules: looping })
+    expect(problems).toMatchObject([{ cause: { step: 'view', isTimeout: true }, count: 3 }])
+  })
+
+  it('[UPG-100] are tried on matches from the whole scan', async () => {
+    const row = await storeMatch({ rules })
+    const old = edit(row, { stateJson: '{"isOld":true}' })
+    const rows = [row, old].flatMap((each) => Array<ScannedMatch>(2 * MAX_CHECKED_PER_QUEUE).fill(each))
+    const view = (state: unknown) => (Object(state).isOld ? fail() : null)
+
+    const { problems } = await check(rows, { rules: directRules({ ...WORKING, view }) })
+    expect(problems[0]?.count).toBeGreaterThan(MAX_CHECKED_PER_QUEUE / 4)
+    expect(problems[0]?.count).toBeLessThan((3 * MAX_CHECKED_PER_QUEUE) / 4)
+  })
+
+  it('[UPG-100] are reported with only the start of a long error message', async () => {
+    const view = () => {
+      throw new Error('x'.repeat(1_000))
+    }
+    const { problems } = await check([await storeMatch({ rules })], {
+      rules: directRules({ ...WORKING, view }),
+    })
+    expect(problems).toMatchObject([{ cause: { message: 'x'.repeat(200) } }])
   })
 
   it('[UPG-100] pass if a busy machine interrupts one call', async () => {
@@ -128,6 +159,31 @@ describe('a changed queue', () => {
     expect((await check([lobby], { rules })).problems).toEqual([])
   })
 
+  it('[UPG-101] is reported if it is missing while the webhook of a result is being retried', async () => {
+    const row = await storeMatch({})
+    const nowMs = manualRuntime().runtime.wallNowMs()
+    const ended = (webhook: string, endedAtMs: number) =>
+      edit(row, { status: 'ended', mode: undefined, webhook, endedAtMs })
+    const rows = [
+      ended('pending', nowMs),
+      ended('delivered', nowMs),
+      ended('pending', nowMs - 25 * 3_600_000),
+    ]
+
+    expect(listErrors(await check(rows, {}))).toEqual([])
+    expect(listErrors(await check(rows))).toEqual([
+      `queue duel is missing from MATCH_QUEUES, so the webhook of 1 ended match (${row.matchId}) would never be delivered`,
+    ])
+  })
+
+  it('[UPG-103] is an error if only the servers have it, unless a complete scan found no match', async () => {
+    const result = await check([])
+    expect(listErrors(result, 'old')).toEqual([])
+    expect(listErrors({ ...result, isComplete: false }, 'old')).toEqual([
+      expect.stringContaining('queue old is missing'),
+    ])
+  })
+
   it('[UPG-101] is not reported for matches that have ended or expired', async () => {
     const row = await storeMatch({})
     const rows = [edit(row, { status: 'ended', mode: undefined }), edit(row, { expiresAtMs: 0 })]
@@ -151,6 +207,20 @@ describe('the scan', () => {
     expect([...queues.values()].map(({ checkedCount }) => checkedCount)).toEqual([MAX_CHECKED_PER_QUEUE, 1])
   })
 
+  it('[UPG-103] checks the matches that it has read before a page fails', async () => {
+    const rows = [await storeMatch({ rules })]
+    const store: MatchScanner = { scanMatches: async (cursor) => (cursor ? fail() : { rows, next: 'more' }) }
+    const { runtime, advance } = manualRuntime()
+    const pending = checkRollout({ store, queues: testQueues({ rules }), runtime }, LIMIT_MS)
+    await advance(LIMIT_MS)
+
+    const result = await pending
+    expect(result.queues.get('duel')?.checkedCount).toBe(1)
+    expect(listErrors(result)).toEqual([
+      'the scan failed after 1 stored match, so this result is partial: a bug',
+    ])
+  })
+
   it.each([
     [0, 1_000],
     [1_000, 20],
@@ -165,7 +235,9 @@ describe('the scan', () => {
       },
     }
     const pending = checkRollout({ store, queues: testQueues(), runtime }, LIMIT_MS)
-    await advance(2 * LIMIT_MS)
+    await advance(LIMIT_MS / 2 - 1)
+    expect(pages).toBe(limit / 2)
+    await advance(LIMIT_MS)
     expect([(await pending).isComplete, pages]).toEqual([false, limit])
   })
 })
