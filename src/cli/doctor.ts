@@ -18,7 +18,7 @@ import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
 import { describeRolloutCheck } from './doctor-matches.ts'
 import { findCluster } from './find-cluster.ts'
 import { type Command, count, runCommand } from './flags.ts'
-import { EXIT_FAILED, EXIT_OK, SHELL_COMMAND } from './terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printable, SHELL_COMMAND } from './terminal.ts'
 
 const DOCTOR = {
   name: 'doctor',
@@ -27,7 +27,7 @@ const DOCTOR = {
     'Tries the queues and rules of MATCH_QUEUES on the stored matches without saving anything.\n' +
     'Prints a fix for each error and warning. Exits with status 1 if it finds an error.',
   flags: {
-    scanSeconds: { ...count('the time limit for checking the stored matches', 1, 3_600), default: '20' },
+    scanSeconds: { ...count('the time limit for reading the stored matches', 1, 3_600), default: '20' },
   },
 } satisfies Command
 
@@ -43,7 +43,7 @@ const ok = (message: string): Finding => ({ severity: 'ok', message })
 const failure = (message: string, remedy: string): Finding => ({ severity: 'error', message, remedy })
 
 const NO_SERVER = failure('no server is running with this store', 'start one with the same configuration')
-/** This is no error, because a command that finds the cluster of `npm start` does not get its queue file. */
+/** Only a note, because the servers can get their queue file from `server.ts`, which a command does not read. */
 const NO_QUEUE_FILE: Finding = {
   severity: 'note',
   message: 'the open matches were not checked, because this command has no MATCH_QUEUES',
@@ -55,7 +55,7 @@ export function doctor(argv: readonly string[]): Promise<number> {
     let status = EXIT_OK
     for await (const { severity, message, remedy } of diagnose(findCluster(), flags.scanSeconds * 1_000)) {
       if (severity === 'error') status = EXIT_FAILED
-      process.stdout.write(`${severity.padEnd(LABEL_WIDTH)}${message}\n`)
+      process.stdout.write(`${severity.padEnd(LABEL_WIDTH)}${printable(message)}\n`)
       if (remedy !== undefined) process.stdout.write(`${' '.repeat(LABEL_WIDTH)}${remedy}\n`)
     }
     return status
@@ -78,7 +78,9 @@ async function* diagnose(config: ServerConfig, scanMs: number): AsyncGenerator<F
       const { checkCluster } = await import('../backend/storage/cassandra/checks/cluster-check.ts')
       yield* await checkCluster(cassandraOptions(storage, config), systemRuntime())
     }
-    store = await openStore(config, systemRuntime(), { sessionExpired() {} }, silentLogger)
+    store = await openStore(config, systemRuntime(), { sessionExpired() {} }, silentLogger, {
+      skipSchemaUpgrade: true,
+    })
     // Leave the store's background work to the servers.
     store.setPolicy({ mayExpire: () => false, shouldRepair: () => false })
     await rejectUnfinishedImport(store.clusterValues)
@@ -98,11 +100,20 @@ async function* checkDeployment(
 ): AsyncGenerator<Finding> {
   const { storage } = config
   const name = storage.kind === 'embedded' ? storage.dataDir : `Cassandra, keyspace ${storage.keyspace}`
+  const { pendingSchemaSteps = [] } = store
+  const isUpToDate = pendingSchemaSteps.length === 0
   const regionsWithSessions = await withDeadline(systemRuntime(), STORE_TIMEOUT_MS, async (deadline) => {
-    await store.check(deadline)
+    // The check may need a table or column that a pending step adds.
+    if (isUpToDate) await store.check(deadline)
     return store.activeRegions(deadline)
   })
-  yield ok(`the store is available and its schema is up to date (${name})`)
+  yield ok(`the store is available${isUpToDate ? ' and its schema is up to date' : ''} (${name})`)
+  for (const step of pendingSchemaSteps)
+    yield {
+      severity: 'note',
+      message: `schema step ${step} is pending, and the first server of this version will apply it`,
+      remedy: 'make sure that every Cassandra node is up before you start that server',
+    }
   yield* checkSessionLimits(config)
   const registry = withoutRemovedRegions(await store.serverRegistry.read())
   if (config.role === 'regional') yield await checkMain(config.mainServerUrl)
@@ -115,10 +126,11 @@ async function* checkDeployment(
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
 
   const { queues } = config.getSecrets()
-  const deps = { store: store.matches, queues: queues ?? new Map(), runtime: systemRuntime() }
-  const check = await checkRollout(deps, scanMs)
-  if (queues) yield* describeRolloutCheck(check, queues, servedQueues(registry))
-  else if (check.queues.size > 0) yield NO_QUEUE_FILE
+  const served = servedQueues(registry)
+  if (queues) {
+    const check = await checkRollout({ store: store.matches, queues, runtime: systemRuntime() }, scanMs)
+    yield* describeRolloutCheck(check, queues, served)
+  } else if (served.size > 0) yield NO_QUEUE_FILE
 }
 
 function servedQueues({ servers }: RegistryContent): Set<string> {

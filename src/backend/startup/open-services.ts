@@ -51,6 +51,7 @@ export async function openServices(
   const store = await openStore(config, runtime, storeEvents, log)
   lifecycle.opened('session store', () => store.close())
   await rejectUnfinishedImport(store.clusterValues)
+  await store.recordVersion()
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())
   const values = store.clusterValues

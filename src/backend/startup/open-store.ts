@@ -10,6 +10,7 @@ export async function openStore(
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
+  { skipSchemaUpgrade = false } = {},
 ): Promise<OpenedStore> {
   const { storage, sessionSettings } = config
   if (storage.kind === 'embedded') {
@@ -17,5 +18,6 @@ export async function openStore(
     return openEmbeddedSessionStore({ dataDir: storage.dataDir, sessionSettings }, runtime, events, log)
   }
   const { openCassandraSessionStore } = await import('../storage/cassandra/open-session-store.ts')
-  return openCassandraSessionStore(cassandraOptions(storage, config), runtime, events, log)
+  const options = { ...cassandraOptions(storage, config), skipSchemaUpgrade }
+  return openCassandraSessionStore(options, runtime, events, log)
 }

@@ -9,6 +9,13 @@ export interface HasNodes {
   readonly nodes?: (() => { readonly up: number; readonly total: number }) | undefined
 }
 
+export interface HasVersion {
+  /** Only a server calls this method, so that a command of a version that never serves leaves no record. */
+  recordVersion(): Promise<void>
+  /** Names the schema steps that `skipSchemaUpgrade` has left for the servers. */
+  readonly pendingSchemaSteps?: readonly string[]
+}
+
 /** Everything that a storage engine provides. */
 export type OpenedStore = SessionStore &
   DeletionMarkers &
@@ -16,4 +23,5 @@ export type OpenedStore = SessionStore &
   HasServerRegistry &
   HasPlayerStore &
   HasMatchStore &
+  HasVersion &
   HasNodes

@@ -77,10 +77,10 @@ export type Direction = 'export' | 'import'
 
 /** What later versions have added to a store. `read` omits their data. */
 export interface Additions {
-  /** The latest version that has opened the store. */
+  /** The latest version that has served or imported the store. */
   readonly writer: string | undefined
   /** Describes each table or schema step that this version does not know. */
-  readonly unknown: readonly string[]
+  readonly schemaChanges: readonly string[]
 }
 
 /** Bulk access to a store that no server is using. */
@@ -90,10 +90,11 @@ export interface TransferStore extends HasClusterValues, HasServerRegistry {
   /** Writes the records and their indexes. Safe to repeat with the same records. */
   write(batches: AsyncIterable<readonly StoreRecord[]>): Promise<void>
   /**
-   * An import marks a store as it creates it, which keeps servers out until the store can hold `UNFINISHED_IMPORT`. Call
-   * this method once that value is set.
+   * A store that an import has created keeps servers out until this call. Set `UNFINISHED_IMPORT` first, which keeps them
+   * out afterward.
    */
-  clearCreationMark(): Promise<void>
+  finishCreation(): Promise<void>
+  recordVersion(): Promise<void>
   findAdditions(): Promise<Additions>
 }
 

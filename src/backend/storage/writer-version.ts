@@ -12,25 +12,25 @@ export function describeWriter(version: string | undefined): string {
 }
 
 /** Completes a sentence such as "run …". */
-export function commandOfWriter(version: string | undefined, command: string): string {
+export function commandWithVersion(version: string | undefined, command: string): string {
   return version === undefined
     ? `"gamemesh ${command}" with the version that wrote the data`
     : `"npx gamemesh@${version} ${command}"`
 }
 
-/** The steps that move data from a store in another format to a new store. */
-export function describeMove(
+/** Describes how to export a store in another format, and import it into a new store. */
+export function describeMigration(
   version: string | undefined,
   variable: 'DATA_DIR' | 'CASSANDRA_KEYSPACE',
   value: string,
 ): string {
   return (
-    `To keep the data, stop all servers, set ${variable}=${value}, and run ${commandOfWriter(version, 'export FILE')}. ` +
+    `To keep the data, stop all servers, set ${variable}=${value}, and run ${commandWithVersion(version, 'export FILE')}. ` +
     `Then set ${variable} to a new name, and run "gamemesh import FILE" with this version`
   )
 }
 
-/** A store records the latest version that has opened it, because only that version can export all of its data. */
+/** A store records the latest version that has served or imported it, because only that version can export all of its data. */
 export function isLaterVersion(version: string, other: string | undefined): boolean {
   if (other === undefined) return true
   const [release = '', prerelease] = version.split(/-(.*)/)

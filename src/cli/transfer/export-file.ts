@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { isKnownRecord, type StoreRecord } from '../../backend/storage/transfer.ts'
-import { commandOfWriter, describeWriter, parseVersion } from '../../backend/storage/writer-version.ts'
+import { commandWithVersion, describeWriter, parseVersion } from '../../backend/storage/writer-version.ts'
 import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import { version } from '../../platform/version.ts'
 import { CommandError } from '../terminal.ts'
@@ -136,6 +136,8 @@ async function* readLines(path: string): AsyncGenerator<string[]> {
 function checkHeader(path: string, line: string): void {
   const header = parseFields(line)
   const format = header['gamemesh_export']
+  if (typeof format === 'string')
+    throw new CommandError(`${path} predates Gamemesh 0.1.0, so only the build that wrote it can import it`)
   if (typeof format !== 'number')
     throw new CommandError(`${path} is not a Gamemesh export; create one with "gamemesh export FILE"`)
   if (format <= FORMAT) return
@@ -143,7 +145,7 @@ function checkHeader(path: string, line: string): void {
   const writer = parseVersion(header['version'])
   throw new CommandError(
     `${path} was written by ${describeWriter(writer)} in export format ${format}, but this version reads formats up to ${FORMAT}; ` +
-      `run ${commandOfWriter(writer, 'import FILE')}, and start the servers with that version or a later one`,
+      `run ${commandWithVersion(writer, 'import FILE')}, and start the servers with that version or a later one`,
   )
 }
 

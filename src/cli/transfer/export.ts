@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { access, constants, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type Additions, rejectUnfinishedImport, type TransferStore } from '../../backend/storage/transfer.ts'
-import { commandOfWriter, describeWriter, isLaterVersion } from '../../backend/storage/writer-version.ts'
+import { commandWithVersion, describeWriter, isLaterVersion } from '../../backend/storage/writer-version.ts'
 import { version } from '../../platform/version.ts'
 import { withServerConfig } from '../find-cluster.ts'
 import { type Command, runCommand } from '../flags.ts'
@@ -36,13 +36,13 @@ export function exportData(argv: readonly string[]): Promise<number> {
 }
 
 /** A later version may also have added fields, which this version cannot list. */
-function describeOmissions({ writer, unknown }: Additions): string[] {
+function describeOmissions({ writer, schemaChanges }: Additions): string[] {
   const laterVersion = writer !== undefined && isLaterVersion(writer, version()) ? writer : undefined
-  if (laterVersion === undefined && unknown.length === 0) return []
+  if (laterVersion === undefined && schemaChanges.length === 0) return []
   return [
     `the file omits any tables and columns that ${describeWriter(laterVersion)} added to this store; ` +
-      `to include them, run ${commandOfWriter(laterVersion, 'export FILE')}`,
-    ...unknown.map((name) => `  ${printable(name)}`),
+      `to include them, run ${commandWithVersion(laterVersion, 'export FILE')}`,
+    ...schemaChanges.map((name) => `  ${printable(name)}`),
   ]
 }
 

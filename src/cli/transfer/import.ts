@@ -63,7 +63,8 @@ async function verifyFile(path: string): Promise<VerifiedFile> {
 async function importFile(store: TransferStore, file: VerifiedFile): Promise<Counts> {
   const total = totalCount(file.counts)
   await claimStore(store, file)
-  await store.clearCreationMark()
+  await store.recordVersion()
+  await store.finishCreation()
 
   await withProgress('importing', total, (advance) => store.write(readUnexpired(file, advance)))
   const stored = await withProgress('verifying the store', total, (advance) => countStored(store, advance))

@@ -13,22 +13,29 @@ beforeEach(async () => {
 })
 afterEach(() => cluster.close())
 
-const readVersion = () => readFileSync(join(cluster.dataDir, VERSION_FILE), 'utf8').trim()
+const readVersion = (folder = cluster.dataDir) => readFileSync(join(folder, VERSION_FILE), 'utf8').trim()
 const writeVersion = (writer: string) => writeFileSync(join(cluster.dataDir, VERSION_FILE), writer)
 
 describe('a data folder', () => {
-  it('[UPG-64] records the latest version that has opened it', async () => {
-    expect(readVersion()).toBe(version())
+  it.each([
+    ['0.0.1', version()],
+    ['', version()],
+    ['70.1.0', '70.1.0'],
+  ])('[UPG-64] records the latest version that has served it (after "%s")', async (earlier, expected) => {
+    writeVersion(earlier)
+    await cluster.addServer()
+    expect(readVersion()).toBe(expected)
+  })
 
-    for (const [earlier, expected] of [
-      ['0.0.1', version()],
-      ['', version()],
-      ['70.1.0', '70.1.0'],
-    ] as const) {
-      writeVersion(earlier)
-      await cluster.run(['settings'])
-      expect(readVersion()).toBe(expected)
-    }
+  it('[UPG-64] records the version of no command, except for an import that it accepts', async () => {
+    writeVersion('0.0.1')
+    for (const args of [['settings'], ['doctor'], ['export', 'file']]) await cluster.run(args)
+    expect((await cluster.run(['import', 'file'])).stderr).toContain('already has data')
+    expect(readVersion()).toBe('0.0.1')
+
+    const DATA_DIR = join(cluster.folder, 'new')
+    await cluster.run(['import', 'file'], { DATA_DIR })
+    expect(readVersion(DATA_DIR)).toBe(version())
   })
 
   it.each(['data', 'backup'])(
@@ -49,7 +56,7 @@ describe('a data folder', () => {
     },
   )
 
-  it('[UPG-63] is exported with a warning only if a later version has opened it', async () => {
+  it('[UPG-63] is exported with a warning only if a later version has served it', async () => {
     expect((await cluster.run(['export', 'complete'])).stdout).not.toContain('omits')
 
     writeVersion('70.1.0')

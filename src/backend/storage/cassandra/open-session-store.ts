@@ -22,6 +22,7 @@ import { readNodes } from './checks/node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { SLOW_SWEEP } from './sessions/repair.ts'
 import { KeyspaceVersion } from './schema/keyspace-version.ts'
+import type { SchemaStep } from './schema/schema-steps.ts'
 import { Schema } from './schema/schema.ts'
 import { DriverPlayerTables } from './players/driver-tables.ts'
 import { CassandraPlayerStore } from './players/player-store.ts'
@@ -60,6 +61,7 @@ export async function openCassandraSessionStore(
   }
   const levels = consistencyLevels(options, () => localCommit.isSafe())
   const { settings, clusterValues } = sharedValues(client, options)
+  let pendingSteps: readonly SchemaStep[]
   try {
     // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
     // cluster.
@@ -67,10 +69,7 @@ export async function openCassandraSessionStore(
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     const schema = new Schema(client, options, levels, runtime, log)
-    await schema.prepare(async () => {
-      await new KeyspaceVersion(client, keyspace, levels).record()
-      await initSettings(settings, options)
-    })
+    pendingSteps = await schema.prepare(() => initSettings(settings, options))
     const dataCenters = client.hosts.values().map((host) => host.datacenter)
     checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
@@ -98,6 +97,8 @@ export async function openCassandraSessionStore(
     serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
     players,
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
+    recordVersion: () => new KeyspaceVersion(client, keyspace, levels).record(),
+    pendingSchemaSteps: pendingSteps.map(({ step, name }) => `${step} (${name})`),
     nodes() {
       const hosts = client.hosts.values()
       return { up: hosts.filter((host) => host.isUp()).length, total: hosts.length }
@@ -171,9 +172,7 @@ async function withKeyspace<T>(
   const connection = await connect(options, runtime, log)
   const { client } = connection
   try {
-    const levels = consistencyLevels(options)
-    const version = new KeyspaceVersion(client, keyspaceName(options), levels)
-    await new Schema(client, options, levels, runtime, log).prepare(() => version.record())
+    await new Schema(client, options, consistencyLevels(options), runtime, log).prepare()
     return await use(sharedValues(client, options), connection)
   } finally {
     await connection.close()

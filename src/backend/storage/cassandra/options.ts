@@ -33,6 +33,8 @@ export interface CassandraOptions {
   readonly serialConsistency: 'SERIAL' | 'LOCAL_SERIAL'
   /** Set if the operator guarantees that only one data center makes conditional writes. */
   readonly serialSingleDc?: boolean
+  /** Set to leave the pending schema steps of an existing keyspace to the servers. */
+  readonly skipSchemaUpgrade?: boolean
   /** The timeout for one statement. */
   readonly timeoutMs?: number
   /** How long to wait for Cassandra at startup. */

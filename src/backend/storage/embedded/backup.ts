@@ -39,7 +39,8 @@ export async function backUpDataFolder(dataDir: string, target: string, log: Log
       await root.backup(copy, true)
       chmodSync(copy, OWNER_ONLY)
       flush(copy)
-      recordFolderVersion(tempDir, readFolderVersion(dataDir))
+      const writer = readFolderVersion(dataDir)
+      if (writer !== undefined) recordFolderVersion(tempDir, writer)
       renameSync(tempDir, target)
       return statSync(join(target, DATA_FILE)).size
     } catch (error) {

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isError } from '../../../base/errors.ts'
 import { version } from '../../../platform/version.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import { describeMove, describeWriter, isLaterVersion, parseVersion } from '../writer-version.ts'
+import { describeMigration, describeWriter, isLaterVersion, parseVersion } from '../writer-version.ts'
 
 /**
  * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
@@ -18,9 +18,9 @@ export const LOCK_FILE = `${DATA_FILE}-lock`
 
 const DATA_FILE_OF_ANY_FORMAT = /^data(-v\d+)?\.mdb$/
 
-/** Holds the latest version of Gamemesh that has opened the folder. Every format must keep this file. */
+/** Holds the latest version of Gamemesh that has served or imported the folder. Every format must keep this file. */
 export const VERSION_FILE = 'gamemesh-version'
-/** An import creates this file before it creates the store. See `TransferStore.clearCreationMark`. */
+/** An import creates this file before it creates the store. See `TransferStore.finishCreation`. */
 export const IMPORT_MARK_FILE = 'unfinished-import'
 
 /** Returns true if the folder has an embedded store in any format, or if an import has begun to create one. */
@@ -36,7 +36,7 @@ export function findFormatProblem(folder: string): string | undefined {
   const writer = readFolderVersion(folder)
   return (
     `the data folder ${folder} was written by ${describeWriter(writer)} in another format ` +
-    `(found ${other}, expected ${DATA_FILE}), and was not changed. ${describeMove(writer, 'DATA_DIR', folder)}`
+    `(found ${other}, expected ${DATA_FILE}), and was not changed. ${describeMigration(writer, 'DATA_DIR', folder)}`
   )
 }
 

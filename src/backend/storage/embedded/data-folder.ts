@@ -23,7 +23,6 @@ import {
   findFormatProblem,
   hasStore,
   IMPORT_MARK_FILE,
-  recordFolderVersion,
 } from './data-file.ts'
 import { Environment } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
@@ -88,7 +87,6 @@ async function openShared(dataDir: string, log: Logger, isImport = false): Promi
   await checkDataFile(path)
   if (!isImport && existsSync(join(path, IMPORT_MARK_FILE)))
     throw new StoreUnavailableError(UNFINISHED_IMPORT_MESSAGE)
-  writeToFolder(dataDir, () => recordFolderVersion(path))
 
   const sharedEnvironment = environments.get(path) ?? { environment: openEnvironment(path, log), refCount: 0 }
   environments.set(path, sharedEnvironment)

@@ -45,6 +45,7 @@ import {
 } from '../../sessions/session.ts'
 import type { OpenedStore } from '../opened-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
+import { recordFolderVersion } from './data-file.ts'
 import { currentSettings, type DataFolder, openDataFolder } from './data-folder.ts'
 import { type Environment, toReadError } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
@@ -125,6 +126,10 @@ class EmbeddedSessionStore implements OpenedStore {
     this.#deleter = new SessionDeleter(this.#tables, markers, this.#commits, this.#read.bind(this), runtime)
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
+  }
+
+  async recordVersion(): Promise<void> {
+    recordFolderVersion(this.#environment.path)
   }
 
   setPolicy(storePolicy: StorePolicy): void {

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
@@ -44,6 +45,7 @@ beforeEach(async () => {
 afterEach(() => cleanup.disposeAsync())
 
 const openStore = async () => cleanup.adopt(await keyspace.open(), (store) => store.close())
+const readVersion = () => keyspace.cql('SELECT value FROM KS.settings WHERE name = ?', [`format_${FORMAT}`])
 const recordVersion = (format: number, writer: string) =>
   keyspace.cql('UPDATE KS.settings SET value = ? WHERE name = ?', [writer, `format_${format}`])
 
@@ -114,10 +116,28 @@ describe('a keyspace', () => {
     )
   })
 
+  it("[UPG-102] gets neither a schema step nor a version from the next version's doctor", async () => {
+    await openStore()
+    Array.prototype.push.call(SCHEMA_STEPS, NEXT_STEP)
+    cleanup.defer(() => void Array.prototype.pop.call(SCHEMA_STEPS))
+
+    const MATCH_QUEUES = join(cluster.folder, 'next.json')
+    writeFileSync(MATCH_QUEUES, JSON.stringify({ duel: { teams: 2, team_size: 1 } }))
+    const { stdout } = await cluster.run(['doctor'], { MATCH_QUEUES })
+    expect(stdout).toContain(`schema step ${NEXT_STEP.step} (guilds) is pending`)
+    expect(stdout).toMatch(/^ok +queue duel: found 0 open matches$/m)
+    await expect(keyspace.cql('SELECT id FROM KS.added')).rejects.toThrow('added')
+    expect(await readVersion()).toEqual([])
+  })
+
   it('[UPG-64] [UPG-65] records its version, which the errors for a backup or a keyspace in another format name', async () => {
     await cluster.operatorToken()
-    const recorded = await keyspace.cql('SELECT value FROM KS.settings WHERE name = ?', [`format_${FORMAT}`])
-    expect(recorded).toMatchObject([{ value: version() }])
+    await cluster.run(['export', 'file'])
+    expect((await cluster.run(['import', 'file'])).stderr).toContain('already has data')
+    expect(await readVersion()).toEqual([])
+
+    await (await cluster.addServer()).close()
+    expect(await readVersion()).toMatchObject([{ value: version() }])
     expect(await cluster.run(['finish-restore'])).toMatchObject({ status: 0 })
 
     // A restore adds the backup's rows to the new keyspace's rows.
@@ -164,8 +184,8 @@ describe('an import into a new keyspace', () => {
     for (const statement of [
       /^CREATE TABLE/,
       /^CREATE TABLE .*\.cluster_values/,
-      /^UPDATE .*\.settings/,
       /^UPDATE .*\.cluster_values/,
+      /^UPDATE .*\.settings/,
       /^INSERT INTO .*\.schema_steps/,
     ]) {
       await importUntil(statement)

@@ -79,6 +79,7 @@ async function withStore(place: Place, use: (store: OpenedStore) => Promise<void
     : place.open(options))
 
   try {
+    await store.recordVersion()
     await use(store)
   } finally {
     await store.close()

@@ -14,7 +14,7 @@ const BROKEN_RULES = `export function view(state) {
   return state.cards.length
 }
 export function reduce(state, event) {
-  if (event.type === 'timer') throw new Error('unknown state ' + JSON.stringify(state))
+  if (event.type === 'timer') throw new Error('unknown state ' + String.fromCharCode(27))
   return { state }
 }`
 
@@ -59,7 +59,7 @@ it('[UPG-100, UPG-102] doctor passes rules that accept the running matches', asy
   expect(status).toBe(0)
 })
 
-it('[UPG-100] doctor reports where new rules fail, and prints no state', async () => {
+it('[UPG-100] doctor reports where new rules fail, without their console output or control characters', async () => {
   const { status, stdout, stderr } = await doctor(queuesWith(BROKEN_RULES))
   for (const [queue, id] of Object.entries(ids)) {
     const failure = (call: string, reason: string) =>
@@ -68,7 +68,7 @@ it('[UPG-100] doctor reports where new rules fail, and prints no state', async (
         'm',
       )
     expect(stdout).toMatch(failure('view', "Cannot read .*'length'.*\\.mjs:3"))
-    expect(stdout).toMatch(failure('the timer event', 'unknown state ….*\\.mjs:6'))
+    expect(stdout).toMatch(failure('the timer event', 'unknown state \\\\u001b.*\\.mjs:6'))
   }
   expect(stdout + stderr).not.toContain(SECRET)
   expect(status).toBe(1)

@@ -69,8 +69,13 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
     expect(existsSync(join(folder, 'data'))).toBe(false)
   })
 
-  it('[CLI-25, CLI-21] doctor detects the TTL and the retention period, and does not print any notes', async () => {
-    expect(await run('doctor')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^(ok .*\n){6}$/) })
+  it('[CLI-25, CLI-21] doctor detects the TTL and the retention period, and notes only that it has no queue file', async () => {
+    expect(await run('doctor')).toMatchObject({
+      status: 0,
+      stdout: expect.stringMatching(
+        /^(ok .*\n){6}note +the open matches were not checked.*\n +set MATCH_QUEUES.*\n$/,
+      ),
+    })
   })
 
   it("[CLI-25] the cluster's discovery file does not contain PLAYER_KEY", () => {

@@ -128,6 +128,7 @@ describe('an import', () => {
     ['no last line', (text) => text.replace(/.*\n$/, ''), 'damaged'],
     ['no content', () => '', 'damaged'],
     ['a second export appended', (text) => text + text, 'damaged'],
+    ['a string as its format', () => '{"gamemesh_export":"1.13.12"}\n', 'predates Gamemesh 0.1.0'],
     ['other content', () => 'hello', 'not a Gamemesh export'],
   ])('[OPS-702] rejects a file with %s before it creates the store', async (_, damage, message) => {
     writeFileSync(inFolder('damaged'), damage(readFileSync(inFolder('small'), 'utf8')))

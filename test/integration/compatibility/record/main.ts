@@ -80,7 +80,7 @@ async function record(folder: string): Promise<Recording> {
   await withEmbeddedTransfer(deployment.dataDir, 'import', async (store) => {
     for (const [name, value] of Object.entries(SECRETS))
       await store.clusterValues.replace(name, undefined, value)
-    await store.clearCreationMark()
+    await store.finishCreation()
   })
 
   deployment.setClock(STARTED_AT_MS)

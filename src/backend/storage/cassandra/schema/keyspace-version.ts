@@ -1,14 +1,14 @@
 import type cassandra from 'cassandra-driver'
 import { version } from '../../../../platform/version.ts'
-import { commandOfWriter, describeWriter, isLaterVersion, parseVersion } from '../../writer-version.ts'
+import { commandWithVersion, describeWriter, isLaterVersion, parseVersion } from '../../writer-version.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { CassandraStartError } from '../options.ts'
 import { FORMAT } from './schema-steps.ts'
 
 /**
- * The row `format_N` of the `settings` table holds the latest version that has opened the data in format N. Every format
- * must keep this row. Backups include the table, and the row's name keeps it apart from the row of a keyspace in another
- * format into which a backup is restored.
+ * The row `format_N` of the `settings` table holds the latest version that has served or imported the data in format N.
+ * Every format must keep this row. The format is part of the name, so that a restored backup in another format adds a
+ * second row, which `rejectBackupInOtherFormat` finds.
  */
 const ROW_PREFIX = 'format_'
 
@@ -54,8 +54,8 @@ export class KeyspaceVersion {
     const writer = parseVersion(other['value'])
     throw new CassandraStartError(
       `keyspace ${this.#keyspace} contains a backup that ${describeWriter(writer)} wrote in another format; do not start servers on it. ` +
-        `To keep the data, create a new keyspace with ${commandOfWriter(writer, 'settings --apply')}, restore the backup there, ` +
-        `and run ${commandOfWriter(writer, 'export FILE')}. Then set CASSANDRA_KEYSPACE to another new name, ` +
+        `To keep the data, create a new keyspace with ${commandWithVersion(writer, 'settings --apply')}, restore the backup there, ` +
+        `and run ${commandWithVersion(writer, 'export FILE')}. Then set CASSANDRA_KEYSPACE to another new name, ` +
         'and run "gamemesh import FILE" and "gamemesh finish-restore" with this version',
     )
   }

@@ -5,7 +5,7 @@ import { between } from '../../../../base/rng.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { SettingsMismatchError } from '../../../sessions/errors.ts'
 import { UNFINISHED_IMPORT_MESSAGE } from '../../transfer.ts'
-import { describeMove, describeWriter } from '../../writer-version.ts'
+import { describeMigration, describeWriter } from '../../writer-version.ts'
 import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
@@ -20,7 +20,7 @@ const { unauthorized, configError, syntaxError } = types.responseErrorCodes
  * the same statement, so even a half-created keyspace has a format.
  */
 const FORMAT_COMMENT = /^Gamemesh format (\d+)/
-/** Ends the comment if an import created the keyspace. Only an import opens such a keyspace until it has recorded steps. */
+/** Ends the comment if an import created the keyspace. Servers reject that keyspace while `schema_steps` is empty. */
 const IMPORT_MARK = ', created by an import'
 
 function createStepsTable(keyspace: string, isImport: boolean): string {
@@ -70,20 +70,21 @@ export class Schema {
     this.#steps = steps
   }
 
-  /** Runs the migrations and then `afterMigration`. If either step fails, both steps are retried. */
-  prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
+  /**
+   * Runs the migrations and then `afterMigration`. If either fails, both are retried. Returns the steps that remain
+   * pending because of `skipSchemaUpgrade`.
+   */
+  prepare(afterMigration: () => Promise<void> = async () => {}): Promise<readonly SchemaStep[]> {
     return this.#retry(async () => {
-      await this.#migrate({ isImport: false })
+      const skipped = await this.#migrate({ isImport: false })
       await afterMigration()
+      return skipped
     })
   }
 
-  /** Like `prepare`, but does not record the steps, so a new keyspace keeps servers out until `recordAllSteps`. */
-  prepareImport(afterMigration: () => Promise<void>): Promise<void> {
-    return this.#retry(async () => {
-      await this.#migrate({ isImport: true })
-      await afterMigration()
-    })
+  /** Does not record the steps, so a new keyspace keeps servers out until `recordAllSteps`. */
+  async prepareImport(): Promise<void> {
+    await this.#retry(() => this.#migrate({ isImport: true }))
   }
 
   /** Writes to every replica, so that a server at any site can start after the import. */
@@ -91,7 +92,7 @@ export class Schema {
     return this.#retry(() => this.#recordSteps(this.#steps, types.consistencies.all))
   }
 
-  async #retry(work: () => Promise<void>): Promise<void> {
+  async #retry<T>(work: () => Promise<T>): Promise<T> {
     const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
     const random = this.#runtime.random('cassandra-schema')
     try {
@@ -125,14 +126,15 @@ export class Schema {
     return storedReplication
   }
 
-  async #migrate({ isImport }: { readonly isImport: boolean }): Promise<void> {
+  /** Returns the steps that it has skipped. */
+  async #migrate({ isImport }: { readonly isImport: boolean }): Promise<readonly SchemaStep[]> {
     const comment = await this.#readComment()
     await this.#checkFormat(comment)
     const done = comment === undefined ? new Set<number>() : await this.#completedSteps()
     if (!isImport && done.size === 0 && comment?.endsWith(IMPORT_MARK))
       throw new CassandraStartError(UNFINISHED_IMPORT_MESSAGE)
     const pending = this.#steps.filter(({ step }) => !done.has(step))
-    if (pending.length === 0) return
+    if (pending.length === 0 || (done.size > 0 && this.#options.skipSchemaUpgrade)) return pending
     const keyspace = this.#keyspace
     const node = this.#schemaNode()
     if (done.size > 0) await this.#requireAllReplicas()
@@ -154,6 +156,7 @@ export class Schema {
       steps: pending.map(({ step }) => step).join(', '),
       keyspace,
     })
+    return []
   }
 
   /** Returns undefined if the keyspace has no schema yet. */
@@ -191,7 +194,7 @@ export class Schema {
       .catch(() => undefined)
     throw new CassandraStartError(
       `keyspace ${keyspace} was written by ${describeWriter(writer)} in another format ` +
-        `(found ${format}, expected ${FORMAT}), and was not changed. ${describeMove(writer, 'CASSANDRA_KEYSPACE', keyspace)}`,
+        `(found ${format}, expected ${FORMAT}), and was not changed. ${describeMigration(writer, 'CASSANDRA_KEYSPACE', keyspace)}`,
     )
   }
 

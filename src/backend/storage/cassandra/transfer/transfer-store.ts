@@ -30,10 +30,9 @@ export async function withCassandraTransfer<T>(
     if (direction === 'export' && !(await schema.replication()))
       throw new CassandraStartError(`keyspace ${keyspace} does not exist; check CASSANDRA_KEYSPACE`)
 
-    const version = new KeyspaceVersion(client, keyspace, levels)
-    if (direction === 'import') await schema.prepareImport(() => version.record())
-    else await schema.prepare(() => version.record())
+    await (direction === 'import' ? schema.prepareImport() : schema.prepare())
 
+    const version = new KeyspaceVersion(client, keyspace, levels)
     const { settings, clusterValues } = sharedValues(client, options)
     const bulk = new BulkClient(client, keyspace, runtime)
     return await use({
@@ -41,8 +40,12 @@ export async function withCassandraTransfer<T>(
       serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
       read: () => readRecords(bulk, settings, runtime),
       write: (batches) => new RecordWriter(bulk, settings, options, runtime).write(batches),
-      clearCreationMark: () => schema.recordAllSteps(),
-      findAdditions: async () => ({ writer: await version.read(), unknown: await listUnknownSteps(bulk) }),
+      finishCreation: () => schema.recordAllSteps(),
+      recordVersion: () => version.record(),
+      findAdditions: async () => ({
+        writer: await version.read(),
+        schemaChanges: await listUnknownSteps(bulk),
+      }),
     })
   } finally {
     await connection.close()

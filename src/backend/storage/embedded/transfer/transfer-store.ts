@@ -4,7 +4,7 @@ import { silentLogger } from '../../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
 import type { Additions, Direction, TransferStore } from '../../transfer.ts'
 import { EmbeddedClusterValues } from '../cluster-values.ts'
-import { hasStore, IMPORT_MARK_FILE, readFolderVersion } from '../data-file.ts'
+import { hasStore, IMPORT_MARK_FILE, readFolderVersion, recordFolderVersion } from '../data-file.ts'
 import { SETTINGS_KEY, withDataFolder } from '../data-folder.ts'
 import type { Environment } from '../environment.ts'
 import { EmbeddedServerRegistry } from '../server-registry.ts'
@@ -26,7 +26,8 @@ export async function withEmbeddedTransfer<T>(
       serverRegistry: new EmbeddedServerRegistry(environment),
       read: () => readRecords(environment),
       write: (batches) => writeRecords(environment, batches),
-      clearCreationMark: () => rm(join(dataDir, IMPORT_MARK_FILE), { force: true }),
+      finishCreation: () => rm(join(dataDir, IMPORT_MARK_FILE), { force: true }),
+      recordVersion: async () => recordFolderVersion(environment.path),
       findAdditions: async () => findAdditions(environment),
     })
   return withDataFolder(dataDir, silentLogger, useStore, { isImport: direction === 'import' })
@@ -34,5 +35,5 @@ export async function withEmbeddedTransfer<T>(
 
 function findAdditions(environment: Environment): Additions {
   const tables = environment.listOtherRootKeys().filter((key) => key !== SETTINGS_KEY)
-  return { writer: readFolderVersion(environment.path), unknown: tables.map((name) => `table ${name}`) }
+  return { writer: readFolderVersion(environment.path), schemaChanges: tables.map((name) => `table ${name}`) }
 }
