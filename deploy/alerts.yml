@@ -137,7 +137,7 @@ groups:
         annotations:
           summary: 'Region {{ $labels.to_region }} keeps running out of game servers for the queue {{ $labels.queue }}'
 
-      # Three failed timers end a match.
+      # A failing timer reaches 3 within a minute, and ends its match after 15 minutes.
       - alert: GamemeshRulesFailing
         expr: sum by (queue, reason) (increase(gamemesh_rules_failures_total[10m])) >= 3
         labels:

@@ -47,7 +47,7 @@ export interface MatchEvents<Game extends GameTypes = GameTypes> {
    * - `expired`: the match reached the queue's `max_minutes`, or the lobby did not start within 30 minutes. An
    *   asynchronous match expires 30 days after a player's last event, and its lobby after 14 days.
    * - `server_lost`: no game server could take over the match.
-   * - `rules_failed`: the rules failed on three timers in a row.
+   * - `rules_failed`: the rules kept failing on a timer for 15 minutes.
    * - `other`: a newer server gave a reason that this client does not know.
    */
   ended: {

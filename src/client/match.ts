@@ -203,7 +203,7 @@ export class Match<Game extends GameTypes = GameTypes> {
     return this.#deps.clock.nowMs()
   }
 
-  /** Returns true while an outage has stopped the match time. The player can still send moves. */
+  /** Returns true while an outage or failing rules have stopped the match time. The player can still send moves. */
   isPaused(): boolean {
     return this.#deps.clock.isPaused()
   }

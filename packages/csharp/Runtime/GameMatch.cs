@@ -262,7 +262,8 @@ namespace Gamemesh
         public long? NowMs => Clock.NowMs();
 
         /// <summary>
-        /// True while an outage has stopped the match time. The player can still send moves.
+        /// True while an outage or failing rules have stopped the match time. The player can still
+        /// send moves.
         /// </summary>
         public bool IsPaused => Clock.IsPaused();
 

@@ -146,7 +146,7 @@ namespace Gamemesh
         /// <summary>No game server could take over the match.</summary>
         ServerLost,
 
-        /// <summary>The rules failed on three timers in a row.</summary>
+        /// <summary>The rules kept failing on a timer for 15 minutes.</summary>
         RulesFailed,
 
         /// <summary>Every player left. Only a spectator gets this reason.</summary>

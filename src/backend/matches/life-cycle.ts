@@ -43,7 +43,7 @@ const STATUS_FIELDS: Record<Exclude<KeyOfAny<Match>, keyof MatchFields>, true> =
   excludedUserHashes: true,
   clock: true,
   timerAtMs: true,
-  failedTimers: true,
+  timerFailure: true,
   remindAtMs: true,
   openTurn: true,
   serverJson: true,

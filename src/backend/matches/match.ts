@@ -125,12 +125,21 @@ export interface RulesMatch extends RunningFields {
   readonly clock: ClockState
   /** When the rules get their next `timer` event, in match time. */
   readonly timerAtMs: number | undefined
-  /** The number of `timer` events that have failed since the last one that succeeded. */
-  readonly failedTimers?: number | undefined
+  /** Present while the match is paused because its timer has failed. */
+  readonly timerFailure?: TimerFailure | undefined
   /** In an asynchronous match, the wall time of the reminder that is stored for its timer and its expiry. */
   readonly remindAtMs?: number
   /** In an asynchronous match, when the rules last returned `turn`. */
   readonly openTurn?: OpenTurn
+}
+
+export interface TimerFailure {
+  /** The wall time of the first failure. */
+  readonly sinceMs: number
+  /** The match time that the failed event had. */
+  readonly eventAtMs: number
+  /** In wall time. */
+  readonly retryAtMs: number
 }
 
 export interface OpenTurn {
@@ -220,6 +229,8 @@ export interface Member {
   /** True if `server` no longer has the WebSocket. A server that has another tab then takes over, before the member is away. */
   readonly isDisconnected?: true | undefined
   readonly away?: true | undefined
+  /** True if the rules failed on the member's `back` event, and therefore still consider the member away. */
+  readonly isBackPending?: true | undefined
   readonly departure?: Departure
   /** Set once the member has started a lobby. It replaces `refilledAtMs` in the player's history. */
   readonly refilledAtMs?: number

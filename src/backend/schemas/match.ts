@@ -13,7 +13,7 @@ const stateFields = {
 
 const endReason = z.enum(['finished', 'abandoned', 'expired', 'server_lost', 'rules_failed']).meta({
   description:
-    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. An asynchronous match expires 30 days after a player’s last event, and its lobby after 14 days. `server_lost`: no game server could take over. `rules_failed`: the rules failed on three timers in a row.',
+    '`finished`: a member, the rules, the game server or an operator ended the match. `abandoned`: every member left. `expired`: the match reached `max_minutes`, or the lobby did not start within 30 minutes. An asynchronous match expires 30 days after a player’s last event, and its lobby after 14 days. `server_lost`: no game server could take over. `rules_failed`: the rules kept failing on a timer for 15 minutes.',
 })
 
 const member = z.object({

@@ -11,6 +11,8 @@ export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */
 export const MAX_IDLE_MS = 30 * DAY_MS
 export const MAX_DURATION_MS = 365 * DAY_MS
+/** The most that pauses add to that. A match whose timer keeps failing could otherwise outlive its log. */
+const MAX_EXTENSION_MS = 60 * DAY_MS
 
 /** How long the store keeps a match after its last write, and a reminder after its due time. */
 export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
@@ -22,6 +24,6 @@ export function postponeExpiry(match: RulesMatch): RulesMatch {
   if (!match.isAsync) return match
 
   const { startedAtMs, clock } = match
-  const latestMs = startedAtMs + clock.pausedMs + MAX_DURATION_MS
+  const latestMs = startedAtMs + Math.min(clock.pausedMs, MAX_EXTENSION_MS) + MAX_DURATION_MS
   return { ...match, expiresAtMs: Math.min(clock.settledAtMs + MAX_IDLE_MS, latestMs) }
 }

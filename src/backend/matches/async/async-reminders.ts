@@ -90,8 +90,9 @@ export class AsyncReminders {
   #dueAtMs(match: RulesMatch): number {
     const { clock, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
-    const dueAtMs = clock.deadlineAtMs(match) ?? clock.settle(match, nowMs).expiresAtMs
-    return Math.max(dueAtMs, nowMs + MIN_AHEAD_MS)
+    const { expiresAtMs } = clock.settle(match, nowMs)
+    const timerAtMs = match.timerFailure?.retryAtMs ?? clock.deadlineAtMs(match) ?? Infinity
+    return Math.max(Math.min(timerAtMs, expiresAtMs), nowMs + MIN_AHEAD_MS)
   }
 
   /** A studio can add a webhook while its matches are running. A server that lacks it must not cancel the delivery. */

@@ -60,13 +60,17 @@ export class TimerReminders implements ReminderHandler {
 
   #reminderFor(match: Match): Reminder | undefined {
     if (!isRunningWithRules(match) || match.isAsync || match.timerAtMs === undefined) return undefined
+
+    const reminder = { topic: timerTopic(match.queue), matchId: match.matchId }
+    // A paused match records no disconnects, so its members may only appear to be connected.
+    if (match.timerFailure) return { ...reminder, dueAtMs: match.timerFailure.retryAtMs }
     if (currentMembers(match).every((member) => this.#isConnected(member))) return undefined
 
     // A later pause only makes the reminder early, and it is then renewed.
     const { clock, expiresAtMs } = this.#deps.clock.settle(match, this.#deps.runtime.wallNowMs())
     const dueAtMs = match.timerAtMs + clock.pausedMs
     if (dueAtMs > expiresAtMs) return undefined
-    return { topic: timerTopic(match.queue), matchId: match.matchId, dueAtMs }
+    return { ...reminder, dueAtMs }
   }
 
   #isConnected({ server, isDisconnected }: Member): boolean {

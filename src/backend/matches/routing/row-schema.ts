@@ -37,6 +37,7 @@ const member = z.object({
   previousConnection: z.object({ server: z.string(), connectedAtMs: time }).optional(),
   isDisconnected: z.literal(true).optional(),
   away: z.literal(true).optional(),
+  isBackPending: z.literal(true).optional(),
   departure: z.object({ order: z.int(), atMs: time, stateVersion: z.int().optional() }).optional(),
   refilledAtMs: z.number().optional(),
   moveTimesMs: z.array(time).optional(),
@@ -116,6 +117,7 @@ const match = z.discriminatedUnion('status', [
       excludedUserHashes: z.array(z.int()).optional(),
       clock,
       timerAtMs: z.number().optional(),
+      timerFailure: z.object({ sinceMs: time, eventAtMs: z.number(), retryAtMs: time }).optional(),
     }),
   ]),
   fields.extend({

@@ -40,7 +40,8 @@ const NO_DOWNTIME: ClusterDowntime = { totalMs: 0, ensureCurrent: () => true }
 
 /**
  * Converts wall time to match time. In a live match, it stands still during this server's outages and the members'
- * failovers. In an asynchronous match, it stands still only while the whole cluster is down.
+ * failovers. In an asynchronous match, it stands still while the whole cluster is down. In both, it also does while the
+ * timer is failing.
  */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
@@ -67,6 +68,7 @@ export class MatchClock {
 
   /** Advances the match's clock to the wall time `atMs`, and credits the pauses that began before then. */
   settle(match: RulesMatch, atMs: number): RulesMatch {
+    if (match.timerFailure) return this.#standStill(match, atMs)
     if (match.isAsync) return creditDowntime(match, this.#downtime.totalMs, atMs)
 
     const before = this.#rebaseIfAhead(match)
@@ -89,9 +91,20 @@ export class MatchClock {
     }
   }
 
+  /** Settles the match, and ends the pause for its failed timer. The players then get time to notice that. */
+  resume(match: RulesMatch, atMs: number): RulesMatch {
+    if (!match.timerFailure) return this.settle(match, atMs)
+    return { ...this.#standStill(match, atMs + GRACE_MS), timerFailure: undefined }
+  }
+
   read(match: RulesMatch): ClockReading {
     const wallNowMs = this.#runtime.wallNowMs()
     const settled = this.settle(match, wallNowMs)
+    if (match.timerFailure) {
+      const retriesInMs = Math.max(0, match.timerFailure.retryAtMs - wallNowMs)
+      return { nowMs: matchTimeMs(settled), resumesInMs: retriesInMs + GRACE_MS }
+    }
+
     // Until a member is back, assume that the pause lasts as long as it can.
     const { settledAtMs: resumesAtMs } = failoverPauses(match, this.#peers)
       .filter(({ startMs }) => startMs <= wallNowMs)
@@ -107,7 +120,7 @@ export class MatchClock {
     return settled.clock.pausedMs > match.clock.pausedMs ? settled : match
   }
 
-  /** Returns the wall time at which the timer is due, or the match's expiry if that is earlier. */
+  /** Returns the wall time at which the timer is due, or the match's expiry if that is earlier. A pause only postpones it. */
   deadlineAtMs(match: RulesMatch): number | undefined {
     const { timerAtMs, clock, expiresAtMs } = this.settle(match, this.#runtime.wallNowMs())
     return timerAtMs === undefined
@@ -115,8 +128,10 @@ export class MatchClock {
       : Math.max(0, Math.min(timerAtMs + clock.pausedMs, expiresAtMs))
   }
 
-  /** Returns the wall time that remains until the match's timer is due. It is negative if the timer is overdue. */
+  /** Returns the wall time that remains until the match's timer or its retry is due. It is negative if that is overdue. */
   timerDelayMs(match: RulesMatch): number {
+    if (match.timerFailure) return match.timerFailure.retryAtMs - this.#runtime.wallNowMs()
+
     const { nowMs, resumesInMs } = this.read(match)
     return (match.timerAtMs ?? Infinity) - nowMs + resumesInMs
   }
@@ -149,12 +164,29 @@ export class MatchClock {
     return this.settle(match, atMs).clock.localPausedMs > match.clock.localPausedMs
   }
 
+  /** Pauses the match from its settled time. That does not postpone an asynchronous match's expiry, which limits the retries. */
+  #standStill(match: RulesMatch, untilMs: number): RulesMatch {
+    if (match.isAsync) {
+      const credited = creditDowntime(match, this.#downtime.totalMs, match.clock.settledAtMs)
+      return { ...credited, clock: pauseUntil(credited.clock, untilMs) }
+    }
+
+    const before = this.#rebaseIfAhead(match)
+    const clock = pauseUntil(before, untilMs)
+    return { ...match, clock, expiresAtMs: match.expiresAtMs + extensionMs(clock) - extensionMs(before) }
+  }
+
   /** Match time would otherwise stand still until this server's wall clock reaches the settled time. */
   #rebaseIfAhead({ clock }: RulesMatch): ClockState {
     const aheadMs = clock.settledAtMs - this.#runtime.wallNowMs()
     if (aheadMs <= MAX_AHEAD_MS) return clock
     return { ...clock, settledAtMs: clock.settledAtMs - aheadMs, pausedMs: clock.pausedMs - aheadMs }
   }
+}
+
+function pauseUntil(clock: ClockState, untilMs: number): ClockState {
+  const pauseMs = Math.max(0, untilMs - clock.settledAtMs)
+  return { ...clock, settledAtMs: clock.settledAtMs + pauseMs, pausedMs: clock.pausedMs + pauseMs }
 }
 
 /** Credits the downtime since the match was last settled. */

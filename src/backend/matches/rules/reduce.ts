@@ -72,7 +72,6 @@ export function reduce(rules: QueueRules, match: RulesMatch, event: RulesEvent, 
     ...(presenceStream && { presenceEventCount: (match.presenceEventCount ?? 0) + 1 }),
     backfill: backfill && !match.isAsync,
     ...(match.isAsync && parsed.data.turn && { openTurn: { version: nextVersion(match), atMs: nowMs } }),
-    failedTimers: event.type === 'timer' || timerAtMs !== undefined ? undefined : match.failedTimers,
     timerAtMs: timerAtMs === undefined ? match.timerAtMs : scheduleTimer(match, timerAtMs, event),
   }
   next = applyReport(next, parsed.data, matchTimeMs(match))

@@ -2,22 +2,28 @@ import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { postponeExpiry } from '../async/async-match.ts'
 import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
-import { closeMatch } from '../life-cycle.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
-import { addMember, closeIfEmpty, findMember, isCurrentMember, leaveMatch } from '../roster.ts'
+import {
+  addMember,
+  closeIfEmpty,
+  currentMembers,
+  findMember,
+  isCurrentMember,
+  leaveMatch,
+  updateMember,
+} from '../roster.ts'
 import { FailureLog } from './failure-log.ts'
 import { expiryTimeMs, type MatchClock, matchTimeMs } from './match-clock.ts'
 import { PlayerViews } from './player-views.ts'
 import { QueueRules } from './queue-rules.ts'
 import { callerOf, reduce } from './reduce.ts'
 import type { RulesEvent } from './rules.ts'
+import { atFailure, failTimer } from './timer-failure.ts'
 
-const TIMER_RETRY_MS = 10_000
-const MAX_FAILED_TIMERS = 3
-/** An asynchronous match retries until it expires, so that a bad deployment ends no game. */
-const ASYNC_TIMER_RETRY_MS = 3_600_000
+/** A timer that this server could not run for this long counts as failed. A server that can run it has time to go first. */
+const MAX_TIMER_WAIT_MS = 10_000
 const TIMER_WARNING_INTERVAL_MS = 10 * 60_000
 const TIMER: RulesEvent = { type: 'timer' }
 const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
@@ -54,7 +60,7 @@ export class RulesEngine {
     this.#clock = clock
     this.#runtime = runtime
     this.#log = log
-    this.#failures = new FailureLog(log, metrics)
+    this.#failures = new FailureLog({ log, metrics, runtime })
     this.#views = new PlayerViews(this.#failures)
 
     for (const [queue, { rules }] of queues) {
@@ -76,19 +82,15 @@ export class RulesEngine {
   apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
     if (!this.#clock.ensureCurrent(match))
       throw new RulesThrottledError('The server is recovering from an outage. Try again.')
-    // The timer is still due only if it was throttled. A late move or return must not overtake it, unless it is broken.
+    // The timer is still due only if it was throttled. A late move or return must not overtake it.
     if (
       (event.type === 'move' || event.type === 'back') &&
-      !match.failedTimers &&
+      !match.timerFailure &&
       this.isTimerDue(match, nowMs)
     )
       throw new RulesThrottledError()
 
-    const settled = this.#clock.settle(match, nowMs)
-    const current = 'userId' in event ? postponeExpiry(settled) : settled
-    const next = this.#run(match, event, (rules) => reduce(rules, current, event, nowMs))
-    this.#warnOfUnreachableTimer(next)
-    return closeIfEmpty(next, nowMs)
+    return this.#send(match, event, nowMs)
   }
 
   /** Seats all of the group, or throws as `apply` does. */
@@ -106,7 +108,7 @@ export class RulesEngine {
     const left = leaveMatch(match, userId, nowMs, isRemoved)
     if (left === match) return match
     if (!isRunningWithRules(left) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
-    return this.#tryApply(left, { type: 'leave', userId }, nowMs) ?? closeIfEmpty(left, nowMs)
+    return unlessFailed(() => this.apply(left, { type: 'leave', userId }, nowMs)) ?? closeIfEmpty(left, nowMs)
   }
 
   /** Sends `away` or `back` for a member whose presence has changed. The change stands even if the rules fail. */
@@ -114,29 +116,38 @@ export class RulesEngine {
     const wantsEvents = this.#queues.get(match.queue)?.awayMs !== undefined
     if (!wantsEvents || !isRunningWithRules(match) || !isCurrentMember(match, userId)) return match
 
-    const type = findMember(match, userId)?.away ? 'away' : 'back'
-    return this.#tryApply(match, { type, userId }, nowMs) ?? match
+    const member = findMember(match, userId)
+    if (!member) return match
+
+    // The events alternate, and the rules have not learned that this member was back.
+    if (member.isBackPending) return updateMember(match, member, { isBackPending: undefined })
+
+    const type = member.away ? 'away' : 'back'
+    const next = unlessFailed(() => this.apply(match, { type, userId }, nowMs))
+    return next ?? (member.away ? match : updateMember(match, member, { isBackPending: true }))
   }
 
+  /** Returns true if `fireTimer` has work to do. */
   isTimerDue(match: Match, nowMs: number): boolean {
-    if (!isRunningWithRules(match) || !this.#canFireTimer(match) || !this.#clock.ensureCurrent(match))
-      return false
-    const settled = this.#clock.settle(match, nowMs)
-    const { timerAtMs = Infinity } = settled
-    return timerAtMs <= Math.min(matchTimeMs(settled), expiryTimeMs(settled))
+    if (!isRunningWithRules(match) || !this.#clock.ensureCurrent(match)) return false
+    return this.#timerOverdueMs(match, nowMs) >= (this.#mustTimerWait(match) ? MAX_TIMER_WAIT_MS : 0)
   }
 
-  /** A timer that has to wait stays due, and does not count as failed. */
+  /** A timer that has to wait stays due. One that fails pauses the match, and its retry resumes the match. */
   fireTimer(match: Match, nowMs: number): Match {
     if (!isRunningWithRules(match) || !this.isTimerDue(match, nowMs)) return match
 
     try {
-      const cleared = { ...match, timerAtMs: undefined }
-      return this.#tryApply(cleared, TIMER, nowMs) ?? failTimer(this.#clock.settle(match, nowMs), nowMs)
+      const returned = this.#sendPendingBack(match, nowMs)
+      if (returned) return this.fireTimer(returned, nowMs)
+
+      const next = unlessFailed(() => this.#sendTimer(match, nowMs))
+      if (next) return next
     } catch (error) {
-      if (error instanceof RulesThrottledError) return match
-      throw error
+      if (!(error instanceof RulesThrottledError)) throw error
+      if (this.#timerOverdueMs(match, nowMs) < MAX_TIMER_WAIT_MS) return match
     }
+    return failTimer(match, matchTimeMs(this.#clock.settle(match, nowMs)), nowMs)
   }
 
   readonly view: ViewState = (match, userId) => {
@@ -168,20 +179,51 @@ export class RulesEngine {
     })
   }
 
-  /** While the budget rejects ordinary moves, a timer would take the turn of a player who cannot move. */
-  #canFireTimer(match: RulesMatch): boolean {
-    const budget = this.#rulesByQueue.get(match.queue)?.budget
-    return budget !== undefined && !budget.isOverloaded && !budget.isSuspended(callerOf(match, TIMER))
+  #timerOverdueMs(match: RulesMatch, nowMs: number): number {
+    if (match.timerFailure) return nowMs - match.timerFailure.retryAtMs
+
+    const settled = this.#clock.settle(match, nowMs)
+    const { timerAtMs = Infinity } = settled
+    return timerAtMs <= expiryTimeMs(settled) ? matchTimeMs(settled) - timerAtMs : -Infinity
   }
 
-  /** Returns undefined if the rules fail or return an error. */
-  #tryApply(match: RulesMatch, event: RulesEvent, nowMs: number): Match | undefined {
-    try {
-      return this.apply(match, event, nowMs)
-    } catch (error) {
-      if (error instanceof MatchRejectedError && !(error instanceof RulesThrottledError)) return undefined
+  /** While the budget rejects ordinary moves, a timer would take the turn of a player who cannot move. */
+  #mustTimerWait(match: RulesMatch): boolean {
+    const budget = this.#rulesByQueue.get(match.queue)?.budget
+    return !budget || budget.isOverloaded || budget.isSuspended(callerOf(match, TIMER))
+  }
+
+  /** A retry only tests the rules. Its outcome is dropped, because the players get back the time before the timer. */
+  #sendTimer(match: RulesMatch, nowMs: number): Match {
+    if (this.#rulesByQueue.get(match.queue)?.budget.isOverloaded) {
+      const error = new RulesThrottledError()
+      this.#failures.record(match, 'timer', error)
       throw error
     }
+
+    const { timerFailure } = match
+    if (!timerFailure) return this.#send({ ...match, timerAtMs: undefined }, TIMER, nowMs)
+
+    this.#run(match, TIMER, (rules) => reduce(rules, atFailure(match, timerFailure), TIMER, nowMs))
+    return this.#clock.resume(match, nowMs)
+  }
+
+  /** The timer could otherwise forfeit a player who has returned. Returns undefined unless the rules accept such an event. */
+  #sendPendingBack(match: RulesMatch, nowMs: number): Match | undefined {
+    const member = currentMembers(match).find(({ isBackPending }) => isBackPending)
+    if (!member) return undefined
+
+    const sent = updateMember(match, member, { isBackPending: undefined })
+    return unlessFailed(() => this.#send(sent, { type: 'back', userId: member.userId }, nowMs))
+  }
+
+  /** Any event that succeeds resumes a match whose timer has failed. */
+  #send(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
+    const settled = this.#clock.resume(match, nowMs)
+    const current = 'userId' in event ? postponeExpiry(settled) : settled
+    const next = this.#run(match, event, (rules) => reduce(rules, current, event, nowMs))
+    this.#warnOfUnreachableTimer(next)
+    return closeIfEmpty(next, nowMs)
   }
 
   #run(match: Match, event: RulesEvent, call: (rules: QueueRules) => Match): Match {
@@ -202,12 +244,14 @@ export class RulesEngine {
   }
 }
 
-/** The timer is postponed in the row, so that no server retries it in a busy loop. */
-function failTimer(match: RulesMatch, nowMs: number): Match {
-  const failedTimers = (match.failedTimers ?? 0) + 1
-  if (match.isAsync) return { ...match, failedTimers, timerAtMs: matchTimeMs(match) + ASYNC_TIMER_RETRY_MS }
-  if (failedTimers >= MAX_FAILED_TIMERS) return closeMatch(match, 'rules_failed', nowMs)
-  return { ...match, failedTimers, timerAtMs: matchTimeMs(match) + TIMER_RETRY_MS }
+/** Returns undefined if the rules fail or return an error. */
+function unlessFailed(send: () => Match): Match | undefined {
+  try {
+    return send()
+  } catch (error) {
+    if (error instanceof MatchRejectedError && !(error instanceof RulesThrottledError)) return undefined
+    throw error
+  }
 }
 
 /** A view is computed once per state, so its `Date.now()` cannot be the current time. */

@@ -26,7 +26,7 @@ export class SpectatorViews {
 
   constructor(deps: SpectatorViewsDeps) {
     this.#deps = deps
-    this.#failures = new FailureLog(deps.log, deps.metrics)
+    this.#failures = new FailureLog(deps)
 
     for (const [queue, { rules }] of deps.queues) {
       rules?.onReplaced?.(() => {

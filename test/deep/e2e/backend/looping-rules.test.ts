@@ -8,7 +8,7 @@ import { eventually } from '../../../support/eventually.ts'
 const RULES = join(import.meta.dirname, '../../../support/looping-rules.ts')
 const MOVE_INTERVAL_MS = 500
 
-it('[MATCH-221, MATCH-226, MATCH-231] other players keep playing while rules loop forever in a move, a timer and a view', async () => {
+it('[MATCH-221, MATCH-231] other players keep playing while rules loop forever in a move, a timer and a view', async () => {
   await using cluster = new ProcessCluster({
     MATCH_QUEUES: { duel: { teams: 2, team_size: 1, rules: RULES } },
   })
@@ -35,21 +35,26 @@ it('[MATCH-221, MATCH-226, MATCH-231] other players keep playing while rules loo
     startMatch('view'),
   ])
 
-  const endReasons: string[] = []
-  inTimer.guest.on('ended', ({ reason }) => endReasons.push(reason))
   const loops = Promise.allSettled([
     inMove.host.move('move'),
     inTimer.host.move('timer'),
     inView.host.move('view'),
   ])
 
+  const countTimeouts = (step: string) => {
+    const log = [main, eu, us].map((server) => server.log()).join('\n')
+    return log.match(new RegExp(`"step":"${step}".*more than 250 ms`, 'g'))?.length ?? 0
+  }
+
   let moveCount = 0
-  while (endReasons.length === 0) {
+  // The second timeout is the timer's retry.
+  while (countTimeouts('timer') < 2) {
     await Promise.all([healthy.host.move('count'), healthy.guest.move('count'), sleep(MOVE_INTERVAL_MS)])
     moveCount += 2
   }
 
-  expect(endReasons).toEqual(['rules_failed'])
+  await eventually('the match is paused', async () => inTimer.guest.isPaused())
+  expect(inTimer.guest.status).toBe('running')
   expect(await loops).toMatchObject([
     { reason: { code: 'rules_failed' } },
     { status: 'fulfilled' },
@@ -61,10 +66,8 @@ it('[MATCH-221, MATCH-226, MATCH-231] other players keep playing while rules loo
   )
   expect(disconnected).toEqual([])
 
-  for (const step of ['move', 'timer', 'view'])
-    await eventually(`the timeout in the ${step} is logged`, async () =>
-      [main, eu, us].some((server) => new RegExp(`"step":"${step}".*more than 250 ms`).test(server.log())),
-    )
+  for (const step of ['move', 'view'])
+    await eventually(`the timeout in the ${step} is logged`, async () => countTimeouts(step) > 0)
   const metrics = await Promise.all(
     [main, eu, us].map(async ({ url }) => (await fetch(`${url}/metrics`)).text()),
   )

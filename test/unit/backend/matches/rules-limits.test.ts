@@ -116,36 +116,20 @@ describe('a move', () => {
 })
 
 describe('a timer that times out', () => {
-  it('[MATCH-226] ends the match on the third failure in a row, and the webhook has the reason', async () => {
+  it('[MATCH-226] ends the match after 15 minutes, and the webhook has the reason', async () => {
     const { match, move, advance, connect, looping, countCalls, deliveries, errors } = await startMatch({
       webhook: 'http://studio',
     })
     const bob = connect('bob')
-    const failTwice = async () => {
-      looping.add('timer')
-      await move('ann', { timerInMs: 1_000 })
-      await advance(15_000)
-    }
-
-    await failTwice()
-    looping.clear()
-    await advance(10_000)
-    await failTwice()
-    expect([countCalls('timer'), (await match.get()).status]).toEqual([5, 'running'])
-
-    await advance(10_000)
-    expect(bob.latest()).toMatchObject({ match: { end_reason: 'rules_failed' } })
-    expect(errors).toHaveLength(5)
-    expect(deliveries.map(({ body }) => JSON.parse(body).data.end_reason)).toEqual(['rules_failed'])
-  })
-
-  it('[MATCH-226] starts a new count once a move has set another timer', async () => {
-    const { match, move, advance, connect, looping, countCalls } = await startMatch()
-    connect('bob')
     looping.add('timer')
-    for (let round = 0; round < 3; round++)
-      await move('ann', { timerInMs: 10_000 }).then(() => advance(15_000))
-    expect([countCalls('timer'), (await match.get()).status]).toEqual([3, 'running'])
+    await move('ann', { timerInMs: 1_000 })
+    await advance(15 * 60_000)
+    expect((await match.get()).status).toBe('running')
+
+    await advance(65_000)
+    expect(bob.latest()).toMatchObject({ match: { end_reason: 'rules_failed' } })
+    expect(errors).toHaveLength(countCalls('timer'))
+    expect(deliveries.map(({ body }) => JSON.parse(body).data.end_reason)).toEqual(['rules_failed'])
   })
 
   it('[MATCH-227] is not overtaken by a late move while it is throttled', async () => {
@@ -157,7 +141,7 @@ describe('a timer that times out', () => {
     expect(await move('bob')).toBe('rate_limited')
   })
 
-  it('[MATCH-226] does not count if it got little CPU time', async () => {
+  it('[MATCH-227] is repeated if it got little CPU time', async () => {
     const { match, move, advance, connect, looping, cpu, countCalls } = await startMatch()
     connect('bob')
     await move('ann', { timerInMs: 1_000 })

@@ -171,9 +171,10 @@ describe('a timer', () => {
     expect((await events()).at(-1)).toBe('timer')
   })
 
-  it('[RULES-4] that fails is retried every 10 s, and does not block moves', async () => {
+  it('[RULES-4] that fails is retried with backoff, and does not block moves', async () => {
     const { advance, setTimer, connect, match, failures, events } = await startMatch()
     connect('ann')
+    await advance(6_000)
     const timer = (failures['timer'] = jest.fn(fail))
     await setTimer(1_000)
     await advance(20_000)

@@ -175,21 +175,33 @@ describe('a deadline in an asynchronous match', () => {
     expect(await match.row()).toMatchObject(TIMED_OUT)
   })
 
-  it('[RULES-955] is retried every hour if the rules fail, and fires once they are fixed', async () => {
+  it('[RULES-955] is retried at least every hour if the rules fail, and gives the turn back once they are fixed', async () => {
     const bugs = { hasBrokenTimer: true }
-    const { match, skipAndSweep } = await sleepingMatch({ rules: directRules(turnRules(bugs)) })
-    await match.move('ann', { delayMs: HOUR_MS })
+    const { match, skipAndSweep, errors } = await sleepingMatch({ rules: directRules(turnRules(bugs)) })
+    await match.move('ann', { delayMs: 3 * HOUR_MS })
+    await skipAndSweep(3 * HOUR_MS)
 
-    for (let failedTimers = 1; failedTimers <= 5; failedTimers++) {
+    for (let hour = 0; hour < 5; hour++) {
+      const failures = errors.length
       await skipAndSweep(HOUR_MS)
-      expect(await match.row()).toMatchObject({ ...RUNNING, failedTimers })
+      expect(errors.length).toBeGreaterThan(failures)
     }
-    await skipAndSweep(HOUR_MS / 2)
-    expect(await match.row()).toMatchObject({ failedTimers: 5 })
 
     bugs.hasBrokenTimer = false
-    await skipAndSweep(HOUR_MS / 2)
+    await skipAndSweep(HOUR_MS)
+    await skipAndSweep(3 * HOUR_MS - 5 * MINUTE_MS)
+    expect(await match.row()).toMatchObject(RUNNING)
+    await skipAndSweep(5 * MINUTE_MS)
     expect(await match.row()).toMatchObject(TIMED_OUT)
+  })
+
+  it('[RULES-955] does not keep the match from expiring if it always fails', async () => {
+    const rules = directRules(turnRules({ hasBrokenTimer: true }))
+    const { match, skipAndSweep } = await sleepingMatch({ rules })
+    await skipAndSweep(29 * DAY_MS)
+    expect(await match.row()).toMatchObject(RUNNING)
+    await skipAndSweep(DAY_MS)
+    expect(await match.row()).toMatchObject({ endReason: 'expired' })
   })
 })
 

@@ -1,0 +1,35 @@
+// A timer that fails shows that the rules are broken, so the players probably could not move either. Unlike a failed move,
+// a player cannot cause it at will. The match is paused until the rules work again. See docs/decisions/0017-match-clock.md.
+import { fnv1a } from '../../../base/rng.ts'
+import { closeMatch } from '../life-cycle.ts'
+import type { Match, RulesMatch, TimerFailure } from '../match.ts'
+
+/** The time that an operator has to roll back. An asynchronous match waits until it expires. */
+const MAX_FAILURE_MS = 15 * 60_000
+const FIRST_RETRY_MS = 10_000
+const MAX_RETRY_MS = 40_000
+const MAX_ASYNC_RETRY_MS = 40 * 60_000
+
+/**
+ * Pauses the match, or schedules the next retry if it is already paused. The retry is in the row, so that the servers share
+ * it. The match's clock must be as it was stored, because match time stops there. `eventAtMs` is the current match time.
+ */
+export function failTimer(match: RulesMatch, eventAtMs: number, nowMs: number): Match {
+  const failure = match.timerFailure ?? { sinceMs: nowMs, eventAtMs }
+  const elapsedMs = nowMs - failure.sinceMs
+  // Only an attempt that fails after the limit ends the match, so a rollback just before the limit is in time.
+  if (!match.isAsync && elapsedMs >= MAX_FAILURE_MS) return closeMatch(match, 'rules_failed', nowMs)
+
+  return { ...match, timerFailure: { ...failure, retryAtMs: nowMs + retryDelayMs(match, elapsedMs) } }
+}
+
+/** Returns the match as the failed event saw it. With the same input, only a change of the rules makes a retry succeed. */
+export function atFailure(match: RulesMatch, { eventAtMs }: TimerFailure): RulesMatch {
+  return { ...match, timerAtMs: undefined, clock: { ...match.clock, pausedMs: 0, settledAtMs: eventAtMs } }
+}
+
+/** The jitter comes from the match ID, because a change must have the same outcome when it is repeated after a conflict. */
+function retryDelayMs({ matchId, isAsync }: RulesMatch, elapsedMs: number): number {
+  const delayMs = Math.min(Math.max(elapsedMs, FIRST_RETRY_MS), isAsync ? MAX_ASYNC_RETRY_MS : MAX_RETRY_MS)
+  return Math.round(delayMs * (1 + (fnv1a(matchId) % 500) / 1_000))
+}
