@@ -41,6 +41,8 @@ describe('sessions_by_region_and_user', () => {
       await store.relocate(sessionId, { to: 'elsewhere', nowMs }, deadline)
       await store.eraseUser(userId, deadline)
     })
+    await store.close()
+
     // A tombstone would hide a row with such a low timestamp.
     const insert =
       'INSERT INTO KS.sessions_by_region_and_user (region, user_id, session_id) VALUES (?, ?, ?) USING TIMESTAMP 1'
