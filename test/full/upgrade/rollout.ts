@@ -69,7 +69,8 @@ class Rollout {
     let finishStage = await this.#beginStage(previous, next)
 
     for (const build of [next, previous]) {
-      for (const [index, name] of ORDER.entries()) {
+      const order = build === next ? ORDER : ORDER.toReversed()
+      for (const [index, name] of order.entries()) {
         test.signal.throwIfAborted()
         this.stage = `after ${name} changed to ${build.name}`
         await servers.replace(name, build)

@@ -11,7 +11,7 @@ export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */
 export const MAX_IDLE_MS = 30 * DAY_MS
 export const MAX_DURATION_MS = 365 * DAY_MS
-/** The most that pauses add to that. A match whose timer keeps failing could otherwise outlive its log. */
+/** The most that pauses add to `MAX_DURATION_MS`. A match whose timer keeps failing could otherwise outlive its log. */
 const MAX_EXTENSION_MS = 60 * DAY_MS
 
 /** How long the store keeps a match after its last write, and a reminder after its due time. */

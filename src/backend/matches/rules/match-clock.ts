@@ -40,8 +40,8 @@ const NO_DOWNTIME: ClusterDowntime = { totalMs: 0, ensureCurrent: () => true }
 
 /**
  * Converts wall time to match time. In a live match, it stands still during this server's outages and the members'
- * failovers. In an asynchronous match, it stands still while the whole cluster is down. In both, it also does while the
- * timer is failing.
+ * failovers. In an asynchronous match, it stands still while the whole cluster is down. It also stands still while the
+ * match's timer is failing.
  */
 export class MatchClock {
   readonly #monitor: { readonly outages: readonly Outage[] }
@@ -120,7 +120,7 @@ export class MatchClock {
     return settled.clock.pausedMs > match.clock.pausedMs ? settled : match
   }
 
-  /** Returns the wall time at which the timer is due, or the match's expiry if that is earlier. A pause only postpones it. */
+  /** Returns the wall time at which the timer is due, or the match's expiry if that is earlier. */
   deadlineAtMs(match: RulesMatch): number | undefined {
     const { timerAtMs, clock, expiresAtMs } = this.settle(match, this.#runtime.wallNowMs())
     return timerAtMs === undefined

@@ -20,10 +20,8 @@ import { PlayerViews } from './player-views.ts'
 import { QueueRules } from './queue-rules.ts'
 import { callerOf, reduce } from './reduce.ts'
 import type { RulesEvent } from './rules.ts'
-import { atFailure, failTimer } from './timer-failure.ts'
+import { matchAtFailure, failTimer } from './timer-failure.ts'
 
-/** A timer that this server could not run for this long counts as failed. A server that can run it has time to go first. */
-const MAX_TIMER_WAIT_MS = 10_000
 const TIMER_WARNING_INTERVAL_MS = 10 * 60_000
 const TIMER: RulesEvent = { type: 'timer' }
 const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
@@ -119,7 +117,7 @@ export class RulesEngine {
     const member = findMember(match, userId)
     if (!member) return match
 
-    // The events alternate, and the rules have not learned that this member was back.
+    // The rules still consider this member away, so they need no second `away`.
     if (member.isBackPending) return updateMember(match, member, { isBackPending: undefined })
 
     const type = member.away ? 'away' : 'back'
@@ -129,25 +127,29 @@ export class RulesEngine {
 
   /** Returns true if `fireTimer` has work to do. */
   isTimerDue(match: Match, nowMs: number): boolean {
-    if (!isRunningWithRules(match) || !this.#clock.ensureCurrent(match)) return false
-    return this.#timerOverdueMs(match, nowMs) >= (this.#mustTimerWait(match) ? MAX_TIMER_WAIT_MS : 0)
+    if (!isRunningWithRules(match) || !this.#canFireTimer(match) || !this.#clock.ensureCurrent(match))
+      return false
+    if (match.timerFailure) return match.timerFailure.retryAtMs <= nowMs
+
+    const settled = this.#clock.settle(match, nowMs)
+    const { timerAtMs = Infinity } = settled
+    return timerAtMs <= Math.min(matchTimeMs(settled), expiryTimeMs(settled))
   }
 
-  /** A timer that has to wait stays due. One that fails pauses the match, and its retry resumes the match. */
+  /** A timer that fails pauses the match until a retry succeeds. A throttled one only stays due, because players can cause that. */
   fireTimer(match: Match, nowMs: number): Match {
     if (!isRunningWithRules(match) || !this.isTimerDue(match, nowMs)) return match
 
     try {
-      const returned = this.#sendPendingBack(match, nowMs)
-      if (returned) return this.fireTimer(returned, nowMs)
+      const afterBack = this.#sendPendingBack(match, nowMs)
+      if (afterBack) return this.fireTimer(afterBack, nowMs)
 
       const next = unlessFailed(() => this.#sendTimer(match, nowMs))
-      if (next) return next
+      return next ?? failTimer(match, matchTimeMs(this.#clock.settle(match, nowMs)), nowMs)
     } catch (error) {
-      if (!(error instanceof RulesThrottledError)) throw error
-      if (this.#timerOverdueMs(match, nowMs) < MAX_TIMER_WAIT_MS) return match
+      if (error instanceof RulesThrottledError) return match
+      throw error
     }
-    return failTimer(match, matchTimeMs(this.#clock.settle(match, nowMs)), nowMs)
   }
 
   readonly view: ViewState = (match, userId) => {
@@ -179,33 +181,20 @@ export class RulesEngine {
     })
   }
 
-  #timerOverdueMs(match: RulesMatch, nowMs: number): number {
-    if (match.timerFailure) return nowMs - match.timerFailure.retryAtMs
-
-    const settled = this.#clock.settle(match, nowMs)
-    const { timerAtMs = Infinity } = settled
-    return timerAtMs <= expiryTimeMs(settled) ? matchTimeMs(settled) - timerAtMs : -Infinity
-  }
-
   /** While the budget rejects ordinary moves, a timer would take the turn of a player who cannot move. */
-  #mustTimerWait(match: RulesMatch): boolean {
+  #canFireTimer(match: RulesMatch): boolean {
     const budget = this.#rulesByQueue.get(match.queue)?.budget
-    return !budget || budget.isOverloaded || budget.isSuspended(callerOf(match, TIMER))
+    return budget !== undefined && !budget.isOverloaded && !budget.isSuspended(callerOf(match, TIMER))
   }
 
-  /** A retry only tests the rules. Its outcome is dropped, because the players get back the time before the timer. */
+  /** A retry only tests the rules. Its outcome is dropped, because the players get back the time since the last event. */
   #sendTimer(match: RulesMatch, nowMs: number): Match {
-    if (this.#rulesByQueue.get(match.queue)?.budget.isOverloaded) {
-      const error = new RulesThrottledError()
-      this.#failures.record(match, 'timer', error)
-      throw error
-    }
-
     const { timerFailure } = match
     if (!timerFailure) return this.#send({ ...match, timerAtMs: undefined }, TIMER, nowMs)
 
-    this.#run(match, TIMER, (rules) => reduce(rules, atFailure(match, timerFailure), TIMER, nowMs))
-    return this.#clock.resume(match, nowMs)
+    this.#run(match, TIMER, (rules) => reduce(rules, matchAtFailure(match, timerFailure), TIMER, nowMs))
+    // An asynchronous match must not expire before the restarted turn is over.
+    return postponeExpiry(this.#clock.resume(match, nowMs))
   }
 
   /** The timer could otherwise forfeit a player who has returned. Returns undefined unless the rules accept such an event. */

@@ -23,8 +23,8 @@ export function failTimer(match: RulesMatch, eventAtMs: number, nowMs: number): 
   return { ...match, timerFailure: { ...failure, retryAtMs: nowMs + retryDelayMs(match, elapsedMs) } }
 }
 
-/** Returns the match as the failed event saw it. With the same input, only a change of the rules makes a retry succeed. */
-export function atFailure(match: RulesMatch, { eventAtMs }: TimerFailure): RulesMatch {
+/** Returns the match as the failed event saw it. A retry gets the same input, so that it tests the rules and not the time. */
+export function matchAtFailure(match: RulesMatch, { eventAtMs }: TimerFailure): RulesMatch {
   return { ...match, timerAtMs: undefined, clock: { ...match.clock, pausedMs: 0, settledAtMs: eventAtMs } }
 }
 

@@ -9,21 +9,18 @@ import { eventually } from '../../../support/eventually.ts'
 const GOOD_RULES = `export * from ${JSON.stringify(join(import.meta.dirname, '../../../support/clock-rules.ts'))}`
 const BAD_RULES = `export const reduce = (state) => state.missing.field
 export const view = reduce`
-const DUEL = { teams: 2, team_size: 1, rules: './rules.js' }
+const MATCH_QUEUES = { duel: { teams: 2, team_size: 1, rules: './rules.js' } }
 
-it.each([
-  ['throw', BAD_RULES, 'duel'],
-  ['belong to a renamed queue', GOOD_RULES, 'renamed'],
-])('[UPG-120, UPG-123] a match continues after a rollback of rules that %s', async (_what, rules, queue) => {
+it('[UPG-120] a match continues after a rollback of rules that throw', async () => {
   await using cluster = new ProcessCluster()
   await using cleanup = new AsyncDisposableStack()
   const rulesPath = join(cluster.folder, 'rules.js')
   writeFileSync(rulesPath, GOOD_RULES)
-  let server = await cluster.addServer({ MATCH_QUEUES: { duel: DUEL } })
-  const deploy = async (source: string, name: string) => {
+  let server = await cluster.addServer({ MATCH_QUEUES })
+  const deploy = async (source: string) => {
     await server.stop()
     writeFileSync(rulesPath, source)
-    server = await cluster.addServer({ ...server.env, MATCH_QUEUES: { [name]: DUEL } })
+    server = await cluster.addServer({ ...server.env, MATCH_QUEUES })
   }
 
   const startSession = async (userId: string) => {
@@ -36,12 +33,12 @@ it.each([
   await ann.start()
   await ann.move('pass')
 
-  await deploy(rules, queue)
+  await deploy(BAD_RULES)
   await expect(bob.move('pass')).rejects.toMatchObject({ code: 'rules_failed' })
   await eventually('the timer fails', () => server.log().includes('"step":"timer"'))
   await eventually('both players see the pause', () => ann.isPaused() && bob.isPaused())
 
-  await deploy(GOOD_RULES, 'duel')
+  await deploy(GOOD_RULES)
   await bob.move('pass')
   const { leftMs } = bob.state as State
   expect(leftMs['bob']).toBeGreaterThan(CLOCK_MS / 2)

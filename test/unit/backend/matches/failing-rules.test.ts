@@ -148,8 +148,8 @@ describe('a match whose rules fail', () => {
     expect(await row()).toMatchObject({ endReason: 'expired' })
   })
 
-  it('[UPG-123] is paused if its timer is throttled for 10 seconds', async () => {
-    const { advance, bug, cpu, rollBack, bobsTimeAfterMove } = await startMatch()
+  it('[UPG-123] gives no time back if its timer is only throttled', async () => {
+    const { advance, bug, cpu, rollBack, row } = await startMatch()
     cpu.share = 0
     bug.failsOn = () => {
       cpu.neededMs = 1
@@ -157,23 +157,19 @@ describe('a match whose rules fail', () => {
     }
     await advance(2 * MINUTE_MS)
     rollBack()
-    await advance(1_000)
-    expect(await bobsTimeAfterMove()).toBe(CLOCK_MS)
+    await advance(CLOCK_MS / 2)
+    expect(await row()).toMatchObject(BOB_LOST)
   })
 
-  it('[UPG-123] is paused by a server that lacks its queue, unless another server fires the timer first', async () => {
+  it('[UPG-123] is left alone by a server that lacks its queue', async () => {
     const { advance, row, regional, runtime, ann, bob } = await startMatch()
     const { clock } = regional.matches.viewer
     const renamed = new RulesEngine({ queues: new Map(), clock, runtime, log: silentLogger })
     const stored = await row()
     for (const socket of [ann, bob]) socket.close()
 
-    await advance(CLOCK_MS + 9_000)
+    await advance(CLOCK_MS + MINUTE_MS)
     expect(renamed.fireTimer(stored, runtime.wallNowMs())).toBe(stored)
-    await advance(1_000)
-    const paused = renamed.fireTimer(stored, runtime.wallNowMs()) as RulesMatch
-    await advance(10 * MINUTE_MS)
-    expect(clock.deadlineAtMs(paused)).toBe(runtime.wallNowMs() + CLOCK_MS)
   })
 
   it('[UPG-124] counts no absence during the pause', async () => {

@@ -195,6 +195,18 @@ describe('a deadline in an asynchronous match', () => {
     expect(await match.row()).toMatchObject(TIMED_OUT)
   })
 
+  it('[RULES-955] fires after a restarted turn that ends more than 30 days after the last move', async () => {
+    const bugs = { hasBrokenTimer: true }
+    const { match, skipAndSweep } = await sleepingMatch({ rules: directRules(turnRules(bugs)) })
+    await match.move('ann', { delayMs: 21 * DAY_MS })
+    await skipAndSweep(21 * DAY_MS)
+
+    bugs.hasBrokenTimer = false
+    await skipAndSweep(HOUR_MS)
+    await skipAndSweep(21 * DAY_MS)
+    expect(await match.row()).toMatchObject({ endReason: 'finished' })
+  })
+
   it('[RULES-955] does not keep the match from expiring if it always fails', async () => {
     const rules = directRules(turnRules({ hasBrokenTimer: true }))
     const { match, skipAndSweep } = await sleepingMatch({ rules })
