@@ -89,11 +89,11 @@ export async function measureMatcherLoss(
 }
 
 export async function measureTwoMatchers(cluster: Cluster, keyspace: TestKeyspace): Promise<Row> {
-  // A server offers tickets only to servers that have the same queue file, so different files give us two matchers.
+  // A server offers tickets only to servers that define the queue alike, so a different setting gives us two matchers.
   const first = await cluster.addServer({ INSTANCE_ID: 'first' })
   const second = await cluster.addServer({
     INSTANCE_ID: 'second',
-    MATCH_QUEUES: { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel },
+    MATCH_QUEUES: { duel: { ...DUEL_QUEUES.duel, max_minutes: 600 } },
   })
   const players = await cluster.replacePlayers(CONTESTED_TICKETS, first)
   using tabs = new DisposableStack()

@@ -34,11 +34,11 @@ async function connect(stack: DisposableStack, count: number, urls: (index: numb
 it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => {
   await using cluster = createCluster()
   using stack = new DisposableStack()
-  // A server offers tickets only to servers that have the same queue file, so each of these is its own matcher.
+  // A server offers tickets only to servers that define the queue alike, so each of these is its own matcher.
   const a = await cluster.addServer({ INSTANCE_ID: 'a' })
   const b = await cluster.addServer({
     INSTANCE_ID: 'b',
-    MATCH_QUEUES: { ...DUEL_QUEUES, extra: DUEL_QUEUES.duel },
+    MATCH_QUEUES: { duel: { ...DUEL_QUEUES.duel, max_minutes: 600 } },
   })
   const players: WaitingPlayer[] = []
   const countVoided = async () =>
