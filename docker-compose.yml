@@ -13,7 +13,7 @@
 #   SESSION_TTL_SECONDS=300
 #   SESSION_RETENTION_DAYS=30
 #
-# docs/running.md has the details. This file must work with Compose 1.29, which has no top-level `name`, no optional
+# docs/operate/compose.md has the details. This file must work with Compose 1.29, which has no top-level `name`, no optional
 # `env_file` and no conditional interpolation.
 
 x-service: &service
@@ -30,7 +30,7 @@ x-server: &server
   image: gamemesh:local
   # Keep this 10 s longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server exits before Docker kills it.
   stop_grace_period: 20s
-  # Enough for the default MAX_WEBSOCKETS; see docs/performance.md. Node limits its heap to about half of this.
+  # Enough for the default MAX_WEBSOCKETS; see docs/understand/benchmarks.md. Node limits its heap to about half of this.
   mem_limit: 2g
   networks: [default, store]
   # MATCH_QUEUES is a path on the host, such as ./queues.json. For rules, it is the folder that contains queues.json

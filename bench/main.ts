@@ -1,4 +1,4 @@
-// `npm run bench`. See docs/performance.md.
+// `npm run bench`. See bench/README.md.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, cpus, tmpdir } from 'node:os'
 import { join } from 'node:path'

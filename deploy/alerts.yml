@@ -1,5 +1,5 @@
 # Prometheus alerts for Gamemesh. List this file under `rule_files` in a Prometheus that scrapes every server.
-# docs/runbook.md explains each alert. To test a change: promtool test rules test/repository/deploy/alerts.promtool.yml
+# docs/operate/runbook.md explains each alert. To test a change: promtool test rules test/repository/deploy/alerts.promtool.yml
 groups:
   - name: gamemesh
     rules:

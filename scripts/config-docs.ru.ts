@@ -6,7 +6,7 @@ interface Russian {
   readonly whenUnset?: string
 }
 
-/** The Russian descriptions of the variables in `docs/configuration.ru.md`. */
+/** The Russian descriptions of the variables in `docs/reference/settings.ru.md`. */
 export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   HOST: { description: 'Адрес, на котором сервер принимает соединения' },
   PORT: { description: 'Порт сервера (0 — любой свободный)' },
@@ -31,7 +31,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   },
   MATCH_QUEUES: {
     description:
-      'Путь к JSON-файлу с очередями подбора игроков или к папке с `queues.json` и модулями правил (см. docs/matches.md). На всех серверах файл должен быть одинаковым',
+      'Путь к JSON-файлу с очередями подбора игроков или к папке с `queues.json` и модулями правил (см. docs/build/matchmaking.md). На всех серверах файл должен быть одинаковым',
     whenUnset: 'подбор игроков выключен; `npm start` и Compose без `DOMAIN` создают очереди `duel` и `cards`',
   },
   PLACEMENT_POLICY: {
@@ -111,7 +111,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   },
   GUESTS: {
     description:
-      'Может ли любой получить токен игрока без учётной записи через `POST /game/guests`. Требует секрета в PLAYER_KEY. Гость может обойти блокировки и штрафные паузы; см. docs/access.md',
+      'Может ли любой получить токен игрока без учётной записи через `POST /game/guests`. Требует секрета в PLAYER_KEY. Гость может обойти блокировки и штрафные паузы; см. docs/build/sessions.md',
   },
   TRUST_PROXY: {
     description:
@@ -158,7 +158,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   },
   CASSANDRA_REPLICATION: {
     description:
-      'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` или map, как в CQL. Чтобы пережить потерю площадки, нужны три дата-центра: см. docs/multi-region.md',
+      'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` или map, как в CQL. Чтобы пережить потерю площадки, нужны три дата-центра: см. docs/operate/multi-site.md',
   },
   CASSANDRA_REGION_TABLE: {
     description:

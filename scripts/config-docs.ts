@@ -13,10 +13,10 @@ export type Language = 'en' | 'ru'
 type Bilingual = Readonly<Record<Language, string>>
 
 export const PAGES: ReadonlyArray<readonly [file: string, table: () => string]> = [
-  ['docs/configuration.md', () => configurationTable('en')],
-  ['docs/configuration.ru.md', () => configurationTable('ru')],
-  ['docs/mesh.md', () => settingsTable(nodeSettings)],
-  ['docs/gossiper.md', () => settingsTable(gossiperSettings)],
+  ['docs/reference/settings.md', () => configurationTable('en')],
+  ['docs/reference/settings.ru.md', () => configurationTable('ru')],
+  ['docs/gossip/mesh.md', () => settingsTable(nodeSettings)],
+  ['docs/gossip/gossiper.md', () => settingsTable(gossiperSettings)],
 ]
 
 const SCOPES: Readonly<Record<keyof typeof variableGroups, Bilingual>> = {

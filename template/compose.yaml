@@ -1,7 +1,7 @@
 # One production server with HTTPS. Point a domain at this machine, add DOMAIN=game.example to .env, and run:
 #   docker compose up -d --build
 #
-# To add a region, run this same file on another machine. See node_modules/gamemesh/docs/deploying.md.
+# To add a region, run this same file on another machine. See node_modules/gamemesh/docs/operate/adding-a-region.md.
 
 x-service: &service
   restart: unless-stopped

@@ -1,6 +1,6 @@
 import { serve } from 'gamemesh'
 
-// To add routes and hooks, see node_modules/gamemesh/docs/extending.md.
+// To add routes and hooks, see node_modules/gamemesh/docs/build/hooks.md.
 await serve({
   // The environment and .env override these values.
   defaults: {

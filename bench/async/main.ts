@@ -1,4 +1,4 @@
-// `npm run bench -- async` measures asynchronous matches on Cassandra. See docs/performance.md.
+// `npm run bench -- async` measures asynchronous matches on Cassandra. See bench/README.md.
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

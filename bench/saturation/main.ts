@@ -1,4 +1,4 @@
-// `npm run bench -- saturation` measures how many moves and players one core handles. See docs/performance.md.
+// `npm run bench -- saturation` measures how many moves and players one core handles. See bench/README.md.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'

@@ -1,7 +1,7 @@
 import { serve } from 'gamemesh'
 import { notifyPlayers } from './notifications.ts'
 
-// To add routes and hooks, see node_modules/gamemesh/docs/extending.md.
+// To add routes and hooks, see node_modules/gamemesh/docs/build/hooks.md.
 await serve({
   onMatchEvent: notifyPlayers,
   // The environment and .env override these values.

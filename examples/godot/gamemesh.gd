@@ -1,5 +1,5 @@
 ## A Gamemesh client for Godot 4, with sessions and matchmaking. Copy this file into your project.
-## It implements the basics of docs/protocol.md. Unlike the C# client in packages/csharp, it does not:
+## It implements the basics of docs/reference/protocol.md. Unlike the C# client in packages/csharp, it does not:
 ## - measure latency, so it starts the session through the first address that responds;
 ## - hedge requests or keep a retry budget, so it tries one server at a time, with backoff;
 ## - leave a server that responds but cannot save scores, or return to the session's region;

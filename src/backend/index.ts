@@ -1,4 +1,4 @@
-// The backend's part of the public API. See docs/extending.md.
+// The backend's part of the public API. See docs/build/hooks.md.
 export type { Logger } from '../base/logger-port.ts'
 export type { Caller, Role } from '../platform/http/callers.ts'
 export { ConfigError, loadConfig, type ServerConfig } from './config/server-config.ts'

@@ -17,7 +17,7 @@ const BACKUP = {
     },
   },
   notes:
-    'To restore a backup, stop the servers, replace DATA_DIR with a copy of the backup, and run "gamemesh finish-restore". For Cassandra, see docs/operations.md.',
+    'To restore a backup, stop the servers, replace DATA_DIR with a copy of the backup, and run "gamemesh finish-restore". For Cassandra, see docs/operate/backups.md.',
 } satisfies Command
 
 export function backup(argv: readonly string[]): Promise<number> {
@@ -34,7 +34,7 @@ function findDataDir(): string {
   const { storage } = loadServerConfig()
   if (storage.kind === 'embedded') return storage.dataDir
   throw new CommandError(
-    'this environment uses Cassandra, and this command copies only embedded stores; see docs/operations.md for Cassandra backups, or pass --data-dir',
+    'this environment uses Cassandra, and this command copies only embedded stores; see docs/operate/backups.md for Cassandra backups, or pass --data-dir',
     EXIT_USAGE,
   )
 }

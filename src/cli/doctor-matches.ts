@@ -115,7 +115,7 @@ function describeFailure(
     severity: 'error',
     message: `queue ${queue}: ${call} fails in ${describeMatches(matches, 'running')}: ${reason}`,
     remedy:
-      `make the rules accept the stored states (see "Change the state's format" in docs/rules-recipes.md), ` +
+      `make the rules accept the stored states (see "Change the state's format" in docs/build/recipes.md), ` +
       `or, if the deployed rules fail too, end the match: ${END_MATCH}`,
   }
 }

@@ -157,7 +157,7 @@ function* checkSessionLimits({ sessionSettings, retentionMs }: ServerConfig): Ge
       severity: 'note',
       message: 'sessions never expire, so abandoned sessions stay active and fill their region',
       remedy:
-        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session settings" in docs/running.md',
+        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session settings" in docs/build/sessions.md',
     }
   if (retentionMs === 0)
     yield {
@@ -244,7 +244,7 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
       // This is expected before and during an upgrade.
       severity: 'warn',
       message: `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
-      remedy: 'only consecutive minor versions can run side by side; see docs/upgrading.md',
+      remedy: 'only consecutive minor versions can run side by side; see docs/operate/upgrading.md',
     })
   if (!(await canConnect(meshAddress)))
     findings.push(

@@ -13,7 +13,7 @@ const FINISH_RESTORE = {
   description: 'Prepares a store that was restored from a backup. Run it before you start the servers.',
   flags: {},
   notes:
-    'It revokes every token from "gamemesh token", and makes open clients end with the reason "restored". See docs/operations.md.',
+    'It revokes every token from "gamemesh token", and makes open clients end with the reason "restored". See docs/operate/backups.md.',
 } satisfies Command
 
 export function finishRestore(argv: readonly string[]): Promise<number> {

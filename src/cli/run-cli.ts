@@ -89,7 +89,7 @@ Flags:
   -h, --help      show this help; "gamemesh <command> --help" shows a command's flags
   -v, --version   show the version
 
-Environment variables are described in docs/configuration.md.
+Environment variables are described in docs/reference/settings.md.
 `
 
 async function run([name = '', ...argv]: readonly string[]): Promise<number> {

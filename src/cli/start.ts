@@ -36,7 +36,7 @@ export function start(argv: readonly string[]): Promise<number> {
 const SERVE = {
   name: 'serve',
   description:
-    'Runs one server, configured by the environment or .env. See docs/configuration.md for the variables.',
+    'Runs one server, configured by the environment or .env. See docs/reference/settings.md for the variables.',
   flags: {},
 } satisfies Command
 

@@ -119,7 +119,7 @@ const RELOCATION_WINDOW_MS = 30_000
 /** All players of a server learn of its recovery at once, so their resends are spread over this time. */
 const RESEND_JITTER_MS = 1_000
 
-/** Maps WebSocket close codes to `ended` reasons. See docs/protocol.md for all close codes. */
+/** Maps WebSocket close codes to `ended` reasons. See docs/reference/protocol.md for all close codes. */
 const END_REASONS: Readonly<Record<number, SessionEvents['ended']['reason']>> = {
   1000: 'exited',
   4404: 'not_found',

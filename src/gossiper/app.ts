@@ -43,7 +43,7 @@ export function createGossiperApp(deps: GossiperAppDeps): Express {
   app.use(metricsRouter(deps.metrics, auth.allow('operator')))
   app.use('/assets', webAssets())
 
-  app.use(notFound('no route matches this path; docs/gossiper.md lists the routes'))
+  app.use(notFound('no route matches this path; docs/gossip/gossiper.md lists the routes'))
   app.use(errorHandler(runtime))
   return app
 }

@@ -1,4 +1,4 @@
-// The public API of `gamemesh/testing`. See docs/rules.md.
+// The public API of `gamemesh/testing`. See docs/build/testing-rules.md.
 import { loadTestRules } from './load-rules.ts'
 import { type MatchOptions, TestMatch } from './test-match.ts'
 

@@ -1,4 +1,4 @@
-// The public API of `gamemesh/vite`. See docs/dev-server.md. This folder imports only types from Vite.
+// The public API of `gamemesh/vite`. See docs/build/dev-server.md. This folder imports only types from Vite.
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { styleText } from 'node:util'

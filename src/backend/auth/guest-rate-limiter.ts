@@ -179,7 +179,7 @@ export class GuestRateLimiter {
       limit,
       network,
       remedy:
-        "if this is your proxy's address, all guests share the limit until you set TRUST_PROXY; see docs/access.md",
+        "if this is your proxy's address, all guests share the limit until you set TRUST_PROXY; see docs/operate/reverse-proxies.md",
     })
   }
 }

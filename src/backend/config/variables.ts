@@ -108,7 +108,7 @@ const common = {
   }),
   GUESTS: bool({
     default: false,
-    desc: 'Whether anyone can get a player token without an account, from `POST /game/guests`. Requires a secret in PLAYER_KEY. A guest can evade bans and cooldowns; see docs/access.md.',
+    desc: 'Whether anyone can get a player token without an account, from `POST /game/guests`. Requires a secret in PLAYER_KEY. A guest can evade bans and cooldowns; see docs/build/sessions.md.',
   }),
   TRUST_PROXY: proxyCount({
     default: 0,
@@ -136,7 +136,7 @@ const common = {
   }),
   MATCH_QUEUES: str({
     default: undefined,
-    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/matches.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without `DOMAIN` provide the queues `duel` and `cards`',
+    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without `DOMAIN` provide the queues `duel` and `cards`',
   }),
   MATCH_WEBHOOK_SECRET: webhookSecrets({
     default: undefined,
@@ -223,7 +223,7 @@ const cassandra = {
   CASSANDRA_REPLICATION: replication({
     default: { class: 'SimpleStrategy', replication_factor: 1 },
     example: 'SimpleStrategy:1',
-    desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL map. Surviving the loss of a site takes three data centers; see docs/multi-region.md.',
+    desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL map. Surviving the loss of a site takes three data centers; see docs/operate/multi-site.md.',
   }),
   CASSANDRA_REGION_TABLE: bool({
     default: false,

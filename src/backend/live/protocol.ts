@@ -11,7 +11,7 @@ import { fieldErrors } from '../schemas/problem.ts'
 import { type liveQuery, nearestRegions, sessionView, userId } from '../schemas/session.ts'
 
 /**
- * The live feed protocol, which is documented in docs/protocol.md. Every socket starts with the complete
+ * The live feed protocol, which is documented in docs/reference/protocol.md. Every socket starts with the complete
  * state, so a client that reconnects does not need the messages it missed.
  */
 

@@ -27,7 +27,7 @@ import {
   type Wait,
 } from './match.ts'
 
-// Every change of a match's status is in this file. docs/architecture.md has the diagram.
+// Every change of a match's status is in this file. docs/understand/architecture.md has the diagram.
 
 type KeyOfAny<T> = T extends unknown ? keyof T : never
 

@@ -61,7 +61,7 @@ export async function openAccess(
       ...(config.allowsGuests && { guestTokens: await openGuestTokens(playerKey, config, runtime) }),
     }
   log.warn('authentication is off: anyone who can reach this server can start and end sessions', {
-    remedy: 'set PLAYER_KEY before you expose this server; see docs/access.md',
+    remedy: 'set PLAYER_KEY before you expose this server; see docs/operate/keys-and-tokens.md',
   })
   return { credentials, tokens, secret, isLocked: () => secret.isProtected }
 }

@@ -176,7 +176,8 @@ export class StoreLimit {
   #recordOverload(): void {
     if (!this.isOverloaded)
       this.#log.warn('the store is overloaded, so calls are being delayed or rejected', {
-        remedy: 'if this lasts, add capacity to the store; see GamemeshStoreOverloaded in docs/runbook.md',
+        remedy:
+          'if this lasts, add capacity to the store; see GamemeshStoreOverloaded in docs/operate/runbook.md',
       })
     this.#overloadedAtMs = this.#runtime.monotonicNowMs()
   }

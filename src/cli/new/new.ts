@@ -11,7 +11,7 @@ const NEW = {
     'Creates a game in a new or empty folder, with rules, a page, tests, a server and Docker files.',
   args: 'DIR',
   flags: {},
-  notes: 'docs/tutorial.md shows how to change and deploy the game.',
+  notes: 'docs/start/tutorial.md shows how to change and deploy the game.',
 } satisfies Command
 
 export function newProject(argv: readonly string[]): Promise<number> {

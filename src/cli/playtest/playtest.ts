@@ -36,7 +36,7 @@ const PLAYTEST = {
     settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
   },
   notes:
-    'The players choose from what the module\'s "moves(view, userId)" export returns. See docs/rules.md.',
+    'The players choose from what the module\'s "moves(view, userId)" export returns. See docs/build/testing-rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
@@ -45,7 +45,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
     const rules = loadTestRules(path)
     if (!rules.listMoves)
       printNotice(
-        `${path} does not export "moves", so the players make only hostile moves; see docs/rules.md`,
+        `${path} does not export "moves", so the players make only hostile moves; see docs/build/testing-rules.md`,
       )
 
     let status = EXIT_OK
@@ -66,7 +66,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
       if (rules.listMoves && report.findings.length === 0) checkSomeMoveAccepted(report.games)
       if (queue.isAsync && report.findings.length === 0 && !report.games.some(({ hadTurn }) => hadTurn))
         printNotice(
-          `${path} never returns "turn", so no player is notified or sees a match as their turn; see docs/async-matches.md`,
+          `${path} never returns "turn", so no player is notified or sees a match as their turn; see docs/build/async-matches.md`,
         )
 
       process.stdout.write(formatReport(report, path))

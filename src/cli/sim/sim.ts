@@ -85,7 +85,7 @@ const PLACEMENT = {
     ...JSON_FLAG,
   },
   notes: `FILE describes your regions, where your players live, and when and how long they play. To write your own, copy
-the default, examples/placement-day.json. See docs/placement.md for the file format and the report.
+the default, examples/placement-day.json. See docs/operate/placement.md for the file format and the report.
 
 Examples:
   ${SHELL_COMMAND} sim placement examples/placement-day.json

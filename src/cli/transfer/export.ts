@@ -17,7 +17,8 @@ const EXPORT = {
   description: 'Writes the data of a stopped cluster to a new file, which either store can import.',
   args: 'FILE',
   flags: {},
-  notes: 'The file contains the cluster secret, so only its owner can read it. See docs/moving-data.md.',
+  notes:
+    'The file contains the cluster secret, so only its owner can read it. See docs/operate/moving-data.md.',
 } satisfies Command
 
 export function exportData(argv: readonly string[]): Promise<number> {

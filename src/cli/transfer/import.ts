@@ -16,7 +16,7 @@ const IMPORT = {
   args: 'FILE',
   flags: {},
   notes:
-    'Servers cannot start until the import is complete. If it is interrupted, run it again. See docs/moving-data.md.',
+    'Servers cannot start until the import is complete. If it is interrupted, run it again. See docs/operate/moving-data.md.',
 } satisfies Command
 
 const USE_NEW_STORE = 'set DATA_DIR or CASSANDRA_KEYSPACE to a new name'

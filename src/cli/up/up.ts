@@ -32,7 +32,7 @@ export const UP = {
   name: 'up',
   description: 'Runs main, eu and us on this machine until Ctrl-C, with sessions in an embedded store.',
   args: '[PROGRAM]',
-  notes: 'PROGRAM is your own server, such as server.ts, which must call serve(). See docs/extending.md.',
+  notes: 'PROGRAM is your own server, such as server.ts, which must call serve(). See docs/build/hooks.md.',
   flags: {
     port: {
       placeholder: 'PORT',

@@ -1,4 +1,4 @@
-/** The mesh protocol's messages. Each frame carries one message. See docs/mesh.md for the message flow. */
+/** The mesh protocol's messages. Each frame carries one message. See docs/gossip/mesh.md for the message flow. */
 export type Message =
   | Join
   | JoinAccepted

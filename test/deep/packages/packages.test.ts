@@ -79,7 +79,7 @@ it('[PACK-1] gamemesh includes every document that its code refers to', () => {
   const documents = globSync('dist/**/*.js', { cwd: root }).flatMap(
     (file) => readFileSync(join(root, file), 'utf8').match(/\bdocs\/[\w/-]+\.md/g) ?? [],
   )
-  expect(documents).toContain('docs/configuration.md')
+  expect(documents).toContain('docs/reference/settings.md')
   expect(documents.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 

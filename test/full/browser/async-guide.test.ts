@@ -8,9 +8,9 @@ import { eventually } from '../../support/eventually.ts'
 import { followGuide } from '../../support/guide-project.ts'
 import { BackgroundProcess } from '../../support/server-process.ts'
 
-it('[DOC-996] the game of docs/async-matches.md runs under Vite, and its hook gets turns and results', async () => {
+it('[DOC-996] the game of docs/build/async-matches.md runs under Vite, and its hook gets turns and results', async () => {
   await using cleanup = new AsyncDisposableStack()
-  const { folder } = cleanup.use(followGuide('docs/async-matches.md'))
+  const { folder } = cleanup.use(followGuide('docs/build/async-matches.md'))
   writeFileSync(join(folder, '.env'), `PLAYER_KEY=${'k'.repeat(32)}`)
 
   const vite = new BackgroundProcess({

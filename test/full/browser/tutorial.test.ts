@@ -19,7 +19,7 @@ import { applyDiff } from '../../support/guide-project.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
-it('[DOC-20] the commands and code in docs/tutorial.md create a game, change a rule, add a lobby and survive a restart', async () => {
+it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, change a rule, add a lobby and survive a restart', async () => {
   await using cleanup = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tutorial-'))
   cleanup.defer(() => rmSync(folder, { recursive: true, force: true }))
@@ -34,7 +34,7 @@ it('[DOC-20] the commands and code in docs/tutorial.md create a game, change a r
   const [url, devUrl] = [`http://localhost:${port}`, `http://localhost:${devPort}`]
 
   const blocks = [
-    ...readProjectFile('docs/tutorial.md').matchAll(/^```\w+(?: title="([^"]+)")?\n(.*?)\n```$/gms),
+    ...readProjectFile('docs/start/tutorial.md').matchAll(/^```\w+(?: title="([^"]+)")?\n(.*?)\n```$/gms),
   ]
   const nextBlock = (expectedTitle: string) => {
     const [, title, code = ''] = blocks.shift() ?? []
@@ -111,6 +111,8 @@ it('[DOC-20] the commands and code in docs/tutorial.md create a game, change a r
 
   // Deploying needs a public host, so only check that the commands are those of the deployment guide.
   nextBlock('Terminal 2')
-  expect(readProjectFile('docs/deploying.md')).toContain(nextBlock('Host').replace('cd my-game\n', ''))
+  expect(readProjectFile('docs/operate/one-server.md')).toContain(
+    nextBlock('Host').replace('cd my-game\n', ''),
+  )
   expect(blocks).toEqual([])
 })

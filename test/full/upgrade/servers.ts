@@ -10,7 +10,7 @@ import { type Env, ServerProcess } from '../../support/server-process.ts'
 import { type Build, run } from './builds.ts'
 
 export const REGIONS = ['eu', 'us'] as const
-/** The order of docs/upgrading.md. */
+/** The order of docs/operate/upgrading.md. */
 export const ORDER = [...REGIONS, 'main'] as const
 
 type Name = (typeof ORDER)[number]

@@ -122,7 +122,7 @@ describe('docker-compose.yml', () => {
     expect(neighbors(caddy)).toEqual(['main', 'eu', 'us'])
   })
 
-  it.each(['README.md', 'README.ru.md', 'docs/running.md'])(
+  it.each(['README.md', 'README.ru.md', 'docs/operate/compose.md'])(
     '[OPS-2] matches the `docker run` command in %s, which also publishes Cassandra only on localhost',
     (page) => {
       expect(/docker run .*? -p (\S+)/.exec(read(page))?.[1]).toBe(cassandra.ports[0])
@@ -131,7 +131,7 @@ describe('docker-compose.yml', () => {
 
   it("[OPS-20] limits every container's memory, with room for the measured load and for Cassandra's heap", () => {
     const mebibytes = (size = '') => Number(/^(\d+)g$/i.exec(size)?.[1]) * 1024
-    const measured = [...read('docs/performance.md').matchAll(/\| (\d+) MiB \|/g)].map(([, size]) =>
+    const measured = [...read('docs/understand/benchmarks.md').matchAll(/\| (\d+) MiB \|/g)].map(([, size]) =>
       Number(size),
     )
     expect(measured).not.toEqual([])
@@ -151,7 +151,7 @@ describe('docker-compose.yml', () => {
     const flags = settingsAsJvmFlags(IMAGE_SETTINGS)
     expect(flags).toContain('-Dcassandra.settings.commitlog_sync=group')
     expect(cassandra.environment['JVM_EXTRA_OPTS']?.split(/\s+/)).toEqual(flags)
-    const guide = readFileSync(join(import.meta.dirname, '../../../docs/running.md'), 'utf8')
+    const guide = readFileSync(join(import.meta.dirname, '../../../docs/operate/compose.md'), 'utf8')
     expect(guide.match(/-Dcassandra\.[\w.=]+/g)).toEqual(flags)
   })
 
@@ -196,7 +196,7 @@ describe('docker-compose.yml', () => {
   })
 
   it('[OPS-9] passes every variable from .env to the servers, except the container-specific ones', () => {
-    const tracing = read('docs/operations.md').match(/OTEL_\w+/g) ?? []
+    const tracing = read('docs/operate/monitoring.md').match(/OTEL_\w+/g) ?? []
     const names = [...new Set([...Object.keys(serverVariables), ...tracing])]
     const { services } = readCompose(Object.fromEntries(names.map((name) => [name, 'from .env'])))
     const passedTo = ({ environment }: Service) => names.filter((name) => environment[name] === 'from .env')

@@ -175,7 +175,7 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
   })
 
   it('[OPS-3] expires and deletes sessions, with the TTL that the documented command stores', () => {
-    const guide = readFileSync(join(import.meta.dirname, '../../../docs/kubernetes.md'), 'utf8')
+    const guide = readFileSync(join(import.meta.dirname, '../../../docs/operate/kubernetes.md'), 'utf8')
     const [, seconds] = /env SESSION_TTL_SECONDS=(\d+) gamemesh settings --apply/.exec(guide) ?? []
     expect(config.sessionSettings.ttlMs).toBe(Number(seconds) * 1000)
     expect(config.retentionMs).toBeGreaterThan(0)

@@ -37,7 +37,7 @@ interface Dashboard {
 
 const alerts: readonly Alert[] = parse(read('deploy/alerts.yml')).groups[0].rules
 const dashboard: Dashboard = JSON.parse(read('deploy/dashboard.json'))
-const runbook = read('docs/runbook.md')
+const runbook = read('docs/operate/runbook.md')
 
 /** Prometheus adds these to each series that it reads. */
 const ADDED_LABELS = ['instance', 'job']

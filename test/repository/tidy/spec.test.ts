@@ -6,13 +6,13 @@ const tests = new Map(
   [...readProject('test/**/*.ts')].filter(([path]) => path !== 'test/repository/tidy/spec.test.ts'),
 )
 
-describe('docs/SPEC.md', () => {
+describe('test/SPEC.md', () => {
   it('has rules', () => {
-    expect(parseRuleIds(readProjectFile('docs/SPEC.md')).length).toBeGreaterThan(0)
+    expect(parseRuleIds(readProjectFile('test/SPEC.md')).length).toBeGreaterThan(0)
   })
 
   it('has unique rule IDs, each cited by a test, and tests cite no unknown IDs', () => {
-    expect(findSpecErrors(readProjectFile('docs/SPEC.md'), tests)).toEqual({
+    expect(findSpecErrors(readProjectFile('test/SPEC.md'), tests)).toEqual({
       duplicates: [],
       untested: [],
       unknown: [],

@@ -21,7 +21,7 @@ export type ServerName = (typeof SERVERS)[number]
 const READ_FROM_THREE_REPLICAS =
   "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'none' AND view_name = 'none'"
 
-/** The settings that docs/multi-region.md recommends, and Cassandra's default snitch behavior, which prefers the nearest replica. */
+/** The settings that docs/operate/multi-site.md recommends, and Cassandra's default snitch behavior, which prefers the nearest replica. */
 const NODE_SETTINGS = {
   paxos_state_purging: 'repaired',
   inter_dc_tcp_nodelay: 'true',

@@ -224,10 +224,10 @@ describe("a node's configuration file", () => {
     ])
   })
 
-  it("[CONF-4] has the same settings as the command's help and docs/mesh.md", () => {
+  it("[CONF-4] has the same settings as the command's help and docs/gossip/mesh.md", () => {
     const settings = new Set(Object.keys(nodeSettings))
     const helped = [...commandHelp(NODE).matchAll(/^ {2}--([\w-]+)/gm)].map(([, flag = '']) => flag)
-    const page = readFileSync(new URL('../../../docs/mesh.md', import.meta.url), 'utf8')
+    const page = readFileSync(new URL('../../../docs/gossip/mesh.md', import.meta.url), 'utf8')
     const explained = [...page.matchAll(/^\| `--([\w-]+)/gm)].map(([, flag = '']) => flag)
     const named = (names: readonly string[]) => new Set(names.map((name) => findSetting(nodeSettings, name)))
     expect(named(helped.filter((name) => name !== 'config'))).toEqual(settings)

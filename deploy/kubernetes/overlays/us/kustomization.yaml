@@ -1,4 +1,4 @@
-# The us site. Apply it to that site's own cluster. See docs/kubernetes.md.
+# The us site. Apply it to that site's own cluster. See docs/operate/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: gamemesh

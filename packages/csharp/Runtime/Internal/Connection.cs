@@ -8,7 +8,7 @@ namespace Gamemesh.Internal
 {
     /// <summary>
     /// A WebSocket that reconnects automatically. It prefers the session's region, and falls back
-    /// to the nearest healthy server. docs/protocol.md describes its states.
+    /// to the nearest healthy server. docs/reference/protocol.md describes its states.
     /// </summary>
     internal sealed class Connection
     {

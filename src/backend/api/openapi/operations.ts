@@ -160,7 +160,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     operationId: 'followSession',
     summary: 'Stream session and score updates over a WebSocket',
     description:
-      'Connect with a WebSocket client, which sets the handshake headers. Unknown query parameters are ignored. docs/protocol.md describes the messages.',
+      'Connect with a WebSocket client, which sets the handshake headers. Unknown query parameters are ignored. docs/reference/protocol.md describes the messages.',
     tags: ['sessions'],
     requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
     responses: {

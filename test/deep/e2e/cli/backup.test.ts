@@ -9,7 +9,7 @@ import { startSession } from '../../../integration/e2e/backend/live-server.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { rehearseRestore } from '../../../support/restore-drill.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
 /** The restore commands from the documentation, and the command that finishes the restore. */
 const [, RESTORE = 'false', FINISH] = /^(mv data .*\ncp .*)\n(.*)$/m.exec(OPERATIONS) ?? []
 

@@ -13,10 +13,10 @@ function fileWith(change: object): string {
 }
 
 describe('gamemesh sim placement', () => {
-  it('[SIM-20, PLC-11] prints the table in docs/placement.md, in which balanced has low latency and no overflow', async () => {
+  it('[SIM-20, PLC-11] prints the table in docs/operate/placement.md, in which balanced has low latency and no overflow', async () => {
     const { stdout, status } = await gamemeshSim('placement', EXAMPLE)
     expect(status).toBe(0)
-    const documented = readFileSync('docs/placement.md', 'utf8')
+    const documented = readFileSync('docs/operate/placement.md', 'utf8')
     expect(documented).toContain(`$ ./bin/gamemesh.js sim placement ${EXAMPLE}\n${stdout}\`\`\`\n`)
     const [, meanMs, , beyondCapacity] = /^balanced .*/m.exec(stdout)?.[0].split(/ +/) ?? []
     expect(Number(meanMs)).toBeLessThanOrEqual(45)

@@ -9,7 +9,7 @@ import { followGuide } from '../../../support/guide-project.ts'
 
 const HOUR_MS = 3_600_000
 
-const project = followGuide('docs/async-matches.md')
+const project = followGuide('docs/build/async-matches.md')
 const rules = join(project.folder, 'rules.ts')
 afterAll(() => project[Symbol.dispose]())
 

@@ -33,7 +33,7 @@ const DREW = { type: 'drew', card: expect.any(Number) }
 
 beforeAll(async () => {
   folder = dirname(writeProject(''))
-  const blocks = readProjectFile('docs/log.md').matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
+  const blocks = readProjectFile('docs/build/log.md').matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
   for (const [, name = '', code = ''] of blocks) writeFileSync(join(folder, name), code)
   writeFileSync(join(folder, 'screen.ts'), SCREEN)
 

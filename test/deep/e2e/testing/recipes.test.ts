@@ -11,7 +11,7 @@ import { eventually } from '../../../support/eventually.ts'
 import { useProjects } from './project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
-const PAGE = readFileSync(join(ROOT, 'docs/rules-recipes.md'), 'utf8')
+const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')
 
 function codeBlocks(language: string): string[] {
   return [...PAGE.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>

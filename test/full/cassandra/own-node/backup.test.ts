@@ -20,14 +20,14 @@ import { noStoreEvents } from '../../../support/no-events.ts'
 import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
 import { operator } from '../../../support/cassandra/operator.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
 const DEADLINE_MS = 30_000
 
 /** Returns the documented commands that contain this text. */
 function documented(text: string): string {
   const blocks = [...OPERATIONS.matchAll(/^```\n([^`]*)^```/gm)].map(([, block = '']) => block)
   const [found] = blocks.filter((block) => block.includes(text))
-  if (found === undefined) throw new Error(`docs/operations.md has no command with ${text}`)
+  if (found === undefined) throw new Error(`docs/operate/backups.md has no command with ${text}`)
   return found
 }
 

@@ -7,7 +7,7 @@ import { itNeeding } from '../../../support/needs.ts'
 
 const it = itNeeding('a POSIX shell', 'curl')
 const run = promisify(execFile)
-const PAGE = readFileSync(new URL('../../../../docs/api.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
 const FIRST_PORT = 8080
 
 const cluster = new InProcessCluster()
@@ -26,7 +26,7 @@ function examples() {
   return blocks.map(([, commands = '', documentedOutput]) => ({ commands, documentedOutput }))
 }
 
-it('[DOC-1] the examples in docs/api.md run in order and return the documented fields', async () => {
+it('[DOC-1] the examples in docs/reference/http.md run in order and return the documented fields', async () => {
   const script = examples().map(({ commands }) => `${commands}echo; echo ==`)
   const text = [`curl() { command curl --silent --show-error --fail-with-body "$@"; }`, 'set -e', ...script]
     .join('\n')

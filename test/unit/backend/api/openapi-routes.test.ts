@@ -59,8 +59,8 @@ describe.each(['main', 'regional'] as const)('the OpenAPI document of a %s serve
     expect(documented.toSorted()).toEqual(listRoutes(app.router).toSorted())
   })
 
-  it('[DOC-1] lists only operations that docs/api.md documents', async () => {
-    const page = readFileSync(new URL('../../../../docs/api.md', import.meta.url), 'utf8')
+  it('[DOC-1] lists only operations that docs/reference/http.md documents', async () => {
+    const page = readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
     const endpoints = listOperations(await fetchDocument(app)).map(
       ({ method, path }) => `\`${method.toUpperCase()} ${path}\``,
     )

@@ -81,8 +81,8 @@ describe('every route of a protected server', () => {
     ])
   })
 
-  it('[ACC-14] is listed with its callers in docs/access.md', () => {
-    const page = readFileSync(new URL('../../../../docs/access.md', import.meta.url), 'utf8')
+  it('[ACC-14] is listed with its callers in docs/reference/http.md', () => {
+    const page = readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
     const rows = described.map(([path, method, operation]) => {
       const callers = operation['x-callers']?.join(', ') ?? 'everyone'
       return `| \`${method.toUpperCase()} ${path}\` | ${callers} |`

@@ -22,8 +22,8 @@ function isErrorClass(value: unknown): boolean {
 describe('the error table', () => {
   const kinds = Object.entries(PROBLEM_KINDS)
 
-  it('[HTTP-27] matches the codes and statuses in docs/api.md', () => {
-    const page = readFileSync(new URL('../../../../docs/api.md', import.meta.url), 'utf8')
+  it('[HTTP-27] matches the codes and statuses in docs/reference/errors.md', () => {
+    const page = readFileSync(new URL('../../../../docs/reference/errors.md', import.meta.url), 'utf8')
     const documented = [...page.matchAll(/^\| `(.+?)` \| (\d{3}) \| \w/gm)].flatMap(
       ([, codes = '', status]) => codes.split('`, `').map((code) => `${code} ${status}`),
     )

@@ -2,7 +2,7 @@
 
 namespace Gamemesh.Internal
 {
-    /// <summary>The WebSocket close codes in docs/protocol.md.</summary>
+    /// <summary>The WebSocket close codes in docs/reference/protocol.md.</summary>
     internal static class CloseCodes
     {
         public const int Normal = 1000;

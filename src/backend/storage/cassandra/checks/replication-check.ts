@@ -17,7 +17,7 @@ interface Layout {
   readonly options: ClusterDescription['options']
 }
 
-const GUIDE = 'see docs/multi-region.md'
+const GUIDE = 'see docs/operate/multi-site.md'
 
 const quorum = (replicas: number) => Math.floor(replicas / 2) + 1
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)

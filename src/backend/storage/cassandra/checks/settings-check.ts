@@ -43,7 +43,7 @@ const RULES: readonly SettingRule[] = [
     appliesTo: commitLevelMatters,
     consequence: () => 'Cassandra may discard a write that was committed at only one site',
     remedy:
-      'schedule Paxos repairs (see docs/multi-region.md), then set paxos_state_purging: repaired in cassandra.yaml and restart the nodes one at a time',
+      'schedule Paxos repairs (see docs/operate/multi-site.md), then set paxos_state_purging: repaired in cassandra.yaml and restart the nodes one at a time',
   },
   {
     name: 'inter_dc_tcp_nodelay',
