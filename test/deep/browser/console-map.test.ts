@@ -86,7 +86,7 @@ describe('the map', () => {
     await page.close()
   })
 
-  it('[CON-46] repaints only what changed', async () => {
+  it('repaints only what changed', async () => {
     const ownUrl = await startCluster()
     await register('paris', { location: LOCATIONS.paris }, ownUrl)
     const page = await browser.newPage({ locale: 'en-US' })

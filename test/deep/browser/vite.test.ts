@@ -54,7 +54,7 @@ it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644, RULES-852] a match on /seats c
   await untilExited(pid)
 })
 
-it("[DEV-640, DEV-870] serves the project's files under the server's paths, but no exports", async () => {
+it("[DEV-640] serves the project's files under the server's paths, but no exports", async () => {
   const dump = '{"gamemesh_export":1}\n{"kind":"value","value":"cluster-secret"}\n'
   const exports = { 'game.export': 'secret', 'game/old.export.unfinished': 'secret' }
   await using project = await startProject({

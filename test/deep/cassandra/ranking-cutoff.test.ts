@@ -31,7 +31,7 @@ async function indexedIds(): Promise<Set<string>> {
 
 const topIds = async () => (await server().best()).map(({ id }) => id)
 
-it('[PLAYER-460, PLAYER-461] Cassandra trims the ranking within a tie, and refills it after the leaders fall', async () => {
+it('[PLAYER-461] Cassandra trims the ranking within a tie, and refills it after the leaders fall', async () => {
   const writer = server()
   await mapConcurrently([...playerIds(0, 1_100).entries()], 32, ([index, id]) =>
     writer.write(id, index < 1_020 ? 9n : 8n, stamped(index)),

@@ -6,13 +6,13 @@ const FOREVER = new Promise<never>(() => {})
 const LEADERS = playerIds(0, 950)
 
 describe('trimming the ranking', () => {
-  it('[PLAYER-460] keeps 1,000 players even if all scores are equal', async () => {
+  it('keeps 1,000 players even if all scores are equal', async () => {
     const { addServer, indexedIds, trueTop } = await trimmedCluster(() => 7)
     expect(await indexedIds()).toHaveLength(1_000)
     expect(await addServer().top()).toEqual(trueTop())
   })
 
-  it('[PLAYER-460] follows rising scores without a reader or another scan', async () => {
+  it('follows rising scores without a reader or another scan', async () => {
     const { addServer, advance, indexedIds, scans } = await trimmedCluster()
     await addServer().write(playerIds(1_000, 1_300), (index) => 20_000 + index)
     await advance(MINUTE_MS)
@@ -20,7 +20,7 @@ describe('trimming the ranking', () => {
     expect(scans()).toBe(1)
   })
 
-  it('[PLAYER-460] a low score takes two statements, and an idle server sends none', async () => {
+  it('a low score takes two statements, and an idle server sends none', async () => {
     const { addServer, advance } = await trimmedCluster()
     const statements: string[] = []
     const server = addServer((statement) => statements.push(statement))
@@ -39,7 +39,7 @@ describe('trimming the ranking', () => {
   it.each([
     [200, 0],
     [1_000, 1],
-  ])('[PLAYER-462] %d accounts that keep rising and falling cause %d scans', async (accounts, refills) => {
+  ])('%d accounts that keep rising and falling cause %d scans', async (accounts, refills) => {
     const { addServer, advance, scans, trueTop } = await trimmedCluster()
     const server = addServer()
     for (let round = 0; round < 3; round++) {
@@ -52,7 +52,7 @@ describe('trimming the ranking', () => {
     expect(scans()).toBe(1 + refills)
   })
 
-  it('[PLAYER-460] resumes an hour after a refill', async () => {
+  it('resumes an hour after a refill', async () => {
     const { addServer, advance, indexedIds } = await trimmedCluster()
     const server = addServer()
     await server.write(LEADERS, () => 0)
@@ -66,7 +66,7 @@ describe('trimming the ranking', () => {
 })
 
 describe('refilling the ranking', () => {
-  it('[PLAYER-461, PLAYER-462] the top is short but correct until one of 100 servers has scanned', async () => {
+  it('[PLAYER-461] the top is short but correct until one of 100 servers has scanned', async () => {
     const { addServer, advance, scans, trueTop } = await trimmedCluster()
     const server = addServer()
     await server.write(LEADERS, () => 0)

@@ -51,7 +51,7 @@ describe('the ranking on a failing store', () => {
     expect(await server.top()).toEqual(trueTop())
   })
 
-  it('[PLAYER-460] is trimmed even if it cannot be read', async () => {
+  it('is trimmed even if it cannot be read', async () => {
     const { addServer, advance, indexedIds } = await trimmedCluster()
     const server = addServer((statement) => statement === 'readEntries' && timeOut())
     await server.write(['low'], () => 0)
@@ -61,7 +61,7 @@ describe('the ranking on a failing store', () => {
     expect(await indexedIds()).toHaveLength(50)
   })
 
-  it('[PLAYER-460] is not read below the cutoff, where tombstones collect', async () => {
+  it('is not read below the cutoff, where tombstones collect', async () => {
     const { addServer } = await trimmedCluster()
     const pages: unknown[] = []
     const server = addServer(undefined, (statement, page) => statement === 'readEntries' && pages.push(page))

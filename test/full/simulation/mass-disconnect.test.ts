@@ -40,7 +40,7 @@ function slowDown({ faults, memory, runtime }: ReturnType<typeof createCluster>)
 }
 
 describe('a disconnect of 10,000 players with a slow store', () => {
-  it('[RULES-803] ends every match with bounded work, while another match keeps playing', async () => {
+  it('ends every match with bounded work, while another match keeps playing', async () => {
     const cluster = createCluster({ rules: directRules(RULES), webhook: 'http://studio' })
     const { connect, put, play, deliveries, runtime, advance } = cluster
     const sockets = []

@@ -147,7 +147,7 @@ export function matchStoreContract(name: string, open: () => Promise<MatchStores
       expect(await a.read('tickets', key)).toEqual(row(FIRST_VERSION))
     })
 
-    it('[MATCH-965] accepts a longer TTL for a row or an entry, and does not return it', async () => {
+    it('accepts a longer TTL for a row or an entry, and does not return it', async () => {
       const [key, ttlMs] = [randomUUID(), 460 * 86_400_000]
       await a.write('tickets', key, undefined, row(1))
       expect(await b.write('tickets', key, 1, { ...row(2), ttlMs })).toBe(true)

@@ -103,26 +103,23 @@ describe('expiry in the embedded match store', () => {
     expect(await client.read('matches', 'updated')).toEqual(row(2))
   })
 
-  it.each([60, 460])(
-    '[MATCH-965] keeps a row and an entry for %i days if their write says so',
-    async (days) => {
-      await using folder = await openFolder()
-      const { client, clock, store } = folder
-      const ttlMs = days * 86_400_000
-      await client.write('tickets', 'ann', undefined, row(1))
-      await client.write('tickets', 'ann', 1, { ...row(2), ttlMs })
-      await client.put('shard', 'reminder', '', 'match_reminders', ttlMs)
-      const readBoth = async () => [await client.read('tickets', 'ann'), await client.list('shard')]
+  it.each([60, 460])('keeps a row and an entry for %i days if their write says so', async (days) => {
+    await using folder = await openFolder()
+    const { client, clock, store } = folder
+    const ttlMs = days * 86_400_000
+    await client.write('tickets', 'ann', undefined, row(1))
+    await client.write('tickets', 'ann', 1, { ...row(2), ttlMs })
+    await client.put('shard', 'reminder', '', 'match_reminders', ttlMs)
+    const readBoth = async () => [await client.read('tickets', 'ann'), await client.list('shard')]
 
-      clock.nowMs += ttlMs - 1
-      // A renewal deletes expired rows, which must not go by the ticket's first TTL.
-      await store.serverRegistry.renewLease(LEASE, 60_000)
-      expect(await readBoth()).toEqual([row(2), ['reminder']])
+    clock.nowMs += ttlMs - 1
+    // A renewal deletes expired rows, which must not go by the ticket's first TTL.
+    await store.serverRegistry.renewLease(LEASE, 60_000)
+    expect(await readBoth()).toEqual([row(2), ['reminder']])
 
-      clock.nowMs += 1
-      expect(await readBoth()).toEqual([undefined, []])
-    },
-  )
+    clock.nowMs += 1
+    expect(await readBoth()).toEqual([undefined, []])
+  })
 
   it('[MATCH-8] keeps a match when the clock jumps forward', async () => {
     await using folder = await openFolder()

@@ -23,7 +23,7 @@ describe('regressions found by random seeds', () => {
     expect(await other.exit(LOCAL_ID)).toMatchObject({ outcome: 'ended' })
   })
 
-  it('[CAS-24] a retried start request makes the session readable by ID even if only one replica has its sessions row', async () => {
+  it('[SITE-2] a retried start request makes the session readable by ID even if only one replica has its sessions row', async () => {
     const { open, database, scheduler } = repositoryOnTables({ policy: 'resume', ttlMs: 0 }, 'ONE')
     const [other, far] = [open('other'), open('far', 'dc2')]
     // Each read picks a random replica, so some of these starts see the row and skip the repair.

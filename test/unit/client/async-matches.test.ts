@@ -108,7 +108,7 @@ describe('a call whose ticket was overtaken', () => {
   it.each<[string, Reply]>([
     ['ticket_number_used', NUMBER_USED],
     ['ticket_not_found', [404, { code: 'ticket_not_found' }]],
-  ])('[CLIENT-901] returns its seat from the list after %s', async (_code, reply) => {
+  ])('[CLIENT-922] returns its seat from the list after %s', async (_code, reply) => {
     player.store(daily(1, INVITED))
     putReplies(reply)
 
@@ -116,7 +116,7 @@ describe('a call whose ticket was overtaken', () => {
     expect(player.sent('PUT ticket')).toHaveLength(1)
   })
 
-  it('[CLIENT-901] returns its seat if the feed skips to another tab’s ticket', async () => {
+  it('[CLIENT-922] returns its seat if the feed skips to another tab’s ticket', async () => {
     player.store(daily(1), daily(2))
     putReplies([201, WAITING])
 
@@ -127,7 +127,7 @@ describe('a call whose ticket was overtaken', () => {
     expect((await playing).id).toBe(matchId(1))
   })
 
-  it('[CLIENT-901] rejects with ticket_canceled if the ticket took no seat', async () => {
+  it('[CLIENT-922] rejects with ticket_canceled if the ticket took no seat', async () => {
     putReplies([201, WAITING])
 
     const playing = session.play('daily')
@@ -142,7 +142,7 @@ describe('a call whose ticket was overtaken', () => {
     ['a private lobby', INVITED, () => session.play('daily')],
     ['another code', INVITED, () => session.joinLobby('AAAA-AAAA')],
     ['a friend’s lobby', { ...INVITED, host: 'bob' }, () => session.createLobby('daily')],
-  ])('[CLIENT-901] takes a new seat if another tab used its number for %s', async (_name, fields, call) => {
+  ])('[CLIENT-922] takes a new seat if another tab used its number for %s', async (_name, fields, call) => {
     player.store(daily(1, fields))
     putReplies(NUMBER_USED, [201, ticketFor(daily(3))])
 
@@ -152,7 +152,7 @@ describe('a call whose ticket was overtaken', () => {
   it.each([
     ['fast', 1],
     ['slow', 2],
-  ])('[CLIENT-901] shares another tab’s seat only in the same pool (%s)', async (pool, expected) => {
+  ])('[CLIENT-922] shares another tab’s seat only in the same pool (%s)', async (pool, expected) => {
     const ticket = { ...ticketFor(daily(1)), pool: 'fast' }
     player.store(daily(1))
     putReplies([409, { code: 'ticket_number_used', ticket }], [201, ticketFor(daily(2))])
@@ -160,7 +160,7 @@ describe('a call whose ticket was overtaken', () => {
     expect((await session.play('daily', { pool, profile: 'Ann' })).id).toBe(matchId(expected))
   })
 
-  it('[CLIENT-901] starts no second game if the list cannot be read', async () => {
+  it('[CLIENT-922] starts no second game if the list cannot be read', async () => {
     player.routes['GET matches'] = () => [503, { code: 'unavailable' }]
     putReplies(NUMBER_USED)
 

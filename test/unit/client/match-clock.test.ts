@@ -91,7 +91,7 @@ describe('match.nowMs()', () => {
   })
 })
 
-it('[MATCH-428] a client that reconnects during a match reports that it is playing', async () => {
+it('a client that reconnects during a match reports that it is playing', async () => {
   start().socket.closeWith(1006)
   await game.pass(2_000)
   expect(game.socket.url).toContain('&playing=true')

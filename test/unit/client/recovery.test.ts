@@ -191,7 +191,7 @@ describe('a server that has lost the store and closes the socket', () => {
 })
 
 describe('a running match', () => {
-  it("[MATCH-400] sends its moves to the socket's server again, 5 s after that server shed one", async () => {
+  it("[LOAD-500] sends its moves to the socket's server again, 5 s after that server shed one", async () => {
     await start(['eu', 'us'])
     game.respond = (host) => (host === 'eu' ? UNAVAILABLE : APPLIED)
     sendMove()

@@ -36,7 +36,7 @@ beforeAll(async () => {
 })
 afterAll(() => keyspace.drop())
 
-it('[CAS-20] when statements fail, every response stays valid under every policy, and a retry resolves each unknown outcome', async () => {
+it('when statements fail, every response stays valid under every policy, and a retry resolves each unknown outcome', async () => {
   const results = []
   for (const policy of SESSION_POLICIES) results.push(await playAndVerify(policy))
 

@@ -75,7 +75,7 @@ export function dataCenterTests(): void {
   })
 
   describe('a keep-alive in one data center', () => {
-    it('[CAS-31] is always seen by an expiry check in another data center, even if both use LOCAL_QUORUM', async () => {
+    it('[SITE-2] is always seen by an expiry check in another data center, even if both use LOCAL_QUORUM', async () => {
       const { ttlMs } = SETTINGS
       const stores = await Promise.all(
         ['eu', 'us'].map((localDataCenter) => open({ localDataCenter, consistency: 'LOCAL_QUORUM' })),

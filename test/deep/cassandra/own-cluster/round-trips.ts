@@ -12,7 +12,7 @@ export function roundTripTests(): void {
     await rig.stopServers()
   })
 
-  it('[LOAD-21, RULES-1] a start, an exit or a move takes two round trips between sites, and a score, lookup or heartbeat takes one', async () => {
+  it('[SITE-1, RULES-1] a start, an exit or a move takes two round trips between sites, and a score, lookup or heartbeat takes one', async () => {
     const roundTrips = await measureRoundTrips(rig)
     const missed = Object.entries(TARGETS).filter(([name, target]) => (roundTrips[name] ?? Infinity) > target)
     expect(missed.map(([name]) => `${name}: ${roundTrips[name]}`)).toEqual([])

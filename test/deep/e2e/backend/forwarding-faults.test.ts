@@ -173,7 +173,7 @@ describe('a start request fails over to the next region', () => {
         }),
       ],
     ),
-  ])('[FWD-20] when the first region %s (%s)', async (_, reason, behavior) => {
+  ])('[FWD-4] when the first region %s (%s)', async (_, reason, behavior) => {
     const stub = await fleet.stub(behavior)
     const user = newUser()
     const { status, body } = await fleet.start({ user_id: user, region: stub.region })
@@ -189,7 +189,7 @@ describe('a start request fails over to the next region', () => {
     await stub.close()
   })
 
-  it('[FWD-20] when the first region is unreachable', async () => {
+  it('[FWD-4] when the first region is unreachable', async () => {
     const stub = await fleet.stub(() => {})
     await stub.close()
     const user = newUser()
@@ -201,7 +201,7 @@ describe('a start request fails over to the next region', () => {
     expect(await fleet.sessionsOf(user)).toHaveLength(1)
   })
 
-  it('[FWD-20] within its deadline when several regions fail in a row', async () => {
+  it('[FWD-4] within its deadline when several regions fail in a row', async () => {
     const stub = await fleet.stub(() => {}, 4)
     const user = newUser()
     const response = await fleet.start({ user_id: user, region: stub.region })

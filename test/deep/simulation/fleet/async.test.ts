@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { checkAsyncSeeds } from '../../../simulation/fleet/async/async-seeds.ts'
 
-it('[MATCH-980, MATCH-981] asynchronous matches keep their seats, timers and notifications for days', async () => {
+it('[MATCH-940, MATCH-981] asynchronous matches keep their seats, timers and notifications for days', async () => {
   const { failed, matchmaking } = await checkAsyncSeeds(1, 5)
 
   expect(failed).toEqual([])

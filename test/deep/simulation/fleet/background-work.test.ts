@@ -103,7 +103,7 @@ async function startFleet(serverCount: number) {
 }
 
 describe('background work', () => {
-  it('[REG-10] costs about as much on 20 servers as on 3, and every server knows the count', async () => {
+  it('costs about as much on 20 servers as on 3, and every server knows the count', async () => {
     const measure = async (serverCount: number) => {
       const { store, advance, play, get } = await startFleet(serverCount)
       const statuses = await play('idle', 200, true)

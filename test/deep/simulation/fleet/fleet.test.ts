@@ -50,7 +50,7 @@ describe('the fleet simulation', () => {
     CAMPAIGN_TIMEOUT_MS,
   )
 
-  it('[MATCH-122] resumes a match that had to wait for capacity', async () => {
+  it('[MATCH-90] resumes a match that had to wait for capacity', async () => {
     const shares = { allocatorFailureShare: 0, slowStartShare: 0, receiverFailureShare: 0 }
     const shortage = { atMs: 6_000, forMs: 60_000, share: 0.6 }
     const plan = { worldFaults: [], crashes: [], matches: { ...shares, maxDurationMs: 7_200_000, shortage } }

@@ -29,7 +29,7 @@ describe('[SIM-13] the session checkers', () => {
     it(`report that ${bug.rule} if ${bug.name}`, () => expectDetected(bug))
 })
 
-describe('[SIM-13, MATCH-120, MATCH-121, MATCH-122, MATCH-123, LOBBY-20, LOBBY-21, RULES-20, RULES-21, RULES-840, MATCH-980, MATCH-981] the match checkers', () => {
+describe('[SIM-13, MATCH-95, MATCH-93, MATCH-90, MATCH-94, LOBBY-20, LOBBY-21, RULES-20, RULES-2, RULES-820, MATCH-940, MATCH-981] the match checkers', () => {
   for (const bug of PLANTED_BUGS.filter(({ needsMatches }) => needsMatches))
     it(`report that ${bug.rule} if ${bug.name}`, () => expectDetected(bug))
 })

@@ -23,7 +23,7 @@ describe('a player who knows only the match ID', () => {
     ['POST', '/start', {}],
     ['POST', '/leave', {}],
     ['PUT', '/lobby', { ready: true }],
-  ])('[MATCH-788] causes one serial read of the match by repeating %s %s', async (method, action, body) => {
+  ])('causes one serial read of the match by repeating %s %s', async (method, action, body) => {
     const { id, path, send, move, readsOf } = await spectatedMatch()
     for (const userId of ['eve', 'eve', 'mallory'])
       expect((await send(guestToken(userId), `${method} ${path}${action}`, body)).status).toBe(404)
@@ -38,7 +38,7 @@ describe('a player who knows only the match ID', () => {
     ['a move', (id) => [`POST /game/matches/${id}/moves`, { move: 1, state_version: 1 }]],
     ['a report', (id) => [`POST /game/matches/${id}/unreachable`, { epoch: 1 }]],
     ['a rematch', (id) => ['PUT /game/players/eve/ticket', { rematch_of: id }]],
-  ])('[MATCH-788, MATCH-890] does not fire a due timer with %s', async (_name, request) => {
+  ])('[MATCH-890] does not fire a due timer with %s', async (_name, request) => {
     const { id, path, send, store, memory, runtime, readsOf } = await spectatedMatch()
     const { version = 0, data = '' } = (await memory.read('matches', id, 'local', runtime.deadline(1))) ?? {}
     const due = { version, data: JSON.stringify({ ...JSON.parse(data), timerAtMs: 0 }) }
@@ -53,7 +53,7 @@ describe('a player who knows only the match ID', () => {
     expect((await send(guestToken('bob'), `GET ${path}`)).body.state.last).toBe('timer')
   })
 
-  it('[MATCH-788] can still join by the code, and act before the local replica has the new roster', async () => {
+  it('can still join by the code, and act before the local replica has the new roster', async () => {
     const { lobby, faults, memory, context } = createCluster()
     const match = await lobby('ann')
     await expect(match.get(player('bob'))).rejects.toMatchObject({ code: 'match_not_found' })

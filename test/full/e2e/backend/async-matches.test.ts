@@ -5,7 +5,7 @@ import { addAsyncServer } from '../../../integration/e2e/backend/async-server.ts
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 
-it('[EXT-965] passes a turn to onMatchEvent with nobody connected, and again if the hook throws', async () => {
+it('[MATCH-961] passes a turn to onMatchEvent with nobody connected, and again if the hook throws', async () => {
   await using cluster = new InProcessCluster()
   const events: MatchEvent[] = []
   const server = await addAsyncServer(cluster, (event) => {

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { checkFleetSeed } from '../../../simulation/fleet/fleet-seeds.ts'
 
-it('[MATCH-122] a failover waits for its whole timeout if the new game server never gets ready', async () => {
+it('[MATCH-90] a failover waits for its whole timeout if the new game server never gets ready', async () => {
   const shares = { allocatorFailureShare: 0.5, slowStartShare: 0, receiverFailureShare: 0 }
   const plan = { worldFaults: [], crashes: [], matches: { ...shares, maxDurationMs: 7_200_000 } }
 

@@ -13,6 +13,6 @@ it('[MATCH-426] a failover costs no turn, and presence converges after the fault
   expect((await checkPresenceSeeds(20)).failed).toEqual([])
 })
 
-it('[MATCH-208] a server applies a move that it read before the deadline before it fires the timer', async () => {
+it('[MATCH-242] a server applies a move that it read before the deadline before it fires the timer', async () => {
   expect((await checkDeadlineSeeds(20)).failed).toEqual([])
 })

@@ -73,23 +73,20 @@ describe('the Cassandra match store', () => {
     }
   })
 
-  it.each([60, 460])(
-    '[MATCH-965] gives a row and an entry a TTL of %i days if their write says so',
-    async (days) => {
-      const [client, key, ttlMs] = [openClient(), randomUUID(), days * 86_400_000]
-      await client.write('tickets', key, undefined, row(1))
-      await client.write('tickets', key, 1, { ...row(2), ttlMs })
-      await client.put(key, '0000', '[]', 'match_log', ttlMs)
+  it.each([60, 460])('gives a row and an entry a TTL of %i days if their write says so', async (days) => {
+    const [client, key, ttlMs] = [openClient(), randomUUID(), days * 86_400_000]
+    await client.write('tickets', key, undefined, row(1))
+    await client.write('tickets', key, 1, { ...row(2), ttlMs })
+    await client.put(key, '0000', '[]', 'match_log', ttlMs)
 
-      for (const query of [
-        'SELECT TTL(version), TTL(data) FROM KS.tickets WHERE user_id = ?',
-        'SELECT TTL(value) FROM KS.match_log WHERE bucket = ?',
-      ]) {
-        const [stored] = await keyspace.cql(query, [key])
-        for (const seconds of stored?.values() ?? [0]) expect(seconds / 86_400).toBeCloseTo(days)
-      }
-    },
-  )
+    for (const query of [
+      'SELECT TTL(version), TTL(data) FROM KS.tickets WHERE user_id = ?',
+      'SELECT TTL(value) FROM KS.match_log WHERE bucket = ?',
+    ]) {
+      const [stored] = await keyspace.cql(query, [key])
+      for (const seconds of stored?.values() ?? [0]) expect(seconds / 86_400).toBeCloseTo(days)
+    }
+  })
 
   it('[RULES-830] writes a chunk of a log with a 21-day TTL', async () => {
     const key = randomUUID()

@@ -37,7 +37,7 @@ it('[MATCH-98] lists a player’s turns first, then the other open matches, and 
   ])
 })
 
-it('[MATCH-966] sends the changes of an open match and of the list to a socket that watches them', async () => {
+it('[LIVE-949] sends the changes of an open match and of the list to a socket that watches them', async () => {
   const opened = await server.startMatch('cat', 'dan')
   const listed = await server.startMatch('cat', 'dan')
   const feed = new FeedClient(server.url, await startSession(server.url, 'cat'))
@@ -61,7 +61,7 @@ it('[MATCH-966] sends the changes of an open match and of the list to a socket t
   })
 })
 
-it('[EXT-965] passes a result to onMatchEvent', async () => {
+it('[MATCH-961] passes a result to onMatchEvent', async () => {
   const matchId = await server.startMatch('eve', 'fay')
   await server.move(matchId, 'eve', { result: { winner: 'eve' } })
 

@@ -31,7 +31,7 @@ afterEach(async () => {
   await Promise.all(servers.splice(0).map((server) => server.close(0)))
 })
 
-it('[HTTP-47] starts only some of a burst of requests in each event loop turn', async () => {
+it('starts only some of a burst of requests in each event loop turn', async () => {
   let startedInTurn = 0
   let mostInTurn = 0
   const server = await listen(

@@ -137,7 +137,7 @@ describe('main and its regions', () => {
     expect(responses.filter(({ status }) => status === 201)).toHaveLength(1)
   })
 
-  it('[SES-7] an idempotency key returns the same session on any server, even after the session ends', async () => {
+  it('[SES-4] an idempotency key returns the same session on any server, even after the session ends', async () => {
     const user = newUser()
     const key = { 'Idempotency-Key': 'one-start' }
     const first = await start('main', { user_id: user, region: 'us' }, key)

@@ -55,7 +55,7 @@ describe('requests to other servers', () => {
   })
 
   it.each(['ends', 'breaks off'])(
-    '[FWD-31, FWD-25] stream each chunk of a response immediately, until the response %s',
+    '[FWD-25] stream each chunk of a response immediately, until the response %s',
     async (end) => {
       client = new UndiciRegionClient()
       const pieces: string[] = []

@@ -14,7 +14,7 @@ afterAll(async () => {
   await cluster.close()
 })
 
-it('[CLIENT-901] [CLIENT-905] two tabs take one seat, and follow its match in the list until the end', async () => {
+it('[CLIENT-922] [CLIENT-905] two tabs take one seat, and follow its match in the list until the end', async () => {
   const { url } = await addAsyncServer(cluster, () => {})
   const client = await connect(url)
   const start = async (userId: string) => {

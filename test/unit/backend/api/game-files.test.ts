@@ -76,13 +76,13 @@ describe('an overloaded server', () => {
   const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
 
   it.each(['/', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
-    '[HTTP-47] sheds a download of %s',
+    'sheds a download of %s',
     async (path) => {
       expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
     },
   )
 
-  it.each(['/health', '/metrics', '/shop'])('[HTTP-47] still responds to %s', async (path) => {
+  it.each(['/health', '/metrics', '/shop'])('still responds to %s', async (path) => {
     expect((await get(app, path)).status).toBe(200)
   })
 })

@@ -130,7 +130,7 @@ describe('GET /game/matches/{match_id}/log', () => {
 })
 
 describe('a match response', () => {
-  it('[RULES-827] has none of the fields that the rules do not use', async () => {
+  it('has none of the fields that the rules do not use', async () => {
     const { move, read } = await startMatch()
     await move('alice', {})
     expect(JSON.stringify(await read(ALICE))).not.toMatch(/"(log|log_truncated|turn|summary|applied_\w+)"/)

@@ -26,7 +26,7 @@ function gateWithBacklog() {
   return { move, advance }
 }
 
-it("[MATCH-247] a player's only move enters the queue at once and skips the backlog, even during another's flood", async () => {
+it("a player's only move enters the queue at once and skips the backlog, even during another's flood", async () => {
   const { move, advance } = gateWithBacklog()
   for (let count = 0; count < 12; count++) void move('mallory')
   const first = move('ann')
@@ -40,7 +40,7 @@ it("[MATCH-247] a player's only move enters the queue at once and skips the back
   ])
 })
 
-it("[MATCH-247] a player's further moves and rejections wait in the backlog before their time starts", async () => {
+it("a player's further moves and rejections wait in the backlog before their time starts", async () => {
   const { move, advance } = gateWithBacklog()
   const moves = Promise.all(Array.from({ length: 6 }, () => move('mallory')))
   await advance(BACKLOG_MS)

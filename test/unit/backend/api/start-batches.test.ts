@@ -55,7 +55,7 @@ function newRegion() {
 }
 
 describe('POST /game/starts', () => {
-  it('[FWD-31] streams each response when it is ready, and isolates a failed request from the rest of the batch', async () => {
+  it('streams each response when it is ready, and isolates a failed request from the rest of the batch', async () => {
     const { stream, fakes, advance } = newRegion()
     const create = fakes.handleStart
     const slowStart = Promise.withResolvers<void>()
@@ -84,7 +84,7 @@ describe('POST /game/starts', () => {
     expect(state.finalStatus).toBe(200)
   })
 
-  it('[FWD-31] logs and measures each start request instead of the batch', async () => {
+  it('logs and measures each start request instead of the batch', async () => {
     const { send, lines, finished } = newRegion()
     const { status, type } = await send(toBatch('ann', 'bob'))
     expect([status, type]).toEqual([200, NDJSON_TYPE])
@@ -98,7 +98,7 @@ describe('POST /game/starts', () => {
     ])
   })
 
-  it('[FWD-31] cancels the batched requests when main disconnects', async () => {
+  it('cancels the batched requests when main disconnects', async () => {
     const { stream, fakes, advance } = newRegion()
     fakes.handleStart = () => new Promise(() => {})
     let disconnect = () => {}
@@ -126,7 +126,7 @@ describe('POST /game/starts', () => {
     ['an anonymous caller', undefined],
     ['an operator', credentials.issue('operator', 'ann')],
     ['main, with the credential for another region', credentials.issue('forward', 'us')],
-  ])('[FWD-31] rejects a batch from %s, even in an open cluster', async (_who, token) => {
+  ])('rejects a batch from %s, even in an open cluster', async (_who, token) => {
     const { send, fakes } = newRegion()
     await send(toBatch('ann'), { ...HEADERS, ...bearer(token) }).expect(403)
     expect(fakes.starts).toEqual([])
@@ -138,7 +138,7 @@ describe('POST /game/starts', () => {
     ['a header that is not a string', '{"x-request-id":1}\n{"user_id":"ann"}\n', 400],
     ['too many starts', '{}\n{"user_id":"ann"}\n'.repeat(MAX_BATCH_STARTS + 1), 400],
     ['too many bytes', `{}\n${'{"user_id":"ann"}'.padEnd(MAX_BATCH_BYTES)}\n`, 413],
-  ])('[FWD-31] rejects the whole batch if it has %s', async (_what, batch, status) => {
+  ])('rejects the whole batch if it has %s', async (_what, batch, status) => {
     const { send, fakes } = newRegion()
     await send(batch).expect(status)
     expect(fakes.starts).toEqual([])

@@ -57,7 +57,7 @@ function newSender() {
 const OK: IncomingResponse = { status: 200, headers: {}, body: '' }
 
 describe('concurrent start requests on the main server', () => {
-  it('[FWD-31] are sent in one batch, each with its own headers and remaining time', async () => {
+  it('are sent in one batch, each with its own headers and remaining time', async () => {
     const { runtime, advance, sent, start } = newSender()
     start('one')
     start('two', runtime.deadline(1_000))
@@ -71,7 +71,7 @@ describe('concurrent start requests on the main server', () => {
     ])
   })
 
-  it('[FWD-31] are sent individually to a third-party server', async () => {
+  it('are sent individually to a third-party server', async () => {
     const { advance, sent, start } = newSender()
     const thirdParty = { ...eu, acceptsBatches: false }
     start('one', undefined, thirdParty)
@@ -83,14 +83,14 @@ describe('concurrent start requests on the main server', () => {
     ])
   })
 
-  it('[FWD-31] ignore a response whose headers are not strings', () => {
+  it('ignore a response whose headers are not strings', () => {
     const responses: IncomingResponse[] = []
     const reader = new BatchResponseParser((_start, response) => responses.push(response))
     reader.add(`{"start":0,"status":201,"headers":{"content-type":true}}\n"a"\n${toLines(1, 'b')}`)
     expect(responses).toEqual([toResponse('b')])
   })
 
-  it('[FWD-31] get their responses as soon as they arrive, in any order', async () => {
+  it('get their responses as soon as they arrive, in any order', async () => {
     const { advance, sent, pending, start } = newSender()
     const [one, two, three] = ['one', 'two', 'three'].map((body) => start(body))
     await advance(0)
@@ -107,7 +107,7 @@ describe('concurrent start requests on the main server', () => {
     expect(two).toEqual({ response: '"b"' })
   })
 
-  it('[FWD-31] are canceled individually, and canceling the last one aborts the batch', async () => {
+  it('are canceled individually, and canceling the last one aborts the batch', async () => {
     const { runtime, advance, sent, start } = newSender()
     const canceled = runtime.deadline(2_000)
     const [one, two] = [start('one', canceled), start('two', runtime.deadline(1_000))]
@@ -139,7 +139,7 @@ describe('concurrent start requests on the main server', () => {
   it.each([
     [403, expect.objectContaining({ code: 'region_unreachable', stateChanged: 'no' })],
     [503, 'the error'],
-  ])('[FWD-31] all fail if the batch gets status %d, and are not resent', async (status, response) => {
+  ])('all fail if the batch gets status %d, and are not resent', async (status, response) => {
     const { advance, sent, pending, start } = newSender()
     const results = [start('one'), start('two')]
     await advance(0)
@@ -149,7 +149,7 @@ describe('concurrent start requests on the main server', () => {
     expect(sent).toHaveLength(1)
   })
 
-  it('[FWD-31] are split into batches with a limited count and size', async () => {
+  it('are split into batches with a limited count and size', async () => {
     const { advance, sent, start } = newSender()
     for (let index = 0; index < 2 * MAX_BATCH_STARTS + 1; index++) start(String(index))
     await advance(0)

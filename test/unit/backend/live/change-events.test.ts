@@ -38,7 +38,7 @@ it('[LIVE-3] changes are batched into messages that fit the mesh size limit', as
   expect(received.removed.get(longId(999))).toBe(7n)
 })
 
-it('[MATCH-401] an event for an old match does not replace the event for a new ticket', async () => {
+it('an event for an old match does not replace the event for a new ticket', async () => {
   const { runtime, advance } = manualRuntime()
   const sent: unknown[] = []
   const publisher = new ChangePublisher(runtime, (json) => sent.push(...JSON.parse(json).tickets))

@@ -35,7 +35,7 @@ describe('a report that a region is unreachable', () => {
   })
 })
 
-it('[MATCH-428] the session of a player who resumes a match relocates with low priority', async () => {
+it('the session of a player who resumes a match relocates with low priority', async () => {
   const { connect, store, find } = await createFeeds({ isSilent: async () => true })
   const relocate = jest.spyOn(store, 'relocate')
   await connect({ unreachable: 'eu', playing: 'true' })

@@ -19,7 +19,7 @@ async function threeServers() {
 }
 
 describe('a score', () => {
-  it('[LIVE-440] costs an uninvolved server under 10 bytes, and keeps reaching a watcher', async () => {
+  it('[LOAD-501] costs an uninvolved server under 10 bytes, and keeps reaching a watcher', async () => {
     const { watcher, other, putAll, advance } = await threeServers()
     const client = await watcher.watch(PLAYERS)
 
@@ -176,7 +176,7 @@ describe.each([
     expect(client.scores()).toEqual(allWith(2))
   })
 
-  it('[LIVE-440] gets no more scores soon after its last client leaves', async () => {
+  it('[LOAD-501] gets no more scores soon after its last client leaves', async () => {
     const { watcher, putAll, advance } = await threeServers()
     const client = await watcher.watch(watched)
     await putAll(1)
@@ -190,7 +190,7 @@ describe.each([
     expect(watcher.received).toEqual([])
   })
 
-  it('[LIVE-440] sends nothing more when a client turns the watch on and off', async () => {
+  it('[LOAD-501] sends nothing more when a client turns the watch on and off', async () => {
     const { watcher, other, advance } = await threeServers()
     for (let round = 0; round < 8; round++) {
       const client = await watcher.watch(watched)
@@ -209,7 +209,7 @@ describe('the top on another server', () => {
     return { ...servers, client: await servers.watcher.watch('top') }
   }
 
-  it('[LIVE-13, LIVE-440] follows rises and falls, without the scores that are too low for it', async () => {
+  it('[LIVE-13, LOAD-501] follows rises and falls, without the scores that are too low for it', async () => {
     const { writer, watcher, other, client, advance } = await watchingTop()
     await writer.put('player-199', -1)
     await other.put('player-0', 1_000)

@@ -114,7 +114,7 @@ describe("the match clock when a member's server fails", () => {
     expect(await elapsedMs()).toBe(11_500 + 10_000)
   })
 
-  it('[MATCH-425] is not polled more often once the failure is known', async () => {
+  it('is not polled more often once the failure is known', async () => {
     const { killMain, faults, advance } = await connectedMatch()
     await killMain()
     faults.isMainAlive = false

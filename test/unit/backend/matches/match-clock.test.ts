@@ -114,7 +114,7 @@ describe('the match clock', () => {
     expect(await match.get()).toMatchObject({ endReason: 'expired', endedAtMs: expiresAtMs + HOUR_MS })
   })
 
-  it('[MATCH-400] adds no write to the first move after a pause in a queue with a webhook', async () => {
+  it('[LOAD-500] adds no write to the first move after a pause in a queue with a webhook', async () => {
     const { outage, faults, timedMove } = await startTurn({ webhook: 'http://studio' })
     await outage(10_000)
     const putEntry = jest.spyOn(faults.store, 'putEntry')

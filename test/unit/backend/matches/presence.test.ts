@@ -196,7 +196,7 @@ describe('reconnects and tabs', () => {
     expect(await events()).toEqual(['away ann'])
   })
 
-  it('[MATCH-425] a wave of reconnects costs one write per match, and only a few are in flight', async () => {
+  it('a wave of reconnects costs one write per match, and only a few are in flight', async () => {
     const { play, connect, advance, faults, memory, runtime } = await presenceCluster()
     const userIds = Array.from({ length: 100 }, (_, index) => `player-${index}`)
     await play(...userIds)
@@ -213,7 +213,7 @@ describe('reconnects and tabs', () => {
     expect(write).toHaveBeenCalledTimes(50)
   })
 
-  it('[MATCH-428] a player who reconnects during a match gets it ahead of other polls, and without backoff', async () => {
+  it('a player who reconnects during a match gets it ahead of other polls, and without backoff', async () => {
     const { resumeMatch, faults, advance } = await connectedMatch()
     await advance(10_000)
     const read = jest.spyOn(faults.store, 'read').mockImplementation(unavailable)
@@ -226,7 +226,7 @@ describe('reconnects and tabs', () => {
     expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
   })
 
-  it('[MATCH-425] a failed write is retried with backoff', async () => {
+  it('a failed write is retried with backoff', async () => {
     const { ann, faults, advance, away } = await connectedMatch()
     const write = jest.spyOn(faults.store, 'compareAndSet').mockImplementation(unavailable)
     ann.close()

@@ -235,7 +235,7 @@ describe('a rematch offer', () => {
     expect(bob.latest()).toMatchObject(waiting('ann'))
   })
 
-  it('[LOBBY-882] is broadcast by only one of the servers that poll the lobby', async () => {
+  it('is broadcast by only one of the servers that poll the lobby', async () => {
     const { rematch, connect, advance, sent } = await finishMatch(TRIO, ['ann', 'bob', 'cy'])
     connect('ann')
     sent.broadcasts.length = 0
@@ -245,7 +245,7 @@ describe('a rematch offer', () => {
     expect(sent.broadcasts.filter((userId) => userId === 'cy')).toHaveLength(1)
   })
 
-  it('[LOBBY-882] arrives with polls once a large match has used up its broadcasts', async () => {
+  it('arrives with polls once a large match has used up its broadcasts', async () => {
     const userIds = Array.from({ length: 40 }, (_, index) => `p${index}`)
     const { rematch, next, connect, advance, sent } = await finishMatch(
       { teamSize: 20, minPlayers: 40 },

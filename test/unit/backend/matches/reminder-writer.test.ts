@@ -34,7 +34,7 @@ function queueReminders(count: number, { latencyMs = 0, isDown = false }) {
 }
 
 describe('ReminderWriter', () => {
-  it('[RULES-803] limits the writes in flight', async () => {
+  it('limits the writes in flight', async () => {
     const { store, advance } = queueReminders(100, { latencyMs: 2_000 })
     await advance(1_900)
     expect(store.attemptsAtMs).toHaveLength(MAX_WRITES_IN_FLIGHT)
@@ -42,7 +42,7 @@ describe('ReminderWriter', () => {
     expect(store.stored).toBe(100)
   })
 
-  it('[RULES-803] sends a failing store a few jittered writes per second, and loses no reminder', async () => {
+  it('sends a failing store a few jittered writes per second, and loses no reminder', async () => {
     const { store, advance } = queueReminders(500, { isDown: true })
     await advance(60_000)
     const retriesAtMs = store.attemptsAtMs.slice(MAX_WRITES_IN_FLIGHT)
@@ -54,7 +54,7 @@ describe('ReminderWriter', () => {
     expect(store.stored).toBe(500)
   })
 
-  it('[RULES-803] gives up on a reminder with a warning', async () => {
+  it('gives up on a reminder with a warning', async () => {
     const { store, advance, warnings } = queueReminders(1, { isDown: true })
     await advance(800_000)
     expect([store.attemptsAtMs.length, warnings()]).toEqual([50, [{ matches: 1 }]])

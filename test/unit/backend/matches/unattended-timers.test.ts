@@ -205,7 +205,7 @@ describe('an unattended timer', () => {
 })
 
 describe('the reminders for timers', () => {
-  it('[RULES-802] add no write to a move, even after a reload or while the opponent is away', async () => {
+  it('add no write to a move, even after a reload or while the opponent is away', async () => {
     const { ann, bob, connect, match, advance, reminders } = await timedMatch({ delayMs: 600_000 })
     const playTenMoves = async () => {
       const { version } = await match.get()
@@ -227,14 +227,14 @@ describe('the reminders for timers', () => {
     expect(await playTenMoves()).toBe(10)
   })
 
-  it('[RULES-802] are not stored for a timer that is due after the match expires', async () => {
+  it('are not stored for a timer that is due after the match expires', async () => {
     const { disconnectAll, advance, reminders } = await timedMatch({ delayMs: Number.MAX_VALUE })
     disconnectAll()
     await advance(15_000)
     expect(reminders).toEqual([])
   })
 
-  it('[RULES-802] stop once every member is back', async () => {
+  it('stop once every member is back', async () => {
     const { disconnectAll, connect, advance, reminders } = await timedMatch({ delayMs: 5_000, timers: 1_000 })
     disconnectAll()
     await advance(5_000)
@@ -246,7 +246,7 @@ describe('the reminders for timers', () => {
     expect(reminders).toEqual([])
   })
 
-  it('[RULES-802] fire a 100 ms timer every 10 to 30 s in one chain, even after a reconnect loop', async () => {
+  it('fire a 100 ms timer every 10 to 30 s in one chain, even after a reconnect loop', async () => {
     const { disconnectAll, connect, connectToMain, advance, reminders, firedAtMs } = await timedMatch({
       delayMs: 100,
       timers: 1_000,
@@ -273,7 +273,7 @@ describe('the reminders for timers', () => {
     expect(reminders).toHaveLength(times.length)
   })
 
-  it('[RULES-803] do not delay the retry of a result while their own sweep is stuck', async () => {
+  it('do not delay the retry of a result while their own sweep is stuck', async () => {
     const { play, faults, memory, advance, deliveries } = await timedMatch({})
     const stuckIds = new Set<string>()
     const finished = await play('cat', 'dan')

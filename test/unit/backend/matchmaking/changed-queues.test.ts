@@ -156,7 +156,7 @@ it('[UPG-91] a digest covers the contents of the rules, but not their path, line
   expect(digest('./rules.ts', 'a', ['b'])).not.toBe(digest('./rules.ts', 'b', ['a']))
 })
 
-it('[UPG-94] a descriptor with 100 queues of the longest names fits in a mesh entry four times', () => {
+it('a descriptor with 100 queues of the longest names fits in a mesh entry four times', () => {
   const names = Array.from({ length: 100 }, (_, index) => String(index).padEnd(32, 'x'))
   const file = testQueues(...names.map((name) => ({ name, digest: queueDigest({}) })))
   const { queues } = routeMatchEvents(() => {}, file, { send: async () => {} })

@@ -34,7 +34,7 @@ describe('the active session count', () => {
     expect(count.current.activeSessions).toBe(STORED)
   })
 
-  it("[REG-10] uses the leader's count, and starts counting when this server becomes the leader", async () => {
+  it("uses the leader's count, and starts counting when this server becomes the leader", async () => {
     const { count, state, advance } = createCount({ activeSessions: 3, countedAt: 1 })
     await count.refreshForHeartbeat()
     await advance(25_000)

@@ -48,7 +48,7 @@ describe('the retention sweep', () => {
       expect(endedBeforeMs).toBe(atMs - RETENTION_MS - runtime.clockUncertaintyMs())
   })
 
-  it('[REG-10] runs only on the assigned server, and starts within a minute of a handover', async () => {
+  it('runs only on the assigned server, and starts within a minute of a handover', async () => {
     const { advance, calls, assignment } = startSweep()
     assignment.isHere = false
     await advance(2 * HOUR_MS)

@@ -137,13 +137,13 @@ describe('a session whose region is unavailable', () => {
 })
 
 describe('the session ID for an idempotency key', () => {
-  it('[SES-7] is the same on every server, and differs for another user or key', () => {
+  it('[SES-4] is the same on every server, and differs for another user or key', () => {
     expect(sessionIdForKey('ann', 'k1')).toBe(sessionIdForKey('ann', 'k1'))
     const ids = [sessionIdForKey('ann', 'k1'), sessionIdForKey('ann', 'k2'), sessionIdForKey('bob', 'k1')]
     expect(new Set(ids).size).toBe(3)
   })
 
-  it('[SES-7] does not collide when the user or key contains separator characters', () => {
+  it('[SES-4] does not collide when the user or key contains separator characters', () => {
     expect(sessionIdForKey('a","b', 'c')).not.toBe(sessionIdForKey('a', 'b","c'))
   })
 })

@@ -76,7 +76,7 @@ describe('a store call', () => {
     expect(reported).toEqual([['find', 'ok']])
   })
 
-  it('[LOAD-2, CAS-31] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {
+  it('[LOAD-2, SITE-2] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {
     const slow = Promise.withResolvers<undefined>()
     const sent: unknown[] = []
     const { store, advance, deadline } = limited({

@@ -29,7 +29,7 @@ const headline = (demo: DemoState | undefined, cluster = CLUSTER) =>
   overviewHeadline(cluster, demo, ENGLISH.summary)
 
 describe("the overview's headline", () => {
-  it('[CON-2] counts the players in each region', () => {
+  it('counts the players in each region', () => {
     expect(headline(NO_DEMO)).toBe('3 servers, no players yet.')
     const players = [player('a', 'eu'), player('b', 'us'), player('c', 'us')]
     expect(headline({ ...NO_DEMO, players })).toBe('3 players online: 1 in eu, 2 in us.')
@@ -62,7 +62,7 @@ describe("the overview's headline", () => {
   })
   const lastRelocation = { from: 'eu', atMs: 59_000 }
 
-  it("[CON-2] follows the failover of the demo's players", () => {
+  it("follows the failover of the demo's players", () => {
     const headlineWith = (sessions: number, ...players: DemoPlayer[]) =>
       headline({ ...NO_DEMO, players: [...players, player('z', 'us')] }, outage(sessions, 'eu'))
     const [a, b] = [player('a', 'us', { lastRelocation }), player('b', 'us', { lastRelocation })]
@@ -82,7 +82,7 @@ describe("the overview's headline", () => {
     )
   })
 
-  it('[CON-2] does not count a player as relocated if the new region is unavailable too', () => {
+  it('does not count a player as relocated if the new region is unavailable too', () => {
     const demo = { ...NO_DEMO, players: [player('a', 'us', { lastRelocation })] }
     expect(headline(demo, outage(0, 'eu', 'us'))).toBe('eu and us are unavailable. 1 player is reconnecting.')
   })
@@ -98,7 +98,7 @@ describe("the overview's headline", () => {
     expect(headline({ ...demo, responseTimes: [[0, 5, 1_500]] })).toMatch(/^Some players have been waiting/)
   })
 
-  it('[CON-2] summarizes a cluster without the demo', () => {
+  it('summarizes a cluster without the demo', () => {
     expect(headline(undefined, { ...CLUSTER, regions: [] })).toBe('No regional servers have joined yet.')
     const regions = [region('eu', { sessions: 1_200 }), region('us', { sessions: 1 })]
     expect(headline(undefined, { ...CLUSTER, regions })).toBe('1,201 sessions in 2 regions.')
@@ -143,7 +143,7 @@ describe("the Mesh page's headline", () => {
   const [all, without] = [{ a: 'alive', b: 'alive' } as const, { a: 'alive', b: 'dead' } as const]
   const mesh = (...views: ReturnType<typeof view>[]) => meshHeadline(views, ENGLISH.mesh)
 
-  it('[CON-2] counts a server as healthy only if it responds and all others can reach it', () => {
+  it('counts a server as healthy only if it responds and all others can reach it', () => {
     expect(mesh(view('a', all), view('b', all))).toBe('All 2 servers are healthy.')
     expect(mesh(view('a', without), view('b', all))).toBe('1 of 2 servers is healthy. a cannot reach b.')
     expect(mesh(view('a', all), { name: 'b', members: {} })).toBe(

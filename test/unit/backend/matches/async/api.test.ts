@@ -116,7 +116,7 @@ describe('the API of an asynchronous queue', () => {
     ])
   })
 
-  it('[LIVE-950] stops polling a match when its socket closes', async () => {
+  it('stops polling a match when its socket closes', async () => {
     const { connect, advance, store, matchId } = await dailyServer()
     const bob = await connect('bob', BOB)
     bob.say({ type: 'watch_matches', ids: [matchId] })

@@ -61,7 +61,7 @@ describe('a deadline in an asynchronous match', () => {
     expect(await match.row()).toMatchObject(TIMED_OUT)
   })
 
-  it('[RULES-953] is not written unless its reminder has been stored', async () => {
+  it('is not written unless its reminder has been stored', async () => {
     const { match, faults } = await sleepingMatch({ webhook: undefined })
     faults.store.putEntry = unavailable
 
@@ -69,7 +69,7 @@ describe('a deadline in an asynchronous match', () => {
     expect(await match.row()).toMatchObject({ summaryJson: '0' })
   })
 
-  it('[RULES-953] is not written if its reminder was stored after it was due', async () => {
+  it('is not written if its reminder was stored after it was due', async () => {
     const { match, faults, memory, freeze, advance } = await sleepingMatch({ webhook: undefined })
     const stored = Promise.withResolvers<void>()
     faults.store.putEntry = (...args) => stored.promise.then(() => memory.putEntry(...args))
@@ -82,7 +82,7 @@ describe('a deadline in an asynchronous match', () => {
     expect(await match.row()).toMatchObject({ summaryJson: '0' })
   })
 
-  it('[RULES-953] stays as it was if the server crashes between the reminder and the write', async () => {
+  it('stays as it was if the server crashes between the reminder and the write', async () => {
     const { match, beforeNextMatchWrite, skipAndSweep, events } = await sleepingMatch()
     beforeNextMatchWrite(unavailable)
     await expect(match.move('ann', { delayMs: HOUR_MS })).rejects.toThrow('the store is down')
@@ -108,7 +108,7 @@ describe('a deadline in an asynchronous match', () => {
   it.each([
     ['deadline', { webhook: undefined }, { delayMs: 1_000 }],
     ['notification', {}, {}],
-  ])('[RULES-953] a delayed write cannot land after the reminder for its %s', async (_name, queue, plan) => {
+  ])('a delayed write cannot land after the reminder for its %s', async (_name, queue, plan) => {
     const cluster = await sleepingMatch(queue)
     const land = delayNextWrite(cluster)
     await expect(cluster.match.move('ann', plan)).rejects.toThrow(OutcomeUnknownError)
@@ -117,7 +117,7 @@ describe('a deadline in an asynchronous match', () => {
     expect(await land()).toBe(false)
   })
 
-  it('[RULES-953] a delayed write cannot create a match after its reminder', async () => {
+  it('a delayed write cannot create a match after its reminder', async () => {
     const cluster = await asyncCluster()
     const land = delayNextWrite(cluster)
     await cluster.put('ann')

@@ -70,7 +70,7 @@ describe('an open asynchronous match', () => {
     expect(await eve.take(31_000)).toEqual([])
   })
 
-  it('[LIVE-950] causes no write and no presence, and is polled every 30 s', async () => {
+  it('causes no write and no presence, and is polled every 30 s', async () => {
     const { match, matchId, watch, advance, recordStatements } = await watchedMatch()
     const before = await match.row()
     const bob = await watch('bob', [matchId])
@@ -85,7 +85,7 @@ describe('an open asynchronous match', () => {
     expect(await match.row()).toEqual(before)
   })
 
-  it('[LIVE-950] gets a change within 30 s if its event is lost', async () => {
+  it('gets a change within 30 s if its event is lost', async () => {
     const { match, matchId, watch, faults } = await watchedMatch()
     const bob = await watch('bob', [matchId])
     await bob.take()
@@ -96,14 +96,14 @@ describe('an open asynchronous match', () => {
     expect(await bob.take(29_500)).toMatchObject([withMoves(1)])
   })
 
-  it('[LIVE-950] fires its timer within a second', async () => {
+  it('fires its timer within a second', async () => {
     const { match, matchId, watch } = await watchedMatch()
     const bob = await watch('bob', [matchId])
     await match.move('ann', { delayMs: 2_000 })
     expect((await bob.take(3_000)).at(-1)).toMatchObject({ match: { result: 'timeout' } })
   })
 
-  it('[LIVE-950] is sent once the store has recovered', async () => {
+  it('is sent once the store has recovered', async () => {
     const { matchId, watch, faults, memory } = await watchedMatch()
     faults.store.read = (...args) => (args[0] === 'matches' ? unavailable() : memory.read(...args))
     const bob = await watch('bob', [matchId])
@@ -113,7 +113,7 @@ describe('an open asynchronous match', () => {
     expect(await bob.take(30_000)).toContainEqual(expect.objectContaining({ type: 'match' }))
   })
 
-  it('[LIVE-950] costs nothing once a later watch has replaced it', async () => {
+  it('costs nothing once a later watch has replaced it', async () => {
     const { match, matchId, watch, lobby, advance, recordStatements } = await watchedMatch()
     const other = await lobby('cid', 'bob')
     const bob = await watch('bob', [matchId], true)

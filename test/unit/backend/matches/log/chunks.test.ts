@@ -24,7 +24,7 @@ function crash(): never {
 }
 
 describe('the cost of a log', () => {
-  it('[RULES-827] is no statement and no field in the row if the rules log nothing', async () => {
+  it('is no statement and no field in the row if the rules log nothing', async () => {
     const { move, storedRow, readPage, faults } = await startLoggedMatch()
     const [put, list] = [jest.spyOn(faults.store, 'putEntry'), jest.spyOn(faults.store, 'listEntries')]
     await move('ann', { log: [] })
@@ -35,7 +35,7 @@ describe('the cost of a log', () => {
     expect([...put.mock.calls, ...list.mock.calls].filter(([table]) => table === 'match_log')).toEqual([])
   })
 
-  it('[RULES-827] is one more write per 4 KiB', async () => {
+  it('is one more write per 4 KiB', async () => {
     const { move, storedRow, faults } = await startLoggedMatch()
     const put = jest.spyOn(faults.store, 'putEntry')
     for (let count = 0; count < 100; count++) await move('ann', { log: [entryOf(count, 150)] })
@@ -44,7 +44,7 @@ describe('the cost of a log', () => {
     expect((await storedRow()).log.tail).toHaveLength(100 - 3 * 28)
   })
 
-  it('[RULES-827] keeps the row small, because a batch ends once it has logged 16 KiB', async () => {
+  it('keeps the row small, because a batch ends once it has logged 16 KiB', async () => {
     const guestIds = times(11, (index) => `guest-${index}`)
     const cluster = await startLoggedMatch({ teams: 12 }, guestIds)
     const { match, faults, readLabels, advance } = cluster
@@ -95,7 +95,7 @@ describe('a page', () => {
     expect((await readPages(0, player('bob'))).map(labelsOf)).toEqual([[], ['public']])
   })
 
-  it('[RULES-827] reads no chunk if the row has its entries', async () => {
+  it('reads no chunk if the row has its entries', async () => {
     const { move, readLabels, faults } = await withFullTail()
     await move('ann', logOf('c'))
 

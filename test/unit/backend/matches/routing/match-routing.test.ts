@@ -41,7 +41,7 @@ async function startDuel() {
 }
 
 describe('a move', () => {
-  it('[MATCH-400] costs one write and one message, and no broadcast', async () => {
+  it('[LOAD-500] costs one write and one message, and no broadcast', async () => {
     const { match, bobMoves, bobSees, read, write, sent } = await startDuel()
     await match.move('ann', 1)
     expect(bobSees()).toEqual([1])
@@ -53,7 +53,7 @@ describe('a move', () => {
     expect(sent.broadcasts).toEqual([])
   })
 
-  it('[MATCH-400] applies to the stored row if the followed row is stale', async () => {
+  it('[LOAD-500] applies to the stored row if the followed row is stale', async () => {
     const { match, faults, bobMoves, bobSees } = await startDuel()
     faults.dropsEvents = true
     await match.move('ann', 1)
@@ -64,21 +64,18 @@ describe('a move', () => {
   it.each([
     { lost: 1, broadcasts: [] },
     { lost: 2, broadcasts: ['bob'] },
-  ])(
-    '[MATCH-401] reaches the opponent $lost s late if $lost messages are lost',
-    async ({ lost, broadcasts }) => {
-      const { match, faults, sent, advance, bobSees } = await startDuel()
-      faults.lostMessages = lost
-      await match.move('ann', 1)
-      await advance(lost * 1_000)
+  ])('reaches the opponent $lost s late if $lost messages are lost', async ({ lost, broadcasts }) => {
+    const { match, faults, sent, advance, bobSees } = await startDuel()
+    faults.lostMessages = lost
+    await match.move('ann', 1)
+    await advance(lost * 1_000)
 
-      expect(bobSees()).toEqual([1])
-      expect(sent.messages).toHaveLength(2)
-      expect(sent.broadcasts).toEqual(broadcasts)
-    },
-  )
+    expect(bobSees()).toEqual([1])
+    expect(sent.messages).toHaveLength(2)
+    expect(sent.broadcasts).toEqual(broadcasts)
+  })
 
-  it('[MATCH-401] is not undone by a late copy of an earlier message', async () => {
+  it('is not undone by a late copy of an earlier message', async () => {
     const { match, main, sent, advance, bobSees } = await startDuel()
     await match.move('ann', 1)
     await match.move('ann', 2)
@@ -87,7 +84,7 @@ describe('a move', () => {
     expect(bobSees()).toEqual([1, 2])
   })
 
-  it('[MATCH-401] is announced by its retry if the first announcement never arrived', async () => {
+  it('is announced by its retry if the first announcement never arrived', async () => {
     const { match, faults, advance, bobSees } = await startDuel()
     faults.dropsEvents = true
     await match.move('ann', 1, 'id')
@@ -100,14 +97,14 @@ describe('a move', () => {
     expect(bobSees()).toEqual([1])
   })
 
-  it("[MATCH-401] is broadcast as a version if the opponent's server is unreachable", async () => {
+  it("is broadcast as a version if the opponent's server is unreachable", async () => {
     const { match, faults, sent } = await startDuel()
     faults.isMainAlive = false
     await match.move('ann', 1)
     expect(sent).toEqual({ messages: [], broadcasts: ['bob'] })
   })
 
-  it('[MATCH-404] is read from the store, and counted, if its row is invalid', async () => {
+  it('is read from the store, and counted, if its row is invalid', async () => {
     const { match, main, faults, sent, discards, advance, bobSees } = await startDuel()
     faults.dropsEvents = true
     await match.move('ann', 1)
@@ -118,7 +115,7 @@ describe('a move', () => {
     expect(discards).toEqual(['match_message'])
   })
 
-  it('[MATCH-404] is read again after a failed read, even from a replica that lacks it', async () => {
+  it('is read again after a failed read, even from a replica that lacks it', async () => {
     const { match, memory, read, context, advance, bobSees } = await startDuel()
     const before = await memory.read('matches', match.matchId, 'serial', context().deadline)
     read.mockImplementation(async (...args) => (args[2] === 'local' ? before : memory.read(...args)))
@@ -130,7 +127,7 @@ describe('a move', () => {
     expect(bobSees()).toEqual([move])
   })
 
-  it('[MATCH-404] is read if its version is announced again during a read that misses it', async () => {
+  it('is read if its version is announced again during a read that misses it', async () => {
     const { match, main, memory, read, runtime, advance, bobSees } = await startDuel()
     const { version } = await match.get()
     read.mockImplementation((...args) =>
@@ -146,7 +143,7 @@ describe('a move', () => {
     expect(bobSees()).toEqual([move])
   })
 
-  it('[MATCH-401] is read from the store if its row does not fit into a message', async () => {
+  it('is read from the store if its row does not fit into a message', async () => {
     const { match, sent, advance, read, bobSees } = await startDuel()
     // The row escapes each quotation mark twice.
     const move = '"'.repeat(8_000)
@@ -160,13 +157,13 @@ describe('a move', () => {
 })
 
 describe('a running match', () => {
-  it('[MATCH-402] is polled every 10 s on each server', async () => {
+  it('is polled every 10 s on each server', async () => {
     const { advance, read } = await startDuel()
     await advance(30_000)
     expect(read).toHaveBeenCalledTimes(2 * 3)
   })
 
-  it("[MATCH-402] is polled within 2 s once the opponent's server is unreachable", async () => {
+  it("is polled within 2 s once the opponent's server is unreachable", async () => {
     const { advance, faults, bobMoves, ann } = await startDuel()
     Object.assign(faults, { dropsEvents: true, isMainAlive: false })
     await bobMoves(1)
@@ -175,7 +172,7 @@ describe('a running match', () => {
   })
 })
 
-it('[MATCH-403] a move with an unknown outcome reaches the opponent without a retry', async () => {
+it('a move with an unknown outcome reaches the opponent without a retry', async () => {
   const { match, memory, write, advance, bobSees } = await startDuel()
   write.mockImplementationOnce(async (...args) => {
     await memory.compareAndSet(...args)
@@ -186,7 +183,7 @@ it('[MATCH-403] a move with an unknown outcome reaches the opponent without a re
   expect(bobSees()).toEqual([1])
 })
 
-it('[MATCH-401] a player who repeats requests causes one more message', async () => {
+it('a player who repeats requests causes one more message', async () => {
   const { match, advance, sent } = await startDuel()
   await match.move('ann', 1, 'id')
   await match.leave('ann')
@@ -198,7 +195,7 @@ it('[MATCH-401] a player who repeats requests causes one more message', async ()
   expect(sent.messages.length).toBeLessThanOrEqual(3)
 })
 
-it('[MATCH-401] a new ticket reaches its player if the writer still has their dead socket', async () => {
+it('a new ticket reaches its player if the writer still has their dead socket', async () => {
   const { connect, connectToMain, put, advance } = createCluster()
   connect('ann')
   const feed = connectToMain('ann')

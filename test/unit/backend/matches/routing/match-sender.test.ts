@@ -27,7 +27,7 @@ function senderToPeer(roundTripMs: number, isAcknowledged: boolean) {
   return { send, advance, seen }
 }
 
-it("[MATCH-401] a frozen server cannot use up the mesh's queries", async () => {
+it("a frozen server cannot use up the mesh's queries", async () => {
   const { send, advance, seen } = senderToPeer(1_000, false)
   for (let index = 0; index < 500; index++) {
     send(index)
@@ -39,13 +39,13 @@ it("[MATCH-401] a frozen server cannot use up the mesh's queries", async () => {
   expect(seen.broadcasts).toBe(500)
 })
 
-it('[MATCH-401] many frozen servers share a limit on the messages in flight', () => {
+it('many frozen servers share a limit on the messages in flight', () => {
   const { send, seen } = senderToPeer(1_000, false)
   for (let index = 0; index < 500; index++) send(index, `peer-${index}`)
   expect(seen).toMatchObject({ mostInFlight: 400, broadcasts: 100 })
 })
 
-it('[MATCH-401] a burst is sent as versions, with the rows that fit, and the rest is broadcast', async () => {
+it('a burst is sent as versions, with the rows that fit, and the rest is broadcast', async () => {
   const { send, advance, seen } = senderToPeer(10, true)
   for (let index = 0; index < 1_000; index++) send(index)
   await advance(100)

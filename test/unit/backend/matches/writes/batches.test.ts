@@ -194,7 +194,7 @@ describe('a queued move', () => {
     },
   )
 
-  it('[MATCH-244] is announced if its player hangs up during the write, and is dropped before then', async () => {
+  it('is announced if its player hangs up during the write, and is dropped before then', async () => {
     const { connectToMain, advance, sendMove } = await startMatch()
     const feed = connectToMain('bob')
     await advance(200)
@@ -230,7 +230,7 @@ describe('a queued move', () => {
     expect(await codes).toEqual(['ok', 'ok'])
   })
 
-  it('[MATCH-244] is announced if the store loses the response to its write', async () => {
+  it('is announced if the store loses the response to its write', async () => {
     const { match, store, connectToMain, advance } = await startMatch()
     const feed = connectToMain('ann')
     await advance(200)
@@ -247,7 +247,7 @@ describe('a queued move', () => {
     expect((await codes).slice(4)).toEqual(['ok', 'rate_limited', 'ok'])
   })
 
-  it('[MATCH-245] does not wait for a serial read', async () => {
+  it('does not wait for a serial read', async () => {
     const { match, advance, sendMove, events } = await startMatch()
     void match.get()
     sendMove('bob')
@@ -256,7 +256,7 @@ describe('a queued move', () => {
   })
 
   it.each(['regional', 'main'] as const)(
-    '[MATCH-245] waits at most 2 s for a write that the %s server has lost',
+    'waits at most 2 s for a write that the %s server has lost',
     async (name) => {
       const { store, advance, sendMove, events, ...servers } = await startMatch()
       store.nextWrite = () => new Promise(() => {})

@@ -58,7 +58,7 @@ it('[MATCH-243] strangers who try to start a match do not block its failover', a
   expect(cluster.allocations).toHaveLength(2)
 })
 
-it('[MATCH-246] a slow store causes at most 50 write notices per second', async () => {
+it('a slow store causes at most 50 write notices per second', async () => {
   const cluster = createCluster()
   const matches = await Promise.all(times(60, (index) => cluster.lobby(`host-${index}`)))
   const receive = jest.spyOn(cluster.main.matches.writeArbiter, 'receive')
@@ -69,7 +69,7 @@ it('[MATCH-246] a slow store causes at most 50 write notices per second', async 
   expect(receive).toHaveBeenCalledTimes(50)
 })
 
-it('[MATCH-246] a contended write sends its notice in the next second if other matches have used up the limit', async () => {
+it('a contended write sends its notice in the next second if other matches have used up the limit', async () => {
   const cluster = createCluster()
   const others = await Promise.all(times(50, (index) => cluster.lobby(`host-${index}`)))
   const match = await cluster.lobby('ann', 'bob')
@@ -84,7 +84,7 @@ it('[MATCH-246] a contended write sends its notice in the next second if other m
   expect(receive).toHaveBeenCalledWith([match.matchId, expect.any(Number), true])
 })
 
-it('[MATCH-244] a cancellation is announced if its player hangs up during the write', async () => {
+it('a cancellation is announced if its player hangs up during the write', async () => {
   const cluster = createCluster()
   const feed = cluster.connectToMain('ann')
   await cluster.put('ann')
@@ -99,7 +99,7 @@ it('[MATCH-244] a cancellation is announced if its player hangs up during the wr
   expect(feed.latest()).toMatchObject({ status: 'canceled' })
 })
 
-it('[MATCH-245] a ticket waits at most 2 s for a lost write', async () => {
+it('a ticket waits at most 2 s for a lost write', async () => {
   const cluster = createCluster()
   const store = slowStore(cluster, 20)
   store.nextWrite = () => new Promise(() => {})

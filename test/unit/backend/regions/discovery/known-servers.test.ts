@@ -41,7 +41,7 @@ describe('the list of known servers', () => {
     expect(servers.list()[0]).toMatchObject({ region: 'asia', baseUrl: 'http://two:2' })
   })
 
-  it("[REG-10] does not treat a repetition of the leader's count as a new count", async () => {
+  it("does not treat a repetition of the leader's count as a new count", async () => {
     const { servers, advance } = newServers()
     servers.register(registration('eu', { instance: 'leader', activeSessions: 5, countedAt: 20_000 }))
     const countedAtMs = servers.list()[0]?.countedAtMs

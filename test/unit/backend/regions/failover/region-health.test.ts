@@ -18,7 +18,7 @@ import {
 import { failOnDiscard } from '../../../../support/discards.ts'
 
 describe('the assignment of background work', () => {
-  it('[REG-10] gives a region one leader among its own servers, and replaces a dead leader within 10 s', async () => {
+  it('gives a region one leader among its own servers, and replaces a dead leader within 10 s', async () => {
     const world = new Servers()
     const main = world.start('main')
     const eu = ['a', 'b', 'c'].map((name) => world.start(name, 0, { region: 'eu', instance: name }))

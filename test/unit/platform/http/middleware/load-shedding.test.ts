@@ -38,7 +38,7 @@ function createServer(turnMs = 1) {
 }
 
 describe('the queue', () => {
-  it('[MATCH-247] starts a high-priority request ahead of a backlog, and keeps working on the backlog', async () => {
+  it('starts a high-priority request ahead of a backlog, and keeps working on the backlog', async () => {
     const { advance, get, send, started } = createServer()
     void send(100)
     const [first] = Array.from({ length: 100 }, () => get('/high'))
@@ -46,7 +46,7 @@ describe('the queue', () => {
     expect([(await first)?.status, started.length]).toEqual([200, 16])
   })
 
-  it('[MATCH-247] starts high-priority requests while every turn accepts a connection', async () => {
+  it('starts high-priority requests while every turn accepts a connection', async () => {
     const { shedder, advance, get } = createServer()
     let responses = 0
     for (let count = 0; count < 100; count++) void get('/high').then(() => (responses += 1))

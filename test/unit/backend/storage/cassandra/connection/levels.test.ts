@@ -22,7 +22,7 @@ const options: CassandraOptions = {
 }
 
 describe('consistency levels', () => {
-  it('[CAS-31] rows that other data centers read at QUORUM are never written at a lower level', () => {
+  it('[SITE-2] rows that other data centers read at QUORUM are never written at a lower level', () => {
     for (const consistency of CONSISTENCIES) {
       const of = consistencyLevels({ ...options, consistency })
       expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.global)

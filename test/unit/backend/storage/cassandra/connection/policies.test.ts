@@ -10,7 +10,7 @@ import {
 import { START_MS, createRepository, settingsOf } from '../sessions/repository-fixture.ts'
 
 describe('the reject policy', () => {
-  it('[CAS-20] does not report a start request as conflicting with itself after a lost response', async () => {
+  it('does not report a start request as conflicting with itself after a lost response', async () => {
     const { tables, start } = createRepository({ sessionSettings: settingsOf({ policy: 'reject' }) })
     tables.faults.push('applied-but-unknown')
     expect((await start('s1')).value).toMatchObject({ outcome: 'created', session: { sessionId: 's1' } })
@@ -44,7 +44,7 @@ describe('the replace policy', () => {
     expect(tables.publicRow('s2')).toMatchObject({ status: 'active', version: 1 })
   })
 
-  it('[CAS-20] reports the replaced session even after an unknown outcome', async () => {
+  it('reports the replaced session even after an unknown outcome', async () => {
     const { tables, start } = replacing()
     await start('s1')
     tables.faults.push('lost', 'applied-but-unknown')
@@ -53,7 +53,7 @@ describe('the replace policy', () => {
     expect(tables.publicRow('s1')).toMatchObject({ status: 'exited' })
   })
 
-  it('[CAS-20] does not end any session when a replacement is delayed', async () => {
+  it('does not end any session when a replacement is delayed', async () => {
     const { tables, start, exit, elsewhere } = replacing()
     await start('s1')
     tables.faults.push('late')

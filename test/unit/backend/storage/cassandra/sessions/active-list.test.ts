@@ -64,14 +64,14 @@ describe('the count of a region with one abandoned session in each hour of 30 da
     return { store, tables, runtime, advance, inTime, count }
   }
 
-  it('[CAS-45] reads only the recent hours and one old hour', async () => {
+  it('reads only the recent hours and one old hour', async () => {
     const { advance, count } = await abandonSessions()
     expect(await count()).toEqual({ sessions: HOURS, reads: 3 * 16 })
     await advance(HOUR_MS)
     expect(await count()).toEqual({ sessions: HOURS, reads: 4 * 16 })
   })
 
-  it('[CAS-45] immediately reflects an exit, a relocation and an erasure in old hours', async () => {
+  it('immediately reflects an exit, a relocation and an erasure in old hours', async () => {
     const { store, runtime, advance, inTime, count } = await abandonSessions()
     const nowMs = runtime.wallNowMs()
     await inTime((deadline) => store.exit('session-100', nowMs, deadline))
@@ -83,7 +83,7 @@ describe('the count of a region with one abandoned session in each hour of 30 da
     expect([await count(), await count('us')]).toMatchObject([{ sessions: HOURS - 2 }, { sessions: 0 }])
   })
 
-  it('[CAS-45] eventually corrects a wrong saved count', async () => {
+  it('eventually corrects a wrong saved count', async () => {
     const { tables, runtime, advance, count } = await abandonSessions()
     const hour = Math.floor(runtime.wallNowMs() / HOUR_MS) - 3
     const wrong = { table: 'active_session_hours', region: 'eu', hour, sessions: 5 } as const

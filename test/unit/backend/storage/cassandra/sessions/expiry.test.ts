@@ -19,7 +19,7 @@ describe('session expiry', () => {
     expect(tables.publicRow('s1')).toMatchObject(over)
   })
 
-  it('[CAS-31] does not read keep-alives before the TTL has passed, or if expiry is disabled', async () => {
+  it('[SITE-2] does not read keep-alives before the TTL has passed, or if expiry is disabled', async () => {
     for (const sessionSettings of [settingsOf({ ttlMs: TTL_MS }), settingsOf({})]) {
       const { tables, start, find, keepAlive } = createRepository({ sessionSettings })
       await start('s1')
@@ -29,7 +29,7 @@ describe('session expiry', () => {
     }
   })
 
-  it('[CAS-31] reads keep-alives at QUORUM', async () => {
+  it('[SITE-2] reads keep-alives at QUORUM', async () => {
     const { tables, start, find, keepAlive } = expiring()
     await start('s1')
     await keepAlive('s1', START_MS + 30_000)
@@ -38,7 +38,7 @@ describe('session expiry', () => {
     expect((await find('s1', END_MS + 30_000)).value).toMatchObject({ exitedAtMs: END_MS + 30_000 })
   })
 
-  it('[CAS-20] is reported by the call whose write was applied, even if the response was lost', async () => {
+  it('is reported by the call whose write was applied, even if the response was lost', async () => {
     const { tables, start, find, events } = expiring()
     await start('s1')
     tables.faults.push('applied-but-unknown')
@@ -81,7 +81,7 @@ describe('session expiry', () => {
 })
 
 describe('a keep-alive', () => {
-  it('[CAS-31] uses an unconditional write if it arrives well before the expiry time', async () => {
+  it('[SITE-2] uses an unconditional write if it arrives well before the expiry time', async () => {
     const { tables, start, keepAlive } = expiring()
     await start('s1')
     tables.statements.length = 0
@@ -96,7 +96,7 @@ describe('a keep-alive', () => {
     })
   })
 
-  it('[CAS-31] keeps the session active if it arrives just in time, even if an expiry check has already read the keep-alives', async () => {
+  it('[SITE-2] keeps the session active if it arrives just in time, even if an expiry check has already read the keep-alives', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
     const other = createRepository(
@@ -113,7 +113,7 @@ describe('a keep-alive', () => {
     expect(await kept).toMatchObject({ session: { status: 'active' }, expiresAtMs: END_MS - 1 + TTL_MS })
   })
 
-  it('[CAS-31] does not rely on an earlier keep-alive whose server may have crashed before marking the session', async () => {
+  it('[SITE-2] does not rely on an earlier keep-alive whose server may have crashed before marking the session', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
     const other = createRepository(

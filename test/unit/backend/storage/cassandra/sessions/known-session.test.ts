@@ -34,7 +34,7 @@ describe('a call with a session that the caller already knows', () => {
   })
 
   it.each(['keepAlive', 'relocate'] as const)(
-    '[CAS-24] %s sees an exit that happened since',
+    '[SITE-2] %s sees an exit that happened since',
     async (call) => {
       const servers = await createServers()
       await servers.previous.exit('s1', NOW_MS)
@@ -43,7 +43,7 @@ describe('a call with a session that the caller already knows', () => {
   )
 
   it.each(['keepAlive', 'relocate'] as const)(
-    '[CAS-31] %s sees a keep-alive that arrived since',
+    '[SITE-2] %s sees a keep-alive that arrived since',
     async (call) => {
       const servers = await createServers()
       await servers.previous.keepAlive('s1', NOW_MS)

@@ -18,7 +18,7 @@ describe('session repository', () => {
   const decisions = () => tables.statements.filter((statement) => statement === 'decide').length
 
   describe('a start request whose outcome is unknown', () => {
-    it('[CAS-20] succeeds if its session is found', async () => {
+    it('succeeds if its session is found', async () => {
       tables.faults.push('applied-but-unknown')
       const { value } = await start('s1')
       expect(value).toMatchObject({ outcome: 'created', session: { sessionId: 's1', version: 1 } })
@@ -26,18 +26,18 @@ describe('session repository', () => {
       expect(tables.publicRow('s1')).toMatchObject({ status: 'active' })
     })
 
-    it('[CAS-20] succeeds if the driver sent it twice and the second copy conflicted with the first', async () => {
+    it('succeeds if the driver sent it twice and the second copy conflicted with the first', async () => {
       tables.faults.push('applied-twice')
       expect((await start('s1')).value).toMatchObject({ outcome: 'created' })
     })
 
-    it('[CAS-20] is retried if no session is found', async () => {
+    it('is retried if no session is found', async () => {
       tables.faults.push('lost', 'lost')
       expect((await start('s1')).value).toMatchObject({ outcome: 'created' })
       expect(decisions()).toBe(3)
     })
 
-    it('[CAS-20] resumes the other session if another request has claimed the slot', async () => {
+    it('resumes the other session if another request has claimed the slot', async () => {
       tables.faults.push('lost')
       tables.beforeDecision = () => elsewhere.start('s2')
       expect((await start('s1')).value).toMatchObject({ outcome: 'resumed', session: { sessionId: 's2' } })
@@ -52,7 +52,7 @@ describe('session repository', () => {
       expect((await start('s1')).value).toMatchObject({ outcome: 'created' })
     })
 
-    it('[CAS-20] has no effect if it arrives after another session has started and ended', async () => {
+    it('has no effect if it arrives after another session has started and ended', async () => {
       tables.faults.push('late')
       tables.beforeDecision = () => elsewhere.start('s2')
       expect((await start('s1')).value).toMatchObject({ outcome: 'resumed' })
@@ -67,7 +67,7 @@ describe('session repository', () => {
     expect(error).toBeInstanceOf(StoreUnavailableError)
   })
 
-  it('[CAS-24] never returns the result of a stale read', async () => {
+  it('[SITE-2] never returns the result of a stale read', async () => {
     await start('s1')
     tables.staleSlot = { activeSessionId: undefined, lastSessionId: undefined }
     expect((await start('s2')).value).toMatchObject({ outcome: 'resumed', session: { sessionId: 's1' } })
@@ -78,7 +78,7 @@ describe('session repository', () => {
     expect((await start('s1')).value).toMatchObject({ outcome: 'repeated', session: { status: 'exited' } })
   })
 
-  it('[CAS-24] never returns a session row that another server has replaced', async () => {
+  it('[SITE-2] never returns a session row that another server has replaced', async () => {
     await start('s1')
     const known = tables.row('ann', 's1')
     assert(known, 'the start is written')
@@ -87,7 +87,7 @@ describe('session repository', () => {
     expect(found.value).toEqual(known.session)
   })
 
-  it('[CAS-24] treats a slot that points to an ended session as free', async () => {
+  it('[SITE-2] treats a slot that points to an ended session as free', async () => {
     await start('s1')
     const active = tables.row('ann', 's1')
     assert(active, 'the start is written')
@@ -98,7 +98,7 @@ describe('session repository', () => {
   })
 
   describe('an exit request whose outcome is unknown', () => {
-    it('[CAS-20] succeeds if its write is found', async () => {
+    it('succeeds if its write is found', async () => {
       await start('s1')
       tables.faults.push('applied-but-unknown')
       const { value } = await exit('s1', 2_000)
@@ -109,7 +109,7 @@ describe('session repository', () => {
       })
     })
 
-    it('[CAS-20] is retried if the session is still active', async () => {
+    it('is retried if the session is still active', async () => {
       await start('s1')
       tables.faults.push('lost')
       expect((await exit('s1', 2_000)).value).toMatchObject({ outcome: 'ended' })
@@ -169,7 +169,7 @@ describe('session repository', () => {
     })
   })
 
-  it('[CAS-24] retries a lookup at QUORUM if it finds nothing', async () => {
+  it('[SITE-2] retries a lookup at QUORUM if it finds nothing', async () => {
     await find('s9', 1_000)
     expect(tables.statements).toEqual(['public plain', 'public quorum', 'owner'])
   })
