@@ -93,7 +93,7 @@ function outageHeadline(
     )
   const affected = players.filter((player) => isStranded(player) || hasFailedOver(player))
   const relocated = affected.filter((player) => !isStranded(player) && player.isLive)
-  const to = [...new Set(relocated.map(({ region }) => region))].sort().join(', ')
+  const to = [...new Set(relocated.map(({ region }) => region))].sort()
   const sentences = [outage]
   if (affected.length > 0) sentences.push(messages.failover(relocated.length, affected.length, to))
   // Omit the session count if all of the sessions belong to demo players, because the headline already mentions them.

@@ -11,7 +11,7 @@ export interface SummaryMessages {
   readonly playersStalled: string
   /** `others` is the number of unavailable regions that are not listed in `regions`. */
   readonly outage: (regions: readonly string[], others: number) => string
-  readonly failover: (relocated: number, players: number, to: string) => string
+  readonly failover: (relocated: number, players: number, regions: readonly string[]) => string
   /** `region` is undefined if several regions are unavailable. */
   readonly sessionsStranded: (sessions: number, region: string | undefined) => string
   readonly sessionsLost: (sessions: number) => string
@@ -38,7 +38,8 @@ export const SUMMARY_EN: SummaryMessages = {
   playersStalled: 'Some players have been waiting over a second for a response.',
   outage: (regions, others) =>
     `${listEn.format(others > 0 ? [...regions, `${others} more`] : regions)} ${regions.length === 1 ? 'is' : 'are'} unavailable.`,
-  failover(relocated, players, to) {
+  failover(relocated, players, regions) {
+    const to = `${regions.length === 1 ? 'region' : 'regions'} ${listEn.format(regions)}`
     if (relocated === 0) return `${players === 1 ? '1 player is' : `${players} players are`} reconnecting.`
     if (relocated === players)
       return `${players === 1 ? '1 player' : `All ${players} affected players`} relocated to ${to}.`
@@ -70,7 +71,8 @@ export const SUMMARY_RU: SummaryMessages = {
     regions.length === 1
       ? `Регион ${regions[0]} недоступен.`
       : `Регионы ${listRu.format(others > 0 ? [...regions, `ещё ${others}`] : regions)} недоступны.`,
-  failover(relocated, count, to) {
+  failover(relocated, count, regions) {
+    const to = listRu.format(regions)
     if (relocated === 0)
       return `${playersRu(count)} ${pluralFormRu(count, 'переподключается', 'переподключаются')}.`
     if (relocated === count)

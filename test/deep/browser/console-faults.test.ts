@@ -171,7 +171,7 @@ describe('the overview', () => {
       await expectOutageOfEu()
       // The removal is rejected until the main server has seen that the lease of eu is stale.
       await eventually('eu is removed', async () => {
-        await page.getByRole('button', { name: 'Remove eu' }).click()
+        await page.getByRole('button', { name: 'Remove region eu' }).click()
         const response = page.waitForResponse(/api\/regions\/eu$/)
         await page.getByRole('button', { name: 'Yes' }).click()
         return (await response).ok()

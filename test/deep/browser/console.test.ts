@@ -48,10 +48,10 @@ describe('the overview', () => {
     await euPage.goto(`http://127.0.0.1:${cluster.port + 1}/`)
     await waitForHeadline(euPage, /session|servers|players/)
 
-    await press(/Kill eu/)
+    await press(/Kill region eu/)
     await waitForHeadline(
       page,
-      new RegExp(`^eu is unavailable\\. All ${inEu} affected players relocated to us\\.$`),
+      new RegExp(`^eu is unavailable\\. All ${inEu} affected players relocated to region us\\.$`),
     )
     expect(await countActiveSessions('us')).toBe(24)
     expect(await countActiveSessions('eu')).toBe(0)
@@ -59,7 +59,7 @@ describe('the overview', () => {
     await euPage.getByRole('alert').waitFor()
     expect(await euPage.getByRole('alert').getByRole('link').count()).toBe(2)
 
-    await press(/Restart eu/)
+    await press(/Restart region eu/)
     await euPage.getByRole('alert').waitFor({ state: 'detached' })
     await euPage.close()
     await waitForHeadline(page, /^24 players online: 24 in us\.$/)

@@ -104,7 +104,7 @@ it('[CLI-871] npm run cluster keeps a match running while the console kills a re
   const command = await consolePage.getByText(/^npx /).innerText()
   await consolePage.getByLabel('Operator token').fill(await shell(command, game))
   await consolePage.keyboard.press('Enter')
-  await button(consolePage, `Kill ${region}`).click()
+  await button(consolePage, `Kill region ${region}`).click()
   await eventually('the region is down', async () => {
     const response = await fetch(`http://127.0.0.1:${port + (region === 'eu' ? 1 : 2)}/health`).catch(
       () => {},

@@ -70,12 +70,12 @@ describe("the overview's headline", () => {
       'eu is unavailable. 2 players are reconnecting.',
     )
     expect(headlineWith(1, a, player('b', 'eu'))).toBe(
-      'eu is unavailable. 1 of 2 affected players relocated to us.',
+      'eu is unavailable. 1 of 2 affected players relocated to region us.',
     )
     expect(headlineWith(0, a, { ...b, isLive: false })).toContain('1 of 2')
-    expect(headlineWith(0, a, b)).toBe('eu is unavailable. All 2 affected players relocated to us.')
+    expect(headlineWith(0, a, b)).toBe('eu is unavailable. All 2 affected players relocated to region us.')
     expect(headlineWith(105, a)).toBe(
-      'eu is unavailable. 1 player relocated to us. 105 sessions remain in eu.',
+      'eu is unavailable. 1 player relocated to region us. 105 sessions remain in eu.',
     )
     expect(headlineWith(0, { ...a, lastRelocation: { from: 'eu', atMs: 1 } })).toBe(
       'eu is unavailable. No sessions remain in eu.',
@@ -192,7 +192,7 @@ describe("the console's messages", () => {
     expect(RUSSIAN.summary.event(relocatedOn)).toMatch(/^Игрок из eu переподключился/)
     expect(RUSSIAN.summary.event({ atMs: 0, kind: 'playersLeft', players: 1 })).toBe('Отключился 1 игрок')
     expect(RUSSIAN.summary.playersOnline(1, '1 в eu')).toBe('1 игрок онлайн: 1 в eu.')
-    expect(RUSSIAN.summary.failover(2, 24, 'us')).toBe('В us перешли 2 из 24 игроков.')
+    expect(RUSSIAN.summary.failover(2, 24, ['us'])).toBe('В us перешли 2 из 24 игроков.')
   })
 
   it('[CON-5] are all translated into Russian', () => {

@@ -41,14 +41,14 @@ export const OVERVIEW_EN: OverviewMessages = {
   auditScope: (sampleSize, reporting, servers) =>
     `To detect lost sessions, the console looks up a sample of up to ${sampleSize} acknowledged sessions in the store. Servers reporting: ${reporting} of ${servers}.`,
   regionKilled: (region) => `${region} was killed`,
-  removeRegion: (region) => `Remove ${region}`,
+  removeRegion: (region) => `Remove region ${region}`,
   confirmRemove: (region) =>
     `Remove ${region} from the cluster? It will no longer be reported as unavailable. Its sessions are not deleted, and it reappears if one of its servers starts.`,
   withoutLocation: 'Regions without a location:',
   addPlayers: (players) => `Add ${players} players`,
   removePlayers: 'Remove players',
-  killRegion: (region) => `Kill ${region}`,
-  restartRegion: (region) => `Restart ${region}`,
+  killRegion: (region) => `Kill region ${region}`,
+  restartRegion: (region) => `Restart region ${region}`,
   failoverTitle: 'Test a failover',
   failoverHint:
     'If you run Gamemesh with Docker Compose, kill a region from your terminal. Its connected players relocate to another region and keep their sessions.',
