@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { readProjectFile } from '../tidy/project-files.ts'
 
-it.each(['Bot', 'Cards'])('the C# README shows the %s sample, which the deep tests run', (sample) => {
-  const program = readProjectFile(`packages/csharp/Samples~/${sample}/Program.cs`)
+it('the C# README shows the Bot sample, which the deep tests run', () => {
+  const program = readProjectFile('packages/csharp/Samples~/Bot/Program.cs')
   expect(readProjectFile('packages/csharp/README.md')).toContain(program)
 })

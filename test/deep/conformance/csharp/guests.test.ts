@@ -71,7 +71,7 @@ it('[CSHARP-664] returns to the original guest after a deployment with the wrong
   expect(await logIn(SaveData, url)).toMatchObject({ UserId: 'guest-ann', IsNew: false })
 })
 
-it('[CSHARP-664] two of the README’s card bots finish a game, as a new and a returning guest', async () => {
+it('[CSHARP-664] two of the sample card bots finish a game, as a new and a returning guest', async () => {
   const bot = await compileCSharp('Cards', [CARDS_BOT], ['-warnaserror'])
   const [ann, bob] = [join(cluster.folder, 'ann.token'), join(cluster.folder, 'bob.token')]
   writeFileSync(ann, `${annsToken(PLAYER_KEY)}\n`)
