@@ -1,10 +1,10 @@
-// `npm run pictures` takes the documentation's screenshots from a real cluster with a frozen region.
+// `npm run pictures` takes the documentation's screenshots from a real cluster whose eu region is killed.
 import { join } from 'node:path'
 import { startCluster } from '../e2e/backend/live-server.ts'
 import { openBrowser } from './browser.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../docs/pictures')
-const VIEWPORT = { width: 1_000, height: 482 }
+const VIEWPORT = { width: 1_000, height: 500 }
 /** Long enough for the players to settle on the map. */
 const ANIMATION_MS = 2_000
 
@@ -18,11 +18,11 @@ await page.goto(cluster.url)
 await page.getByRole('button', { name: /Add 24/ }).click()
 await page.getByRole('heading', { name: /^24 players online/ }).waitFor()
 await page.waitForTimeout(ANIMATION_MS)
-cleanup.defer(cluster.freeze('eu'))
+await page.getByRole('button', { name: 'Kill region eu' }).click()
 await page.getByRole('heading', { name: /All \d+ affected players relocated/ }).waitFor()
 await page.getByText('of 24 checked').waitFor()
 await page.waitForTimeout(ANIMATION_MS)
 for (const colorScheme of ['light', 'dark'] as const) {
   await page.emulateMedia({ colorScheme })
-  await page.screenshot({ path: join(FOLDER, `frozen-region-${colorScheme}.png`), animations: 'disabled' })
+  await page.screenshot({ path: join(FOLDER, `failover-${colorScheme}.png`), animations: 'disabled' })
 }
