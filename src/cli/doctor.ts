@@ -29,6 +29,8 @@ const DOCTOR = {
   flags: {
     scanSeconds: { ...count('the time limit for reading the stored matches', 1, 3_600), default: '20' },
   },
+  notes:
+    'Before you deploy new queues or rules, run it with MATCH_QUEUES set to the new file. Without that variable, it reads no matches. See docs/operate/deploying-rules.md.',
 } satisfies Command
 
 const CONNECT_TIMEOUT_MS = 3_000

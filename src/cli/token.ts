@@ -46,7 +46,8 @@ const TOKEN = {
     role: {
       parse: oneOf(['game-server', 'operator']),
       placeholder: 'ROLE',
-      description: 'game-server can manage sessions and players; operator can do everything',
+      description:
+        'game-server can manage sessions, players and tickets, and read matches; operator can do everything',
       defaultDescription: 'operator',
     },
     expires: {

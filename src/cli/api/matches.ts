@@ -87,7 +87,7 @@ const LIST = {
     user: { ...USER_FLAG, description: "list this player's open matches, and the 20 that ended last" },
     ...COMMON_FLAGS,
   },
-  notes: EXIT_STATUS_HELP,
+  notes: `The cluster's list omits lobbies, and loses a server's matches when that server restarts. A player's list comes from the store.\n\n${EXIT_STATUS_HELP}`,
 } satisfies Command
 
 const list = subcommand(LIST, async ({ flags }) => {
@@ -144,8 +144,9 @@ function matchCommand(
   name: string,
   description: string,
   run: (target: Target, path: string) => Promise<Match>,
+  notes = EXIT_STATUS_HELP,
 ) {
-  const command = { name, description, args: 'MATCH_ID|CODE', flags: COMMON_FLAGS, notes: EXIT_STATUS_HELP }
+  const command = { name, description, args: 'MATCH_ID|CODE', flags: COMMON_FLAGS, notes }
   return subcommand(command, async ({ flags, args: [input = ''] }) => {
     const { target, path } = await locateMatch(input, flags)
     const match = await run(target, path)
@@ -261,6 +262,7 @@ const end = matchCommand(
   'matches end',
   'Ends a match or a lobby without a result. Ending it again has no effect.',
   (target, path) => callApi(target, { method: 'POST', path: `${path}/end`, body: {} }, matchView),
+  `A running match ends as "finished", and your webhook receives the result null. If a public match has not started, its tickets return to the queue instead.\n\n${EXIT_STATUS_HELP}`,
 )
 
 const failover = matchCommand(
@@ -276,6 +278,7 @@ const failover = matchCommand(
       throw new CommandError(`only a running match can fail over; its status is ${describeStatus(match)}`)
     return callApi(target, { method: 'POST', path: `${path}/unreachable`, body: { epoch } }, matchView)
   },
+  `It replaces even a healthy game server, does not wait for the new one, and counts toward the match's limit of failovers. If it times out, run "matches show" before you repeat it, because a second run can replace the new game server too.\n\n${EXIT_STATUS_HELP}`,
 )
 
 export function matches(argv: readonly string[]): Promise<number> {

@@ -95,10 +95,10 @@ function sessionsLeft(count: number): string {
 
 const UNDRAIN = {
   name: 'regions undrain',
-  description: 'Lets a drained region accept sessions again. Sessions that were relocated do not return.',
+  description: 'Lets a drained region accept sessions again.',
   args: 'REGION',
   flags: COMMON_FLAGS,
-  notes: EXIT_STATUS_HELP,
+  notes: `Connected players whom the drain relocated return gradually, once they are not in a queue, lobby or match. See docs/operate/maintenance.md.\n\n${EXIT_STATUS_HELP}`,
 } satisfies Command
 
 const undrain = subcommand(UNDRAIN, async ({ flags, args: [argument = ''] }) => {
