@@ -5,23 +5,15 @@ import { isObject } from '../../base/exact-json.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
 import { queueDigest } from '../matchmaking/queue-digests.ts'
-import { MAX_SKILL, type Queue, type Queues, type WideningLimit } from '../matchmaking/queue.ts'
+import type { Queue, Queues } from '../matchmaking/queue.ts'
 import { devHooks } from './dev-hooks.ts'
+import { type FieldName, type FieldValues, integer, QUEUE_FIELDS } from './queue-fields.ts'
 import { loadRules } from './rules-module.ts'
 
 const FILE_IN_FOLDER = 'queues.json'
 const MAX_FILE_BYTES = 1024 * 1024
-const MAX_QUEUES = 100
+export const MAX_QUEUES = 100
 const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
-const MAX_LATENCY_MS = 60_000
-const MAX_WAIT_SECONDS = 3_600
-const MAX_MATCH_MINUTES = 24 * 60
-/** The limit is low, because shutdown waits for allocator calls that are in flight. */
-const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
-const MAX_ALLOCATION_WAIT_SECONDS = 600
-const MIN_SERVER_TIMEOUT_SECONDS = 3
-const MAX_SERVER_TIMEOUT_SECONDS = 600
-const MAX_AWAY_SECONDS = 600
 const LIVE_SETTINGS = ['backfill', 'backfill_private', 'away_seconds', 'max_minutes']
 
 export interface QueueFile {
@@ -77,116 +69,58 @@ function parseQueue(
   folder: string,
   report: (message: string) => void,
 ): Queue {
-  const knownKeys: string[] = []
-  function read<T, Default>(key: string, { isValid, expected }: Rule<T>, fallback: Default): T | Default {
-    knownKeys.push(key)
+  function read<Key extends FieldName>(key: Key, field = QUEUE_FIELDS[key]): FieldValues[Key] {
     const value = settings[key]
-    if (isValid(value)) return value
-    if (value !== undefined) report(`${key} must be ${expected}`)
-    return fallback
+    if (field.isValid(value)) return value
+    if (value !== undefined) report(`${key} must be ${field.expected}`)
+    return field.fallback
   }
-  const readMs = (key: string, rule: Rule<number>, fallback: number, unitMs = 1000) =>
-    Math.round(read(key, rule, fallback) * unitMs)
 
   for (const key of ['teams', 'team_size']) if (settings[key] === undefined) report(`${key} is required`)
-  const teams = read('teams', integer(1, MAX_MATCH_PLAYERS), 0)
-  const teamSize = read('team_size', integer(1, MAX_MATCH_PLAYERS), 0)
+  const teams = read('teams') ?? 0
+  const teamSize = read('team_size') ?? 0
   const players = teams * teamSize
   if (players > MAX_MATCH_PLAYERS)
     report(`teams and team_size allow ${players} players in a match; the maximum is ${MAX_MATCH_PLAYERS}`)
-  const ticketsBy = read('tickets_by', TICKETS_BY, 'player' as const)
-  const rulesPath = read('rules', PATH, undefined)
-  const awaySeconds = read('away_seconds', number(1, MAX_AWAY_SECONDS), undefined)
+  // A team match needs at least two players, so that there are two opposing teams.
+  const playerRange = integer(teams > 1 ? 2 : 1, players || MAX_MATCH_PLAYERS)
+  const ticketsBy = read('tickets_by')
+  const rulesPath = read('rules')
+  const awaySeconds = read('away_seconds')
   const queue: Omit<Queue, 'digest'> = {
     name,
     teams,
     teamSize,
-    // A team match needs at least two players, so that there are two opposing teams.
-    minPlayers: read('min_players', integer(teams > 1 ? 2 : 1, players || MAX_MATCH_PLAYERS), players),
-    skill: read('skill', wideningLimit(MAX_SKILL), [100, 600] as const),
-    latencyMs: read('latency_ms', wideningLimit(MAX_LATENCY_MS), [60, 160] as const),
-    widenMs: readMs('widen_seconds', number(0, MAX_WAIT_SECONDS), 30),
-    timeoutMs: readMs('timeout_seconds', number(1, MAX_WAIT_SECONDS), 120),
-    isAsync: read('async', BOOLEAN, false) || undefined,
+    minPlayers: read('min_players', { ...QUEUE_FIELDS.min_players, ...playerRange }) ?? players,
+    skill: read('skill'),
+    latencyMs: read('latency_ms'),
+    widenMs: toMs(read('widen_seconds')),
+    timeoutMs: toMs(read('timeout_seconds')),
+    isAsync: read('async') || undefined,
     ticketsBy,
-    allowsLobbies: read('lobbies', BOOLEAN, ticketsBy === 'player'),
-    backfill: read('backfill', BOOLEAN, false),
-    backfillsPrivate: read('backfill_private', BOOLEAN, false),
+    allowsLobbies: read('lobbies') ?? ticketsBy === 'player',
+    backfill: read('backfill'),
+    backfillsPrivate: read('backfill_private'),
     rules: rulesPath === undefined ? undefined : loadRules(resolve(folder, rulesPath), report),
-    allocator: read('allocator', ALLOCATOR_URL, undefined),
-    allocatorTimeoutMs: readMs('allocator_timeout_seconds', number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS), 5),
-    allocationWaitMs: readMs('allocation_wait_seconds', number(1, MAX_ALLOCATION_WAIT_SECONDS), 120),
-    serverTimeoutMs: readMs(
-      'server_timeout_seconds',
-      number(MIN_SERVER_TIMEOUT_SECONDS, MAX_SERVER_TIMEOUT_SECONDS),
-      10,
-    ),
-    webhook: read('webhook', WEBHOOK_URL, undefined),
-    maxDurationMs: readMs('max_minutes', number(0.01, MAX_MATCH_MINUTES), 120, 60_000),
-    awayMs: awaySeconds === undefined ? undefined : Math.round(awaySeconds * 1000),
+    allocator: read('allocator'),
+    allocatorTimeoutMs: toMs(read('allocator_timeout_seconds')),
+    allocationWaitMs: toMs(read('allocation_wait_seconds')),
+    serverTimeoutMs: toMs(read('server_timeout_seconds')),
+    webhook: read('webhook'),
+    maxDurationMs: Math.round(read('max_minutes') * 60_000),
+    awayMs: awaySeconds === undefined ? undefined : toMs(awaySeconds),
   }
   if (rulesPath !== undefined && queue.allocator !== undefined)
     report('rules and allocator cannot both be set')
   if (queue.isAsync && rulesPath === undefined) report('async needs rules')
   for (const key of queue.isAsync ? LIVE_SETTINGS : [])
     if (settings[key]) report(`${key} does not apply to an async queue; remove it`)
+  const knownKeys = Object.keys(QUEUE_FIELDS)
   for (const key of Object.keys(settings))
     if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
   return { ...queue, digest: queueDigest(settings, queue.rules?.digest) }
 }
 
-interface Rule<T> {
-  readonly isValid: (value: unknown) => value is T
-  readonly expected: string
-}
-
-function number(min: number, max: number): Rule<number> {
-  return {
-    isValid: (value): value is number => typeof value === 'number' && value >= min && value <= max,
-    expected: `a number from ${min} to ${max}`,
-  }
-}
-
-function integer(min: number, max: number): Rule<number> {
-  return {
-    isValid: (value): value is number => Number.isInteger(value) && number(min, max).isValid(value),
-    expected: min === max ? String(min) : `an integer from ${min} to ${max}`,
-  }
-}
-
-function wideningLimit(max: number): Rule<WideningLimit> {
-  return {
-    isValid: (value): value is WideningLimit =>
-      Array.isArray(value) &&
-      value.length === 2 &&
-      number(0, max).isValid(value[0]) &&
-      number(value[0], max).isValid(value[1]),
-    expected: `a pair [initial, final] of numbers from 0 to ${max}, with the smaller number first`,
-  }
-}
-
-const BOOLEAN: Rule<boolean> = { isValid: (value) => typeof value === 'boolean', expected: 'true or false' }
-
-const PATH: Rule<string> = {
-  isValid: (value): value is string => typeof value === 'string' && value !== '',
-  expected: 'the path of a JavaScript or TypeScript module, relative to this file',
-}
-
-const TICKETS_BY: Rule<Queue['ticketsBy']> = {
-  isValid: (value) => value === 'player' || value === 'operator',
-  expected: '"player" or "operator"',
-}
-
-const WEBHOOK_URL: Rule<string> = {
-  isValid(value): value is string {
-    const url = typeof value === 'string' && !/[{}]/.test(value) ? URL.parse(value) : null
-    return url !== null && /^https?:$/.test(url.protocol) && !url.username && !url.password
-  },
-  expected: 'an http:// or https:// URL without a username or password',
-}
-
-const ALLOCATOR_URL: Rule<string> = {
-  isValid: (value): value is string =>
-    typeof value === 'string' && WEBHOOK_URL.isValid(value.replaceAll('{region}', 'eu')),
-  expected: `${WEBHOOK_URL.expected}; the only placeholder is {region}`,
+function toMs(seconds: number): number {
+  return Math.round(seconds * 1000)
 }

@@ -1,0 +1,180 @@
+import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
+import { DEFAULT_AWAY_MS } from '../matches/presence/presence.ts'
+import { MAX_SKILL, type Queue, type WideningLimit } from '../matchmaking/queue.ts'
+
+// `npm run docs:reference` generates docs/reference/queues.md from these fields. If a field has no constant default, end
+// its description with "Default: ...".
+
+const MAX_LATENCY_MS = 60_000
+const MAX_WAIT_SECONDS = 3_600
+const MAX_MATCH_MINUTES = 24 * 60
+/** The limit is low, because shutdown waits for allocator calls that are in flight. */
+const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
+const MAX_ALLOCATION_WAIT_SECONDS = 600
+const MIN_SERVER_TIMEOUT_SECONDS = 3
+const MAX_SERVER_TIMEOUT_SECONDS = 600
+const MAX_AWAY_SECONDS = 600
+
+interface Rule<T> {
+  readonly isValid: (value: unknown) => value is T
+  readonly expected: string
+}
+
+function number(min: number, max: number): Rule<number> {
+  return {
+    isValid: (value): value is number => typeof value === 'number' && value >= min && value <= max,
+    expected: `a number from ${min} to ${max}`,
+  }
+}
+
+export function integer(min: number, max: number): Rule<number> {
+  return {
+    isValid: (value): value is number => Number.isInteger(value) && number(min, max).isValid(value),
+    expected: min === max ? String(min) : `an integer from ${min} to ${max}`,
+  }
+}
+
+function wideningLimit(max: number): Rule<WideningLimit> {
+  return {
+    isValid: (value): value is WideningLimit =>
+      Array.isArray(value) &&
+      value.length === 2 &&
+      number(0, max).isValid(value[0]) &&
+      number(value[0], max).isValid(value[1]),
+    expected: `a pair [initial, final] of numbers from 0 to ${max}, with the smaller number first`,
+  }
+}
+
+const BOOLEAN: Rule<boolean> = { isValid: (value) => typeof value === 'boolean', expected: 'true or false' }
+
+const PATH: Rule<string> = {
+  isValid: (value): value is string => typeof value === 'string' && value !== '',
+  expected: 'the path of a JavaScript or TypeScript module, relative to this file',
+}
+
+const TICKETS_BY: Rule<Queue['ticketsBy']> = {
+  isValid: (value) => value === 'player' || value === 'operator',
+  expected: '"player" or "operator"',
+}
+
+const WEBHOOK_URL: Rule<string> = {
+  isValid(value): value is string {
+    const url = typeof value === 'string' && !/[{}]/.test(value) ? URL.parse(value) : null
+    return url !== null && /^https?:$/.test(url.protocol) && !url.username && !url.password
+  },
+  expected: 'an http:// or https:// URL without a username or password',
+}
+
+const ALLOCATOR_URL: Rule<string> = {
+  isValid: (value): value is string =>
+    typeof value === 'string' && WEBHOOK_URL.isValid(value.replaceAll('{region}', 'eu')),
+  expected: `${WEBHOOK_URL.expected}; the only placeholder is {region}`,
+}
+
+interface Field<T> extends Rule<T> {
+  /** The value if the field is missing or invalid. */
+  readonly fallback: T
+  readonly description: string
+}
+
+function field<T>(rule: Rule<T>, fallback: NoInfer<T>, description: string): Field<T> {
+  return { ...rule, fallback, description }
+}
+
+function optional<T>(rule: Rule<T>, description: string): Field<T | undefined> {
+  return { ...rule, fallback: undefined, description }
+}
+
+const FIELDS = {
+  teams: optional(integer(1, MAX_MATCH_PLAYERS), 'The number of teams in a match. Default: none; required'),
+  team_size: optional(
+    integer(1, MAX_MATCH_PLAYERS),
+    `The number of players in each team. A match has at most ${MAX_MATCH_PLAYERS} players. Default: none; required`,
+  ),
+  min_players: optional(
+    integer(1, MAX_MATCH_PLAYERS),
+    'The smallest match that can start after `widen_seconds`, and the number of players that a lobby needs to start. It cannot exceed `teams` × `team_size`, and is at least 2 if there are several teams. Default: a full match',
+  ),
+  skill: field(
+    wideningLimit(MAX_SKILL),
+    [100, 600],
+    'The largest skill difference in a match, initially and after `widen_seconds`.',
+  ),
+  latency_ms: field(
+    wideningLimit(MAX_LATENCY_MS),
+    [60, 160],
+    'The highest latency that a player accepts, initially and after `widen_seconds`. A player always accepts the nearest region.',
+  ),
+  widen_seconds: field(number(0, MAX_WAIT_SECONDS), 30, 'How long `skill` and `latency_ms` take to widen.'),
+  timeout_seconds: field(
+    number(1, MAX_WAIT_SECONDS),
+    120,
+    'How long a ticket waits for a match before it times out.',
+  ),
+  tickets_by: field(
+    TICKETS_BY,
+    'player',
+    'Who can create tickets. With `"operator"`, only operators and game servers can. A ranked queue needs either this or a `beforeTicket` hook, because players could otherwise choose their own skill.',
+  ),
+  lobbies: optional(
+    BOOLEAN,
+    'Whether the queue allows private lobbies and rematches. Default: `true`, unless `tickets_by` is `"operator"`',
+  ),
+  backfill: field(
+    BOOLEAN,
+    false,
+    'Whether public matches start open to new players, who take the free seats. With shared state, it also lets a member open a public match.',
+  ),
+  backfill_private: field(
+    BOOLEAN,
+    false,
+    'Whether backfill also seats players from the queue in private matches.',
+  ),
+  rules: optional(
+    PATH,
+    'The rules module that runs the matches on the servers. It cannot be combined with `allocator`.',
+  ),
+  async: field(
+    BOOLEAN,
+    false,
+    'Whether the matches are asynchronous: they can last for weeks, and a player can have many at once. It requires `rules`, and cannot be combined with `backfill`, `backfill_private`, `away_seconds` or `max_minutes`. Do not change it while the queue has running matches.',
+  ),
+  away_seconds: optional(
+    number(1, MAX_AWAY_SECONDS),
+    `How long a member can be disconnected before being away. Setting it also sends the \`away\` and \`back\` events to your rules. Default: \`${DEFAULT_AWAY_MS / 1000}\`, without the events`,
+  ),
+  max_minutes: field(
+    number(0.01, MAX_MATCH_MINUTES),
+    120,
+    'How long a match can last. It then ends as `expired`, without a result, even if its rules have a pending timer.',
+  ),
+  webhook: optional(
+    WEBHOOK_URL,
+    'The URL that receives the result of every match, and the turns of asynchronous matches. It requires `MATCH_WEBHOOK_SECRET`.',
+  ),
+  allocator: optional(
+    ALLOCATOR_URL,
+    'The URL of your allocator, which starts a game server for each match. `{region}` is replaced with the region of the match. It requires `MATCH_WEBHOOK_SECRET`.',
+  ),
+  allocator_timeout_seconds: field(
+    number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS),
+    5,
+    'How long to wait for a response from the allocator.',
+  ),
+  allocation_wait_seconds: field(
+    number(1, MAX_ALLOCATION_WAIT_SECONDS),
+    120,
+    'How long a match waits for one game server.',
+  ),
+  server_timeout_seconds: field(
+    number(MIN_SERVER_TIMEOUT_SECONDS, MAX_SERVER_TIMEOUT_SECONDS),
+    10,
+    'How long a game server must be silent before a report from a player replaces it.',
+  ),
+}
+
+export type FieldName = keyof typeof FIELDS
+export type FieldValues = { [Name in FieldName]: (typeof FIELDS)[Name]['fallback'] }
+
+/** The fields of a queue in the MATCH_QUEUES file. */
+export const QUEUE_FIELDS: { readonly [Name in FieldName]: Field<FieldValues[Name]> } = FIELDS
