@@ -13,7 +13,7 @@ import {
 import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
 import { latencies, sessionIdInput, userId } from './session.ts'
 
-const MAX_NAME_LENGTH = 64
+export const MAX_NAME_LENGTH = 64
 
 function integer(min: number, max = Number.MAX_SAFE_INTEGER) {
   const message = `must be an integer ${max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`}`
@@ -87,8 +87,15 @@ export const ticketRequest = z
     team: integer(0, MAX_MATCH_PLAYERS - 1)
       .optional()
       .meta({ description: 'The index of a team in the lobby. It defaults to the smallest team.' }),
-    number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
-    skill: integer(0, MAX_SKILL).optional().meta({ description: 'It defaults to 0.', example: 1500 }),
+    number: integer(1)
+      .optional()
+      .meta({
+        description: `${NUMBER_DESCRIPTION} The numbers restart after seven days without a ticket, or 460 days if the player has used an asynchronous queue.`,
+        example: 1,
+      }),
+    skill: integer(0, MAX_SKILL)
+      .optional()
+      .meta({ description: 'The matcher prefers the closest skills. It defaults to 0.', example: 1500 }),
     pool: name.default('').meta({ description: 'Tickets match only within the same pool.', example: '' }),
     party: boundedArray(userId, MAX_MATCH_PLAYERS)
       .optional()
@@ -208,7 +215,10 @@ export const leaveRequest = z
 
 export const lobbyRequest = z
   .strictObject({
-    ready: z.boolean('must be true or false').optional(),
+    ready: z
+      .boolean('must be true or false')
+      .optional()
+      .meta({ description: 'Whether the member is ready.' }),
     profile: profileValue.optional(),
     settings: settingsValue.optional(),
     settings_version: integer(0).default(0).meta({

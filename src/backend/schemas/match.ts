@@ -70,7 +70,7 @@ export const matchResponse = z
       .optional()
       .meta({
         description:
-          'Lists the players in `teams` who have a profile. The live feed can omit `profiles`, `ready` and `settings` while they do not change.',
+          'Lists the players in `teams` who have a profile. The WebSocket can omit `profiles`, `ready` and `settings` while they do not change.',
       }),
     ready: z
       .array(userId)
@@ -121,7 +121,7 @@ export const matchResponse = z
     state: stateFields.state.optional(),
     applied_update_ids: z.array(z.string()).optional().meta({
       description:
-        'The `update_id`s of up to 12 characters among this player’s last five moves, oldest first. Sent only with `state`, which includes those moves. The live feed can omit the IDs that it has already sent.',
+        'The `update_id`s of up to 12 characters among this player’s last five moves, oldest first. Sent only with `state`, which includes those moves. The WebSocket can omit the IDs that it has already sent.',
     }),
     turn: z.array(userId).optional().meta({
       description:

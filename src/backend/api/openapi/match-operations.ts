@@ -83,7 +83,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'createTicket',
     summary: 'Enter a matchmaking queue, a lobby or a rematch',
     description:
-      'The ticket stays in the queue while the player has a live feed, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. A seat in an asynchronous match does not hold the ticket, so the next `number` can be used at once. An attempt to join a lobby counts as nine more requests against the rate limit, and so does a ticket in an asynchronous queue.',
+      'The ticket stays in the queue while the player has an open WebSocket, and for 10 s after each `PUT` or `GET`. If the queue sets `tickets_by` to `operator`, only game servers and operators can create tickets. A seat in an asynchronous match does not hold the ticket, so the next `number` can be used at once. Such a ticket is matched within about 3 s, with a lobby if nobody else is waiting. An attempt to join a lobby counts as nine more requests against the rate limit, and so does a ticket in an asynchronous queue.',
     requestBody: jsonBody(ticketRequest),
     responses: {
       201: jsonResponse(
@@ -125,6 +125,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     method: 'delete',
     operationId: 'cancelTicket',
     summary: 'Cancel a ticket',
+    description: 'A player whose ticket is already matched must leave the match instead.',
     requestParams: { path: playerParams, query: cancelQuery },
     responses: {
       200: jsonResponse('The ticket, which is canceled or had already closed.', ticketResponse),
@@ -195,7 +196,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'getMatchLog',
     summary: 'Get a page of a match’s log',
     description:
-      'A player gets the public entries and their own private ones, up to their departure if they have left. A game server or an operator that omits `user_id` gets every entry. A page counts as five requests against the rate limit.',
+      'A player gets the public entries, even from before they joined, and their own private ones, up to their departure if they have left. A game server or an operator that omits `user_id` gets every entry. A page counts as five requests against the rate limit.',
     requestParams: { path: matchParams, query: logQuery },
     responses: {
       ...MATCH_RESPONSES,

@@ -1,10 +1,8 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiPathsObject } from 'zod-openapi'
 import type { Role } from '../../../platform/http/callers.ts'
 import { MATCH_WEBHOOKS } from './match-operations.ts'
-import { problemResponse, retryableResponse } from './operation-helpers.ts'
+import { AUTH_ERRORS, OTHER_ERROR, RATE_LIMITED } from './operation-helpers.ts'
 import { COMMON_OPERATIONS, MAIN_OPERATIONS } from './operations.ts'
-
-const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')
 
 export function openApiDocument(version: string, role: 'main' | 'regional'): object {
   const paths: ZodOpenApiPathsObject = {}
@@ -62,12 +60,9 @@ function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[], 
     ],
     'x-callers': acceptsServerToken ? [...roles, 'server-token'] : roles,
     responses: {
-      ...((roles.includes('player') || acceptsServerToken) && {
-        429: retryableResponse('The caller exceeded the rate limit.'),
-      }),
+      ...((roles.includes('player') || acceptsServerToken) && { 429: RATE_LIMITED }),
       ...operation.responses,
-      401: problemResponse('The token is missing or invalid.'),
-      403: problemResponse('The token does not allow this operation, or belongs to another user or region.'),
+      ...AUTH_ERRORS,
     },
   }
 }

@@ -40,3 +40,11 @@ export const BODY_ERRORS = {
 }
 
 export const UNAVAILABLE = retryableResponse('The service is temporarily unavailable. Retry the request.')
+
+export const AUTH_ERRORS = {
+  401: problemResponse('The token is missing or invalid.'),
+  403: problemResponse('The token does not allow this operation, or belongs to another user or region.'),
+}
+
+export const RATE_LIMITED = retryableResponse('The caller exceeded the rate limit.')
+export const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')

@@ -50,6 +50,8 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     roles: ['player', 'game-server', 'main', 'operator'],
     operationId: 'startSession',
     summary: 'Start or resume a session',
+    description:
+      'If the user already has an active session, the default ACTIVE_SESSION_POLICY returns that session with 200, even if the request names another region. To retry safely, send an `Idempotency-Key`: it returns the same session even after that session has ended, until the session is deleted.',
     tags: ['sessions'],
     requestParams: { header: startHeaders },
     requestBody: jsonBody(startRequest),
@@ -91,6 +93,8 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     roles: ['player', 'game-server', 'operator'],
     operationId: 'keepSessionAlive',
     summary: 'Send a heartbeat to keep a session alive',
+    description:
+      'Sessions expire only if SESSION_TTL_SECONDS is set. An open WebSocket keeps a session alive without heartbeats.',
     tags: ['sessions'],
     requestParams: { path: sessionParams },
     responses: {
@@ -158,7 +162,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions/{session_id}/live',
     roles: ['player', 'game-server', 'operator'],
     operationId: 'followSession',
-    summary: 'Stream session and score updates over a WebSocket',
+    summary: 'Stream session, score and match updates over a WebSocket',
     description:
       'Connect with a WebSocket client, which sets the handshake headers. Unknown query parameters are ignored. docs/reference/protocol.md describes the messages.',
     tags: ['sessions'],
@@ -180,6 +184,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/regions',
     operationId: 'listGameRegions',
     summary: 'List the regions that accept sessions',
+    description: 'Clients use the list to choose a server.',
     tags: ['sessions'],
     responses: { 200: jsonResponse('The regions and their URLs, sorted by name.', gameRegions) },
   },
@@ -190,7 +195,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     operationId: 'eraseUser',
     summary: 'Erase a user',
     description:
-      "Ends the user's active session, and deletes all of the user's sessions, scores and metadata.",
+      "Ends the user's active session, and deletes all of the user's sessions, scores and metadata. Safe to retry.",
     tags: ['players'],
     requestParams: { path: userParams },
     responses: {
@@ -240,6 +245,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     roles: ['operator'],
     operationId: 'listQueues',
     summary: 'List the matchmaking queues and recent matches',
+    description: 'A server loses its statistics when it restarts.',
     tags: ['matches'],
     responses: {
       200: jsonResponse(
@@ -263,6 +269,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/ready',
     operationId: 'ready',
     summary: 'Check that the server is ready for requests',
+    description: 'Unlike `/health`, it also checks the store.',
     tags: ['server'],
     responses: {
       200: jsonResponse('The server is ready.', readyResponse),
@@ -312,7 +319,11 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     roles: ['region', 'operator'],
     operationId: 'registerRegion',
     summary: 'Register a regional server',
-    description: 'Repeat the request every `interval_seconds`. Each registration counts as a heartbeat.',
+    description: [
+      'Regional servers call this automatically. You can also register a third-party server that implements `POST /game/start`. The main server passes on its response, including extra fields, if that is a valid session for the user or a valid rejection.',
+      'Repeat the request every `interval_seconds`, on each main server. A server gets no new sessions after it misses three heartbeats, and is removed after it misses ten. A server that registers without a token is tried last, unless a start request names its region.',
+      'Drains and failovers never relocate sessions to a third-party server in bulk. If a region has only third-party servers, the sessions that Gamemesh stores for it fail over to other regions.',
+    ].join('\n\n'),
     tags: ['regions'],
     requestBody: jsonBody(registerRequest),
     responses: {
@@ -339,7 +350,8 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     path: '/api/regions/{region}/drain',
     operationId: 'drainRegion',
     summary: 'Drain a region',
-    description: 'The region stops accepting sessions, and its active sessions relocate to other regions.',
+    description:
+      'The region stops accepting sessions, and its active sessions relocate to other regions. Repeat the request to see how many sessions remain.',
     ...DRAIN,
   },
   {
@@ -347,6 +359,8 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     path: '/api/regions/{region}/drain',
     operationId: 'releaseRegion',
     summary: 'Let a drained region accept sessions again',
+    description:
+      'Connected players whom the drain relocated return gradually, once they are not in a queue, lobby or match.',
     ...DRAIN,
   },
   {
@@ -355,7 +369,7 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     operationId: 'removeRegion',
     summary: 'Remove a retired region',
     description:
-      'The console, the metrics and `gamemesh doctor` stop reporting the region as unavailable. The region is listed again if one of its servers starts.',
+      'Stop the region’s servers first. The console, the metrics and `gamemesh doctor` stop reporting the region as unavailable. The region is listed again if one of its servers starts.',
     ...DRAIN,
     responses: {
       ...DRAIN.responses,
