@@ -3,7 +3,7 @@
 // copies match.
 import { GamemeshError } from './errors.ts'
 
-const MAX_URLS = 32
+export const MAX_URLS = 32
 const MAX_MESSAGE_BYTES = 16 * 1024
 const MAX_WATCHED_PLAYERS = 100
 const MAX_METADATA_LENGTH = 4096

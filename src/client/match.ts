@@ -41,7 +41,7 @@ export interface MatchDeps extends SharedMatchDeps {
 const MAX_STATE_LENGTH = 16 * 1024
 const MAX_MOVE_LENGTH = 2 * 1024
 const MAX_STATE_DEPTH = 31
-const MAX_QUEUED_WRITES = 100
+export const MAX_QUEUED_WRITES = 100
 /** The delay before the game retries a game server. */
 const REJOIN_DELAY_MS = 2_000
 /** The first reports cover the default `server_timeout_seconds` twice. Later reports back off. */

@@ -67,6 +67,7 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
     /** Like `gauges`, but registers a counter. The caller keeps the counts. */
     counters: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
       registerLabeledMetric(Counter, common(name, help), label, values),
+    list: () => registry.getMetricsAsArray(),
     text: async () => ({ contentType: registry.contentType, text: await (pending ??= render()) }),
   }
 }

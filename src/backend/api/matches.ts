@@ -44,9 +44,9 @@ import { allowServerToken, getServerToken } from './server-token.ts'
 import { noQuery, validate } from './validate.ts'
 
 /** In rate limit units. A player can read the longest log in one burst. */
-const LOG_PAGE_COST = 4
+export const LOG_PAGE_COST = 4
 /** A list reads up to 71 matches. */
-const LIST_COST = 20
+export const LIST_COST = 20
 
 export interface MatchesRouterDeps {
   readonly matches: Pick<MatchService, keyof MatchService>

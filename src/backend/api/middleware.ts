@@ -21,7 +21,7 @@ import { ActiveSessionExistsError } from '../sessions/errors.ts'
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024
 /** Large enough for the largest match state, plus the other fields and whitespace. */
-const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
+export const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
 export const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.

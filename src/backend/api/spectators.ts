@@ -12,7 +12,7 @@ import { createMiddleware, type MiddlewareDeps } from './middleware.ts'
 import { noQuery, validate } from './validate.ts'
 
 /** The extra rate limit units of a poll that reads the store, as every poll of a random ID does. */
-const READ_COST = 9
+export const READ_COST = 9
 
 export interface SpectatorsRouterDeps extends Pick<MiddlewareDeps, 'access' | 'loadShedder'> {
   readonly spectators: Pick<SpectatorCache, 'poll'>

@@ -25,9 +25,9 @@ import { invalidField, noQuery, validate } from './validate.ts'
  * An attempt to join a lobby counts as this many requests, so that codes are slow to guess. Charging only for a wrong
  * code would not work, because the right code would still succeed while the player is over the limit.
  */
-const JOIN_COST = 10
+export const JOIN_COST = 10
 /** An asynchronous ticket reads all of its player's open matches. */
-const ASYNC_COST = 10
+export const ASYNC_COST = 10
 
 type TicketBody = z.output<typeof ticketRequest>
 

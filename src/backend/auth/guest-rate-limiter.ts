@@ -7,13 +7,13 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 
 // The limits per address fit a school of 300 players who all arrive or reconnect at once.
-const NEW_GUESTS = { burstUnits: 300, msPerUnit: 3_000, maxKeys: 10_000 }
-const REQUESTS = { burstUnits: 10_000, msPerUnit: 1 }
-const MAX_SOCKETS = 1_000
-const MAX_SOCKET_SHARE = 1 / 4
+export const NEW_GUESTS = { burstUnits: 300, msPerUnit: 3_000, maxKeys: 10_000 }
+export const REQUESTS = { burstUnits: 10_000, msPerUnit: 1 }
+export const MAX_SOCKETS = 1_000
+export const MAX_SOCKET_SHARE = 1 / 4
 
 /** These have their own limits because they stay in the store. `perGuest` keeps one guest from using up `perNetwork`. */
-const STORED = {
+export const STORED = {
   sessions: {
     perNetwork: { burstUnits: 1_200, msPerUnit: 3_000, maxKeys: 10_000 },
     perGuest: { burstUnits: 30, msPerUnit: 30_000, maxKeys: 10_000 },
@@ -29,7 +29,7 @@ export type StoredKind = keyof typeof STORED
  * Each connected guest has these units for pings and moves, so an opponent who uses up the address's budget cannot make
  * the guest miss a turn. The limit on sockets bounds the sum of the reserves.
  */
-const RESERVE = { burstUnits: 30, msPerUnit: 500 }
+export const RESERVE = { burstUnits: 30, msPerUnit: 500 }
 
 const WARNING_INTERVAL_MS = 60_000
 

@@ -1,7 +1,7 @@
 import { createDecoder, createSigner } from 'fast-jwt'
 
 /** The token is a guest's only credential, so it must outlast a long break from the game. */
-const TTL_SECONDS = 365 * 86_400
+export const TTL_SECONDS = 365 * 86_400
 /** Marks renewable tokens. A login service can also issue IDs that start with `guest-`. */
 export const GUEST_CLAIM = 'gamemesh_guest'
 

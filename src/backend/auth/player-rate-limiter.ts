@@ -3,8 +3,8 @@ import { TokenBuckets } from '../../base/token-buckets.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 
 /** An ordinary request or WebSocket message costs one unit. A game client needs a few units per second. */
-const UNITS_PER_SECOND = 50
-const BURST_UNITS = 100
+export const UNITS_PER_SECOND = 50
+export const BURST_UNITS = 100
 const MS_PER_UNIT = 1_000 / UNITS_PER_SECOND
 
 export const RATE_LIMIT_EXCEEDED = `rate limit exceeded: each player is limited to ${UNITS_PER_SECOND} requests or messages per second; expensive requests count extra`

@@ -27,7 +27,7 @@ import {
   webhookSecrets,
 } from './validators.ts'
 
-// `scripts/config-docs.ts` generates `.env.example` and the tables in `docs/configuration*.md` from these envalid
+// `npm run docs:reference` generates `.env.example` and docs/reference/settings.md from these envalid
 // specs. If an optional variable has a fallback, end its `desc` with "Default: ...".
 
 export const DEFAULT_DATA_DIR = './data'

@@ -27,8 +27,8 @@ const MAX_QUEUED_PLAYERS = 1_000
  * The budget for `players` messages on a player's feed. The excess waits in the backlog. Rate limits do not bound this
  * traffic, because one write goes to every watcher.
  */
-const PLAYERS_BYTES_PER_TICK = 64 * 1024
-const MAX_MESSAGES_PER_SECOND = 20
+export const PLAYERS_BYTES_PER_TICK = 64 * 1024
+export const MAX_MESSAGES_PER_SECOND = 20
 /** Pings detect connections that have dropped without being closed. Only a silent client needs them. */
 const PING_INTERVAL_MS = 20_000
 const PONG_TIMEOUT_MS = 10_000

@@ -17,7 +17,7 @@ import { type MatchFeedDeps, SocketMatchFeed } from './match-feed.ts'
 import { CLOSE } from './protocol.ts'
 
 /** An HTTP connection has one request in flight. Without a limit, a few sockets could fill the load shedder's queue. */
-const MAX_MOVES_IN_FLIGHT = 5
+export const MAX_MOVES_IN_FLIGHT = 5
 
 export interface SocketMove {
   /** The whole message. */

@@ -12,8 +12,8 @@ import {
 import type { MatchConfig } from './match-config.ts'
 import { isActive, type Match, setBackfill, withState } from './match.ts'
 
-const UPDATES_PER_SECOND = 5
-const SAVES_PER_SECOND = 1
+export const UPDATES_PER_SECOND = 5
+export const SAVES_PER_SECOND = 1
 /** Over a week of saves. A larger gap is a bug in the game server, and could exhaust the versions. */
 const MAX_LOST_SAVES = 1_000_000
 

@@ -21,7 +21,7 @@ const OFFER_LEASE_MS = 5_000
  */
 const CLAIM_MEMORY_MS = 3_000
 /** A full queue drops new offers. No ticket is lost, because the player's server resends the offer on every poll. */
-const MAX_OFFERS_PER_QUEUE = 200_000
+export const MAX_OFFERS_PER_QUEUE = 200_000
 /** Lower, so that free seats cannot crowd out the tickets that would fill them. */
 const MAX_VACANCIES_PER_QUEUE = MAX_OFFERS_PER_QUEUE / 2
 const MAX_BLOCKING_MS = 10

@@ -12,10 +12,10 @@ import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
 
 /** A player can be matched `MATCH_BURST` times in a row, and then once per `MATCH_INTERVAL_MS`. */
-const MATCH_BURST = 5
-const MATCH_INTERVAL_MS = 10_000
-const FIRST_PENALTY_MS = 5_000
-const MAX_PENALTY_MS = 300_000
+export const MATCH_BURST = 5
+export const MATCH_INTERVAL_MS = 10_000
+export const FIRST_PENALTY_MS = 5_000
+export const MAX_PENALTY_MS = 300_000
 /** The penalty resets once a player has gone this long without one. */
 const PENALTY_MEMORY_MS = 3_600_000
 

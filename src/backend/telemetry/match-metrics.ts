@@ -7,7 +7,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
   const { counter, histogram, gauges } = registry
   const queueCounter = <Label extends string = never>(name: string, help: string, ...labels: Label[]) =>
     counter<Label | 'queue'>(name, help, 'queue', ...labels)
-  const tickets = queueCounter('tickets_total', 'Tickets that were created or closed, by outcome.', 'outcome')
+  const tickets = queueCounter(
+    'tickets_total',
+    'Tickets by outcome: created, matched, canceled, timed_out or rejected.',
+    'outcome',
+  )
   const waits = histogram(
     'ticket_wait_seconds',
     'Time from the creation of a ticket to the start of its match.',
@@ -15,27 +19,31 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'queue',
   )
   const matches = queueCounter('matches_total', 'Matches that were proposed, started or voided.', 'event')
-  const ends = queueCounter('matches_ended_total', 'Matches that ended, by reason.', 'reason')
+  const ends = queueCounter(
+    'matches_ended_total',
+    'Matches that ended, by reason: finished, abandoned, expired, server_lost or rules_failed.',
+    'reason',
+  )
   const failovers = queueCounter('match_failovers_total', 'Failovers to a new game server.')
   const allocations = queueCounter(
     'allocator_calls_total',
-    'Calls to the allocator, by region and outcome.',
+    'Calls to the allocator, by region and outcome: ok, starting (202), no_capacity (429 or 503), rejected (400 or 422), error or timeout.',
     'to_region',
     'outcome',
   )
   const webhooks = queueCounter(
     'webhooks_total',
-    'Attempts to deliver a match result, by outcome.',
+    'Attempts to deliver a match result, by outcome: delivered, failed, overdue (a failure over 5 minutes after the match ended) or dropped (the last attempt failed).',
     'outcome',
   )
   const turns = queueCounter(
     'turn_notifications_total',
-    'Attempts to deliver a turn notification, by outcome.',
+    'Attempts to deliver a turn notification, by outcome: delivered, failed, overdue or dropped.',
     'outcome',
   )
   const rulesFailures = queueCounter(
     'rules_failures_total',
-    'Events and views that the rules did not complete, by reason.',
+    'Events and views that the rules did not complete, by reason: error, timeout or throttled. Repeats on the same state count once.',
     'reason',
   )
   const waitingForCapacity = new Map<string, number>()
@@ -68,7 +76,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     observeDeadlines(names, delayMs) {
       gauges(
         'deadline_delay_seconds',
-        'How far this server is behind in checking the deadlines of asynchronous matches.',
+        'How far this server is behind in checking the deadlines of asynchronous matches. Up to about 13 seconds is normal.',
         'queue',
         () => names.map((queue) => [queue, delayMs(queue) / 1000] as const),
       )

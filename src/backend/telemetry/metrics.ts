@@ -38,8 +38,10 @@ export interface GaugeSources {
   readonly breakersOpen?: () => ReadonlyMap<string, number>
 }
 
-export function createMetrics(region: string): Metrics & { readonly matches: MatchmakingMetrics } {
-  const registry = createRegistry('gamemesh_', { server_region: region })
+export function createMetrics(
+  region: string,
+  registry = createRegistry('gamemesh_', { server_region: region }),
+): Metrics & { readonly matches: MatchmakingMetrics } {
   const { counter, counters, histogram, gauge, gauges, multiLabelGauges } = registry
   const ownVersion = version()
   gauges('build_info', 'The version of Gamemesh on this server. Always 1.', 'version', () => [

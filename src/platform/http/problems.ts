@@ -36,7 +36,7 @@ const RETRY = 'Nothing was changed; try again.'
 const RETRY_WITH_KEY =
   'Try again. When starting a session, reuse the same Idempotency-Key to avoid creating a duplicate.'
 
-/** The error codes of all servers. A test checks that docs/reference/errors.md lists each code with its status. */
+/** The error codes of all servers. `scripts/reference/error-advice.ts` explains each one for docs/reference/errors.md. */
 export const PROBLEM_KINDS = {
   invalid_request: { status: 400, title: 'Invalid request' },
   invalid_json: { status: 400, title: 'Invalid JSON' },

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { commandHelp, parseRawFlags } from '../../../src/cli/flags.ts'
 import { NODE, isPubliclyExposed } from '../../../src/cli/mesh/node.ts'
@@ -224,14 +223,11 @@ describe("a node's configuration file", () => {
     ])
   })
 
-  it("[CONF-4] has the same settings as the command's help and docs/gossip/mesh.md", () => {
+  it("[CONF-4] has the same settings as the command's help", () => {
     const settings = new Set(Object.keys(nodeSettings))
     const helped = [...commandHelp(NODE).matchAll(/^ {2}--([\w-]+)/gm)].map(([, flag = '']) => flag)
-    const page = readFileSync(new URL('../../../docs/gossip/mesh.md', import.meta.url), 'utf8')
-    const explained = [...page.matchAll(/^\| `--([\w-]+)/gm)].map(([, flag = '']) => flag)
     const named = (names: readonly string[]) => new Set(names.map((name) => findSetting(nodeSettings, name)))
     expect(named(helped.filter((name) => name !== 'config'))).toEqual(settings)
-    expect(named(explained)).toEqual(settings)
   })
 })
 

@@ -25,8 +25,8 @@ import {
 import type { Allocation } from '../ports.ts'
 
 /** The number of consecutive failed allocations after which the match is closed. */
-const MAX_FAILURES = 3
-const MAX_FAILOVERS = 5
+export const MAX_FAILURES = 3
+export const MAX_FAILOVERS = 5
 /** The row lists every epoch that had a game server, but only this many of the others. */
 const RECENT_EPOCHS = 5
 /** The bounds of the backoff between two rounds of requests, which is added to the allocator's `Retry-After`. */

@@ -5,9 +5,9 @@ import type { MatchConfig } from '../match-config.ts'
 import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
 import { currentMembers, findTeam, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
 
-const LOBBY_DURATION_MS = 30 * 60_000
+export const LOBBY_DURATION_MS = 30 * 60_000
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
-const MAX_JOINS_PER_PLAYER = 20
+export const MAX_JOINS_PER_PLAYER = 20
 
 export function createLobby(
   matchId: string,

@@ -17,7 +17,7 @@ import { currentMembers, findMember, isCurrentMember } from '../roster.ts'
 import { checkPlayerCount } from './lobby.ts'
 
 /** Also limits how long offers can extend the retention of an ended match. */
-const REMATCH_WINDOW_MS = 30 * 60_000
+export const REMATCH_WINDOW_MS = 30 * 60_000
 /** Differs from the namespace of codes, so that no code leads to a rematch. */
 const MATCH_ID_NAMESPACE = 'b3a9e6d4-51c7-4f28-8e0a-7d46c1f92b85'
 

@@ -7,7 +7,7 @@ import { failoverPauses, MAX_FAILOVER_PAUSE_MS, type ServerInterval } from './fa
 /** The most that a match is paused for local outages. A player could otherwise gain time through a failing server. */
 const MAX_LOCAL_PAUSE_MS = 60_000
 /** The most that pauses add to a match's maximum duration. */
-const MAX_EXTENSION_MS = 3_600_000
+export const MAX_EXTENSION_MS = 3_600_000
 /** If a match is settled further into the future than this, a server with a wrong clock has written it. */
 const MAX_AHEAD_MS = 3 * GRACE_MS
 /** Leaves time to retry the write that saves a local pause. */

@@ -12,10 +12,10 @@ import type { RandomSeed } from './rules-runner.ts'
 import type { RulesEvent } from './rules.ts'
 
 /** A timer that keeps rescheduling itself must not write more often than a player can. */
-const MIN_TIMER_DELAY_MS = 200
+export const MIN_TIMER_DELAY_MS = 200
 /** A player can have 50 asynchronous matches open at once. */
-const MIN_ASYNC_TIMER_DELAY_MS = 10_000
-const MAX_SUMMARY_BYTES = 256
+export const MIN_ASYNC_TIMER_DELAY_MS = 10_000
+export const MAX_SUMMARY_BYTES = 256
 const HIDDEN_ERROR = 'The rules do not allow this.'
 
 const rejection = z.object({

@@ -5,7 +5,7 @@ import { closeMatch } from '../life-cycle.ts'
 import type { Match, RulesMatch, TimerFailure } from '../match.ts'
 
 /** The time that an operator has to roll back. An asynchronous match waits until it expires. */
-const MAX_FAILURE_MS = 15 * 60_000
+export const MAX_FAILURE_MS = 15 * 60_000
 const FIRST_RETRY_MS = 10_000
 const MAX_RETRY_MS = 40_000
 const MAX_ASYNC_RETRY_MS = 40 * 60_000

@@ -11,7 +11,7 @@ const FIRST_RETRY_MS = 10_000
 const RETRY_FACTOR = 1.5
 const MAX_RETRY_INTERVAL_MS = 900_000
 const OVERDUE_AFTER_MS = 300_000
-const GIVE_UP_AFTER_MS = 24 * 3_600_000
+export const GIVE_UP_AFTER_MS = 24 * 3_600_000
 
 /** The topic of a queue's results is the queue's name. */
 export function resultReminder({ queue, matchId }: Match, dueAtMs: number): Reminder {

@@ -11,7 +11,7 @@ export const MAX_LOCK_MS = 2_000
 export const MAX_ATTEMPTS = 10
 const BACKOFF_STEP_MS = 20
 /** The clients send one change at a time, so they never reach this limit. */
-const MAX_QUEUED_PER_PLAYER = 5
+export const MAX_QUEUED_PER_PLAYER = 5
 /** Operators, game servers and background work share this limit. */
 const MAX_QUEUED_BY_OTHERS = 1_000
 

@@ -23,7 +23,7 @@ afterAll(() => cluster.close())
 function examples() {
   const withoutCode = PAGE.replaceAll(/^```(?:sh|ts)\n.*?^```\n/gms, '')
   const blocks = [...withoutCode.matchAll(/^```\n(.*?)^```(?:\n```json\n(.*?)^```)?/gms)]
-  return blocks.map(([, commands = '', documentedOutput]) => ({ commands, documentedOutput }))
+  return blocks.map(([, commands = '', documentedOutput = '']) => ({ commands, documentedOutput }))
 }
 
 it('[DOC-1] the examples in docs/reference/http.md run in order and return the documented fields', async () => {
@@ -34,9 +34,8 @@ it('[DOC-1] the examples in docs/reference/http.md run in order and return the d
   const { stdout } = await run('bash', ['-c', text])
   const outputs = stdout.split('\n==\n')
   for (const [index, { commands, documentedOutput }] of examples().entries()) {
-    if (documentedOutput === undefined) continue
     const keys = (json: string) => Object.keys(JSON.parse(json))
     expect({ commands, keys: keys(outputs[index] ?? '') }).toEqual({ commands, keys: keys(documentedOutput) })
   }
-  expect(examples().length).toBeGreaterThan(7)
+  expect(examples()).toHaveLength(7)
 })

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Express, Router } from 'express'
@@ -57,14 +56,6 @@ describe.each(['main', 'regional'] as const)('the OpenAPI document of a %s serve
     const documented = listOperations(await fetchDocument(app)).map(({ method, path }) => `${method} ${path}`)
     expect(documented).toContain('post /game/start')
     expect(documented.toSorted()).toEqual(listRoutes(app.router).toSorted())
-  })
-
-  it('[DOC-1] lists only operations that docs/reference/http.md documents', async () => {
-    const page = readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
-    const endpoints = listOperations(await fetchDocument(app)).map(
-      ({ method, path }) => `\`${method.toUpperCase()} ${path}\``,
-    )
-    expect(endpoints.filter((endpoint) => !page.includes(endpoint))).toEqual([])
   })
 
   it('[HTTP-31] declares exactly the tags that it uses', async () => {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
@@ -79,16 +78,6 @@ describe('every route of a protected server', () => {
       '/metrics',
       '/openapi.json',
     ])
-  })
-
-  it('[ACC-14] is listed with its callers in docs/reference/http.md', () => {
-    const page = readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
-    const rows = described.map(([path, method, operation]) => {
-      const callers = operation['x-callers']?.join(', ') ?? 'everyone'
-      return `| \`${method.toUpperCase()} ${path}\` | ${callers} |`
-    })
-    const listed = page.match(/^\| `[A-Z]+ \/\S*` \| [a-z, -]+ \|$/gm) ?? []
-    expect(listed.toSorted()).toEqual(rows.toSorted())
   })
 
   it.each(CALLERS)('[ACC-9] accepts or rejects %s as declared', async (_who, token, kind) => {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { OperatingError } from '../../../../src/base/errors.ts'
 import * as baseErrors from '../../../../src/base/errors.ts'
@@ -21,14 +20,6 @@ function isErrorClass(value: unknown): boolean {
 
 describe('the error table', () => {
   const kinds = Object.entries(PROBLEM_KINDS)
-
-  it('[HTTP-27] matches the codes and statuses in docs/reference/errors.md', () => {
-    const page = readFileSync(new URL('../../../../docs/reference/errors.md', import.meta.url), 'utf8')
-    const documented = [...page.matchAll(/^\| `(.+?)` \| (\d{3}) \| \w/gm)].flatMap(
-      ([, codes = '', status]) => codes.split('`, `').map((code) => `${code} ${status}`),
-    )
-    expect(documented.toSorted()).toEqual(kinds.map(([code, { status }]) => `${code} ${status}`).toSorted())
-  })
 
   it('[HTTP-27] covers every error that a request can cause', () => {
     const codes = [...exportedErrors({ ...baseErrors, ...sessionErrors }), new NoRegionError('x')].map(

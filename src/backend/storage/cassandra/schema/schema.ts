@@ -23,7 +23,7 @@ const FORMAT_COMMENT = /^Gamemesh format (\d+)/
 /** Ends the comment if an import created the keyspace. Servers reject that keyspace while `schema_steps` is empty. */
 const IMPORT_MARK = ', created by an import'
 
-function createStepsTable(keyspace: string, isImport: boolean): string {
+export function createStepsTable(keyspace: string, isImport: boolean): string {
   return (
     `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp) ` +
     `WITH comment = 'Gamemesh format ${FORMAT}${isImport ? IMPORT_MARK : ''}'`

@@ -1,5 +1,5 @@
-import { CONSISTENCIES } from '../src/backend/storage/cassandra/options.ts'
-import type { VariableName } from '../src/backend/config/variables.ts'
+import { CONSISTENCIES } from '../../src/backend/storage/cassandra/options.ts'
+import type { VariableName } from '../../src/backend/config/variables.ts'
 
 interface Russian {
   readonly description: string

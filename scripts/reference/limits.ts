@@ -1,0 +1,429 @@
+import { LIST_COST, LOG_PAGE_COST } from '../../src/backend/api/matches.ts'
+import { MAX_BODY_BYTES, MAX_MATCH_BODY_BYTES, MAX_URL_LENGTH } from '../../src/backend/api/middleware.ts'
+import { READ_COST } from '../../src/backend/api/spectators.ts'
+import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/tickets.ts'
+import * as guests from '../../src/backend/auth/guest-rate-limiter.ts'
+import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
+import { BURST_UNITS, UNITS_PER_SECOND } from '../../src/backend/auth/player-rate-limiter.ts'
+import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
+import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
+import { MAX_QUEUES } from '../../src/backend/config/queue-file.ts'
+import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
+import { MAX_MESSAGES_PER_SECOND, PLAYERS_BYTES_PER_TICK } from '../../src/backend/live/feed.ts'
+import { MAX_MOVES_IN_FLIGHT } from '../../src/backend/live/player-feed.ts'
+import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
+import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
+import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
+import { MAX_FAILOVERS, MAX_FAILURES } from '../../src/backend/matches/hosting/epochs.ts'
+import { UPDATE_BURST, UPDATE_INTERVAL_MS } from '../../src/backend/matches/lobbies/lobby-update.ts'
+import { LOBBY_DURATION_MS, MAX_JOINS_PER_PLAYER } from '../../src/backend/matches/lobbies/lobby.ts'
+import { REMATCH_WINDOW_MS } from '../../src/backend/matches/lobbies/rematch.ts'
+import { MAX_EVENT_LOG_BYTES, MAX_LOG_BYTES } from '../../src/backend/matches/log/match-log.ts'
+import * as match from '../../src/backend/matches/match-config.ts'
+import { SAVES_PER_SECOND, UPDATES_PER_SECOND } from '../../src/backend/matches/match-state.ts'
+import { ENTRY_TTL_MS, ROW_TTL_MS } from '../../src/backend/matches/ports.ts'
+import { MAX_MEMBERS } from '../../src/backend/matches/roster.ts'
+import { MAX_FAILOVER_PAUSE_MS } from '../../src/backend/matches/rules/failover-pauses.ts'
+import { MAX_EXTENSION_MS } from '../../src/backend/matches/rules/match-clock.ts'
+import { MOVES_PER_SECOND } from '../../src/backend/matches/rules/moves.ts'
+import {
+  MAX_SUMMARY_BYTES,
+  MIN_ASYNC_TIMER_DELAY_MS,
+  MIN_TIMER_DELAY_MS,
+} from '../../src/backend/matches/rules/reduce.ts'
+import * as budget from '../../src/backend/matches/rules/time-budget.ts'
+import { MAX_FAILURE_MS } from '../../src/backend/matches/rules/timer-failure.ts'
+import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
+import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/result-schedule.ts'
+import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
+import { MAX_ENDED_MATCHES } from '../../src/backend/matchmaking/match-list.ts'
+import { MAX_OFFERS_PER_QUEUE } from '../../src/backend/matchmaking/matchmaker.ts'
+import * as cooldown from '../../src/backend/matchmaking/player-history.ts'
+import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../../src/backend/matchmaking/queue.ts'
+import {
+  MAX_BEST_PLAYERS,
+  MAX_METADATA_DEPTH,
+  MAX_METADATA_LENGTH,
+} from '../../src/backend/players/player.ts'
+import { MAX_KNOWN_SERVERS } from '../../src/backend/regions/discovery/known-servers.ts'
+import { MAX_OUTPUT_LINES } from '../../src/backend/rules-vm/messages.ts'
+import { MAX_NAME_LENGTH } from '../../src/backend/schemas/match-requests.ts'
+import { MAX_PAGE_SIZE } from '../../src/backend/schemas/session-list.ts'
+import { MAX_MEASURED_REGIONS } from '../../src/backend/schemas/session.ts'
+import { MAX_RELOCATIONS_KEPT, MAX_USER_ID_LENGTH } from '../../src/backend/sessions/session.ts'
+import type { BucketLimits } from '../../src/base/token-buckets.ts'
+import { MAX_URLS } from '../../src/client/arguments.ts'
+import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
+import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
+import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
+import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
+import { blocks, code, table } from './markdown.ts'
+
+interface Subject {
+  readonly title: string
+  readonly introduction?: string
+  readonly rows: ReadonlyArray<readonly [what: string, limit: string, beyond: string]>
+}
+
+const RATE_LIMITED = `${problem('rate_limited')}, or the WebSocket closes with 4429.`
+const THROTTLED = `Requests get ${problem('rate_limited')}, and timers and views are late.`
+
+const SUBJECTS: readonly Subject[] = [
+  {
+    title: 'Requests',
+    rows: [
+      [
+        'Request body',
+        `${bytes(MAX_BODY_BYTES)}, or ${bytes(MAX_MATCH_BODY_BYTES)} with a state or result`,
+        problem('payload_too_large'),
+      ],
+      ['Nesting of JSON', `${MAX_BODY_DEPTH} levels, including the body itself`, problem('invalid_request')],
+      ['URL', `${count(MAX_URL_LENGTH)} characters`, problem('uri_too_long')],
+      ['Headers', bytes(DEFAULT_SERVER_LIMITS.maxHeaderBytes), problem('headers_too_large')],
+      ['Time to send a request', time(DEFAULT_SERVER_LIMITS.requestTimeoutMs), problem('request_timeout')],
+      ['Player token', `${count(MAX_TOKEN_LENGTH)} characters`, problem('unauthorized')],
+      ['User ID', `${MAX_USER_ID_LENGTH} characters`, problem('invalid_request')],
+      ['Regions in `latencies_ms`', count(MAX_MEASURED_REGIONS), problem('invalid_request')],
+      ['Sessions in one page of a list', count(MAX_PAGE_SIZE), problem('invalid_request')],
+      ['Relocations that a session lists', count(MAX_RELOCATIONS_KEPT), 'The oldest are omitted.'],
+    ],
+  },
+  {
+    title: 'Rate limits per player',
+    introduction:
+      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, these limits apply only to WebSockets.',
+    rows: [
+      [
+        'Requests and messages',
+        `${BURST_UNITS} [units](#cost-of-a-request) at once, then ${UNITS_PER_SECOND} per second`,
+        RATE_LIMITED,
+      ],
+      [
+        'Moves, including illegal ones and retries',
+        `${MOVES_PER_SECOND} per second`,
+        problem('rate_limited'),
+      ],
+      ['Unanswered moves on one WebSocket', count(MAX_MOVES_IN_FLIGHT), 'The socket closes with 4429.'],
+      ['WebSockets', count(MAX_SOCKETS_PER_PLAYER), 'The oldest closes with 4409.'],
+    ],
+  },
+  {
+    title: 'Guests',
+    introduction:
+      "The guests at one address share these limits on each server, in addition to the limits per player. An IPv6 /56 network counts as one address. Behind a proxy, set [`TRUST_PROXY`](settings.md#trust_proxy), or all guests share the limits of the proxy's address.",
+    rows: [
+      ['New guests', rate(guests.NEW_GUESTS), problem('rate_limited')],
+      ['New sessions', rate(guests.STORED.sessions.perNetwork), problem('rate_limited')],
+      ['New sessions of one guest', rate(guests.STORED.sessions.perGuest), problem('rate_limited')],
+      [
+        'New tickets, including those for lobbies and rematches',
+        rate(guests.STORED.tickets.perNetwork),
+        problem('rate_limited'),
+      ],
+      ['New tickets of one guest', rate(guests.STORED.tickets.perGuest), problem('rate_limited')],
+      [
+        'Units for requests and messages',
+        rate(guests.REQUESTS),
+        `${RATE_LIMITED} Each connected guest keeps a reserve of ${rate(guests.RESERVE)}.`,
+      ],
+      [
+        'WebSockets',
+        `${percent(guests.MAX_SOCKET_SHARE)} of \`MAX_WEBSOCKETS\`, up to ${count(guests.MAX_SOCKETS)}`,
+        'The socket closes with 4429.',
+      ],
+      [
+        'WebSockets that are unauthenticated or closing',
+        'The same number again',
+        'The handshake gets 429. This also counts other players who send their token in the first message.',
+      ],
+      [
+        "A guest's token",
+        `Valid for ${time(GUEST_TOKEN_SECONDS * 1000)} after its last renewal`,
+        problem('unauthorized'),
+      ],
+    ],
+  },
+  {
+    title: 'WebSockets and scores',
+    rows: [
+      ['Message from a client', bytes(MAX_MESSAGE_BYTES), 'The socket closes with 1009.'],
+      [
+        'Messages from a game server or an operator',
+        `${MAX_MESSAGES_PER_SECOND} per second`,
+        'The socket closes with 4429.',
+      ],
+      ['Players in one `watch`', count(MAX_WATCHED_PLAYERS), problem('invalid_message')],
+      [
+        "Watched scores and metadata that a player's socket receives",
+        `${bytes(PLAYERS_BYTES_PER_TICK)} per second`,
+        'The watched players take turns, and only the latest state of each is sent.',
+      ],
+      [
+        'Score',
+        'A signed 64-bit integer. The JavaScript client accepts up to 2^53 − 1.',
+        problem('invalid_request'),
+      ],
+      [
+        '`metadata`, `protected_metadata`',
+        `${count(MAX_METADATA_LENGTH)} characters of JSON and ${MAX_METADATA_DEPTH} levels each`,
+        problem('invalid_request'),
+      ],
+      ['Leaderboard', `The best ${MAX_BEST_PLAYERS} players`, 'Other players have a score, but no rank.'],
+    ],
+  },
+  {
+    title: 'Matchmaking',
+    introduction: '[Queue settings](queues.md) has the ranges of the timeouts and of `max_minutes`.',
+    rows: [
+      ['Queues', count(MAX_QUEUES), 'The server does not start.'],
+      ['Players in a match', count(match.MAX_MATCH_PLAYERS), 'The server does not start.'],
+      [
+        'Waiting tickets in one queue',
+        count(MAX_OFFERS_PER_QUEUE),
+        'Further tickets wait until the matcher has room.',
+      ],
+      ["A ticket's `skill`", `0 to ${count(MAX_SKILL)}`, problem('invalid_request')],
+      ["A ticket's `data`", bytes(MAX_TICKET_DATA_BYTES), problem('invalid_request')],
+      ["A player's `profile`", bytes(match.MAX_PROFILE_BYTES), problem('invalid_request')],
+      ['`pool`, `update_id`', `${MAX_NAME_LENGTH} characters`, problem('invalid_request')],
+      [
+        'New matches of one player',
+        rate({ burstUnits: cooldown.MATCH_BURST, msPerUnit: cooldown.MATCH_INTERVAL_MS }),
+        `${problem('cooldown')}, except for tickets from your backend`,
+      ],
+      [
+        'Wait after being the first to leave a match that has just started',
+        `${time(cooldown.FIRST_PENALTY_MS)}, doubling up to ${time(cooldown.MAX_PENALTY_MS)}`,
+        `${problem('cooldown')}, except for tickets from your backend`,
+      ],
+    ],
+  },
+  {
+    title: 'Lobbies',
+    rows: [
+      ['`settings`', bytes(match.MAX_SETTINGS_BYTES), problem('invalid_request')],
+      [
+        'Changes by one member',
+        rate({ burstUnits: UPDATE_BURST, msPerUnit: UPDATE_INTERVAL_MS }),
+        problem('rate_limited'),
+      ],
+      ['Time to start a live lobby', time(LOBBY_DURATION_MS), 'The lobby ends as `expired`.'],
+      [
+        'Time to start the rematch of a live match',
+        `${time(REMATCH_WINDOW_MS)} after the end`,
+        problem('lobby_closed'),
+      ],
+      [
+        'Joins of one match, including backfill',
+        `${MAX_MEMBERS} in total, and ${MAX_JOINS_PER_PLAYER} per player`,
+        problem('lobby_closed'),
+      ],
+    ],
+  },
+  {
+    title: 'Matches',
+    rows: [
+      ['State or result in a request', bytes(match.MAX_STATE_BYTES), problem('payload_too_large')],
+      [
+        "One player's pending changes to a ticket or match",
+        count(MAX_QUEUED_PER_PLAYER),
+        problem('rate_limited'),
+      ],
+      ['Move', bytes(match.MAX_MOVE_BYTES), problem('invalid_request')],
+      [
+        'Updates of a shared state',
+        `${UPDATES_PER_SECOND} per second in each match`,
+        problem('rate_limited'),
+      ],
+      ['Storage of a live match', `${time(ROW_TTL_MS)} after its last change`, 'It is deleted.'],
+      [
+        'Matches that spectators watch on one server',
+        `${count(MAX_SPECTATED_MATCHES)}, or fewer if they are large`,
+        `Polls of further matches get ${problem('overloaded')}.`,
+      ],
+    ],
+  },
+  {
+    title: 'Rules',
+    introduction:
+      'Each server applies the time limits separately. They protect against bugs, and are not a sandbox: rules have no memory limit.',
+    rows: [
+      ['State, view or result', bytes(match.MAX_STATE_BYTES), problem('rules_failed')],
+      ['`summary`', bytes(MAX_SUMMARY_BYTES), problem('rules_failed')],
+      [
+        'Time for one call',
+        time(budget.TIMEOUT_MS),
+        `${problem('rules_failed')}. The server then rejects that player's moves for ${time(budget.SUSPENSION_MS)}.`,
+      ],
+      [
+        "Time for one player's moves or views, or one match's timers",
+        `${percent(budget.CALLER_SHARE)} of the server's time`,
+        THROTTLED,
+      ],
+      [
+        `Time for a queue's calls of ${time(budget.SLOW_MS)} or more, and for its heaviest players and matches`,
+        `${percent(budget.QUEUE_SHARE)} of the server's time`,
+        THROTTLED,
+      ],
+      ['Length of an array in an array method', '300,000 elements', 'The method throws.'],
+      [
+        '`console` output of a queue',
+        `${MAX_OUTPUT_LINES} lines in 10 seconds`,
+        'Further lines are not logged.',
+      ],
+    ],
+  },
+  {
+    title: 'Timers and the log',
+    rows: [
+      [
+        'Shortest timer',
+        `${time(MIN_TIMER_DELAY_MS)}, or ${time(MIN_ASYNC_TIMER_DELAY_MS)} in an asynchronous match`,
+        'The timer is postponed.',
+      ],
+      ["A live match's timer that keeps failing", time(MAX_FAILURE_MS), 'The match ends as `rules_failed`.'],
+      ["Pause while a member's server fails over", time(MAX_FAILOVER_PAUSE_MS), "The match's clock resumes."],
+      ['Time that pauses add to `max_minutes`', time(MAX_EXTENSION_MS), 'The match ends as `expired`.'],
+      [
+        'Log entries. Each counts as its `data` and `to`, plus 40 bytes.',
+        `${bytes(MAX_EVENT_LOG_BYTES)} per event, and ${bytes(MAX_LOG_BYTES)} per match`,
+        'The match continues, but logs nothing more and has `log_truncated`.',
+      ],
+      [
+        'Storage of log entries',
+        `${time(ENTRY_TTL_MS.match_log)}, or ${time(asyncMatch.LONG_TTL_MS)} in an asynchronous match`,
+        'They are deleted.',
+      ],
+    ],
+  },
+  {
+    title: 'Asynchronous matches',
+    rows: [
+      [
+        'Open matches and lobbies of one player',
+        count(asyncMatch.MAX_OPEN_SEATS),
+        problem('too_many_matches'),
+      ],
+      ['A lobby or a rematch offer', time(asyncMatch.ASYNC_LOBBY_MS), 'It expires.'],
+      [
+        "Time since a player's last move or departure",
+        time(asyncMatch.MAX_IDLE_MS),
+        'The match ends as `expired`, without a result.',
+      ],
+      [
+        'Length of a match',
+        time(asyncMatch.MAX_DURATION_MS),
+        'The match ends as `expired`, without a result.',
+      ],
+      ['Storage of an ended match', time(asyncMatch.ASYNC_MATCH_TTL_MS), 'It is deleted.'],
+      ["Ended matches in a player's list", count(MAX_ENDED_MATCHES), 'The oldest are omitted.'],
+    ],
+  },
+  {
+    title: 'Game servers and webhooks',
+    rows: [
+      [
+        'The `server` that describes a game server',
+        bytes(match.MAX_SERVER_BYTES),
+        `The allocation fails, or \`ready\` gets ${problem('invalid_request')}.`,
+      ],
+      ['Requests with one `server_token`', `${UNITS_PER_SECOND} per second`, problem('rate_limited')],
+      ['Saves of the state', `${SAVES_PER_SECOND} per second`, problem('rate_limited')],
+      [
+        'Failed allocations in a row',
+        count(MAX_FAILURES),
+        'A new match does not start, and a running one ends as `server_lost`.',
+      ],
+      ['Failovers of one match', count(MAX_FAILOVERS), 'The match ends as `server_lost`.'],
+      ['Time for your webhook to respond', time(DELIVERY_TIMEOUT_MS), 'The delivery is retried.'],
+      ['Retries of a webhook', `For ${time(GIVE_UP_AFTER_MS)}`, 'The event is dropped.'],
+    ],
+  },
+  {
+    title: 'JavaScript client',
+    rows: [
+      ['URLs of servers', count(MAX_URLS), problem('invalid_argument')],
+      ['Pending updates and moves of one match', count(MAX_QUEUED_WRITES), 'The call throws `rate_limited`.'],
+    ],
+  },
+  {
+    title: 'Cluster',
+    introduction: '[Sizing](../operate/sizing.md) says how many players a server can handle.',
+    rows: [
+      [
+        "Players' WebSockets on one server",
+        '[`MAX_WEBSOCKETS`](settings.md#max_websockets)',
+        'Further players connect to another server.',
+      ],
+      [
+        'HTTP connections to one server',
+        count(DEFAULT_SERVER_LIMITS.maxConnections),
+        'The server closes the one that has been idle the longest.',
+      ],
+      ['Registered servers', count(MAX_KNOWN_SERVERS), problem('registry_full')],
+      [
+        'Tokens for game servers and operators',
+        count(MAX_TOKENS),
+        '`gamemesh token` fails until you revoke one.',
+      ],
+      ['Open consoles on one server', count(MAX_CONSOLES), problem('overloaded')],
+    ],
+  },
+]
+
+const COSTS = [
+  ['Any request, handshake or message', '1, plus 1 per KiB'],
+  ['A request under `/game/matches`, except a move', '1, plus 1 per 4 KiB'],
+  ['`GET /game/players/{player_id}/matches`', `${LIST_COST} more`],
+  ['`GET /game/matches/{match_id}/log`', `${LOG_PAGE_COST} more`],
+  ['`GET /game/players`, `GET /game/sessions`', '1 more per 5 rows of `limit`'],
+  ['An attempt to join a lobby', `${JOIN_COST - 1} more`],
+  ['A ticket in an asynchronous queue', `${ASYNC_COST - 1} more`],
+  ['`watch`', '1 more per 5 players, or 20 more for `top`'],
+  ['`watch_matches`', '1 more per 5 IDs'],
+  ['An invalid or unsupported message', '1 more'],
+  [
+    "A spectator's poll, which counts against a separate copy of the limits",
+    `1, and ${READ_COST} more if it makes the server read the match`,
+  ],
+]
+
+export function limits(): string {
+  return blocks(
+    ...SUBJECTS.map(({ title, introduction, rows }) =>
+      blocks(`## ${title}`, introduction, table(['What', 'Limit', 'Beyond the limit'], rows)),
+    ),
+    '## Cost of a request',
+    'The rate limits of players and guests count these units.',
+    table(['Operation', 'Units'], COSTS),
+  )
+}
+
+function problem(name: ProblemCode | 'invalid_message' | 'invalid_argument'): string {
+  const link = `[${code(name)}](errors.md#${name})`
+  return isProblemCode(name) ? `${problemKind(name).status} ${link}` : link
+}
+
+function count(value: number): string {
+  return value.toLocaleString('en-US')
+}
+
+function percent(share: number): string {
+  return `${count(share * 100)}%`
+}
+
+function bytes(size: number): string {
+  if (size % 2 ** 20 === 0) return `${size / 2 ** 20} MiB`
+  return size % 1024 === 0 ? `${size / 1024} KiB` : `${count(size)} bytes`
+}
+
+function time(ms: number): string {
+  const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 }
+  const [unit, unitMs] = Object.entries(units).find(([, length]) => ms % length === 0) ?? ['millisecond', 1]
+  return (ms / unitMs).toLocaleString('en-US', { style: 'unit', unit, unitDisplay: 'long' })
+}
+
+function rate({ burstUnits, msPerUnit }: BucketLimits): string {
+  const refill = msPerUnit > 1000 ? `one every ${time(msPerUnit)}` : `${count(1000 / msPerUnit)} per second`
+  return `${count(burstUnits)} at once, then ${refill}`
+}
