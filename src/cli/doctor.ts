@@ -159,7 +159,7 @@ function* checkSessionLimits({ sessionSettings, retentionMs }: ServerConfig): Ge
       severity: 'note',
       message: 'sessions never expire, so abandoned sessions stay active and fill their region',
       remedy:
-        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session settings" in docs/build/sessions.md',
+        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Expire idle sessions with a TTL" in docs/build/sessions.md',
     }
   if (retentionMs === 0)
     yield {

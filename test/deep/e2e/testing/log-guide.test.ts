@@ -33,7 +33,8 @@ const DREW = { type: 'drew', card: expect.any(Number) }
 
 beforeAll(async () => {
   folder = dirname(writeProject(''))
-  const blocks = readProjectFile('docs/build/log.md').matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
+  const pages = readProjectFile('docs/build/log.md') + readProjectFile('docs/clients/javascript.md')
+  const blocks = pages.matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
   for (const [, name = '', code = ''] of blocks) writeFileSync(join(folder, name), code)
   writeFileSync(join(folder, 'screen.ts'), SCREEN)
 
