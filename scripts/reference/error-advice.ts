@@ -277,7 +277,7 @@ export const CLIENT_ADVICE: Readonly<Record<string, Advice>> = {
   ],
   unsupported_runtime: [
     'The JavaScript runtime has no global `WebSocket`.',
-    'Use a browser, or a version of Node that has one.',
+    'Use Node 22 or later, or run Node 20 with `--experimental-websocket`.',
   ],
   unreachable: [
     'No server responded within 30 seconds.',

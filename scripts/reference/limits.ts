@@ -116,7 +116,7 @@ const SUBJECTS: readonly Subject[] = [
       ['New sessions', rate(guests.STORED.sessions.perNetwork), problem('rate_limited')],
       ['New sessions of one guest', rate(guests.STORED.sessions.perGuest), problem('rate_limited')],
       [
-        'New tickets, including those for lobbies and rematches',
+        'New tickets, including those for lobbies and rematches. Retries do not count, and a ticket that finds no match makes the next one free.',
         rate(guests.STORED.tickets.perNetwork),
         problem('rate_limited'),
       ],
@@ -229,7 +229,11 @@ const SUBJECTS: readonly Subject[] = [
         count(MAX_QUEUED_PER_PLAYER),
         problem('rate_limited'),
       ],
-      ['Move', bytes(match.MAX_MOVE_BYTES), problem('invalid_request')],
+      [
+        'Move',
+        bytes(match.MAX_MOVE_BYTES),
+        `${problem('invalid_request')}, or ${problem('payload_too_large')} if it is far larger`,
+      ],
       [
         'Updates of a shared state',
         `${UPDATES_PER_SECOND} per second in each match`,

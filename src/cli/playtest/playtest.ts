@@ -36,7 +36,7 @@ const PLAYTEST = {
     settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
   },
   notes:
-    'The players choose from what the module\'s "moves(view, userId)" export returns. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
+    'The players choose from what the module\'s "moves(view, userId)" export returns. If no queue uses the module, games have two players. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
