@@ -313,10 +313,13 @@ describe('docker-compose.yml', () => {
     const routes = read('deploy/Caddyfile').match(/(handle|reverse_proxy|respond) [^{\n]*/g)
     expect(routes?.map((line) => line.trim())).toEqual([
       'handle /game/*',
+      'respond @disguised 404',
       'reverse_proxy main:8080',
       'handle /eu/game/*',
+      'respond @disguised 404',
       'reverse_proxy eu:8081',
       'handle /us/game/*',
+      'respond @disguised 404',
       'reverse_proxy us:8082',
       'handle',
       'respond 404',
