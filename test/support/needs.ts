@@ -17,6 +17,8 @@ const NEEDS = {
   'loopback addresses besides 127.0.0.1': () => hasLoopbackRange,
   'permission to mount': () => succeeds('unshare', '--mount', 'true'),
   curl: () => succeeds('curl', '--version'),
+  nginx: () => succeeds('nginx', '-v'),
+  openssl: () => succeeds('openssl', 'version'),
   strace: () => succeeds('strace', '-f', '-o', '/dev/null', 'true'),
 }
 
