@@ -59,6 +59,7 @@ jobs:
       - name: Stop Docker
         run: sudo systemctl stop docker.socket docker.service
       - run: sudo env "PATH=$PATH" .ci/provide-tools
+      - run: sudo apt-get update -q && sudo apt-get install -q -y nginx
       - run: sudo env "PATH=$PATH" npm run setup
       - run: sudo env "PATH=$PATH" CI=true npm run test:full
 
