@@ -14,9 +14,13 @@ import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
 
 export interface Hooks {
+  /** Can reject a session start. */
   readonly beforeStart?: BeforeStart
+  /** Can reject a ticket, or set its skill, data and profile. */
   readonly beforeTicket?: BeforeTicket
+  /** Runs after a session starts, relocates or ends. */
   readonly onSessionEvent?: OnSessionEvent
+  /** Receives the results of matches, and turn notifications. */
   readonly onMatchEvent?: OnMatchEvent
 }
 
@@ -106,6 +110,7 @@ export interface MatchTurnEvent {
   }
 }
 
+/** A match has ended. */
 export interface MatchEndedEvent {
   readonly type: 'match.ended'
   readonly data: {

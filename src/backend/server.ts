@@ -21,6 +21,7 @@ export interface ServerOptions extends Hooks {
   readonly routes?: (app: Express, context: RouteContext) => unknown
 }
 
+/** The second argument of `routes`. */
 export interface RouteContext {
   /** Middleware that accepts only callers with one of these roles, and stores the caller in `res.locals.caller`. */
   readonly allow: (...roles: Role[]) => RouteMiddleware
@@ -31,7 +32,10 @@ export interface RouteContext {
    * other middleware.
    */
   readonly shedLoad: RouteMiddleware
-  /** Reads and updates sessions in any region. Pass `res.locals.context` to each method. */
+  /**
+   * Reads and updates sessions in any region, with `find`, `listByUser`, `listActive`, `countActive`, `listRelocations`,
+   * `keepAlive`, `exit` and `eraseUser`. Pass `res.locals.context` to each method.
+   */
   readonly sessions: Omit<SessionsPort, 'relocate'>
 }
 
@@ -41,7 +45,9 @@ export interface RouteContext {
  */
 export type RouteMiddleware = <Params>(...args: Parameters<RequestHandler<Params>>) => unknown
 
+/** What `createServer` returns. */
 export interface Server {
+  /** The Express app, with the built-in routes and yours. */
   readonly app: Express
   /** Writes JSON lines to stdout. */
   readonly log: Logger

@@ -7,6 +7,7 @@ export type LogLevel = (typeof LOG_LEVELS)[number]
 /** The structured fields of a log line. Use a fixed set of keys, and never include secrets. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
+/** A structured logger. `child` returns a logger that adds its fields to every line. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void

@@ -19,6 +19,14 @@ export interface ServeOptions extends ServerOptions {
 /**
  * Runs a server as `gamemesh serve` does: it reads `.env`, tunes V8, prints startup errors, and shuts down on SIGTERM or
  * SIGINT. Resolves when the server has stopped or failed to start. The process then exits within 3 seconds.
+ *
+ * @example
+ * ```ts
+ * await serve({
+ *   defaults: { GUESTS: 'true' },
+ *   onMatchEvent: (event) => console.log(event.type, event.data.match_id),
+ * })
+ * ```
  */
 export function serve({ defaults, ...options }: ServeOptions = {}): Promise<void> {
   return runMain(async () => {

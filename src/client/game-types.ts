@@ -3,6 +3,7 @@
 /**
  * The type parameter of a session or a match. With rules, pass `typeof rules` after
  * `import type * as rules from './rules.ts'`. Otherwise, list the types that you need, such as `{ state: Board }`.
+ * The keys are `state`, `move`, `result`, `summary`, `log` and `server`.
  */
 export type GameTypes = RulesModule | DeclaredTypes
 
@@ -37,14 +38,17 @@ export type MoveOf<Game> = Game extends { moves: Returning<readonly (infer Move)
   ? Move
   : Declared<Game, 'move'>
 
+/** The `result` that the rules' `reduce` returns, or the declared `result`. */
 export type ResultOf<Game> = Game extends { reduce: Returning<infer Outcome> }
   ? Returned<Outcome, 'result'>
   : Declared<Game, 'result'>
 
+/** The `summary` that the rules' `reduce` returns, or the declared `summary`. */
 export type SummaryOf<Game> = Game extends { reduce: Returning<infer Outcome> }
   ? Returned<Outcome, 'summary'>
   : Declared<Game, 'summary'>
 
+/** The `data` of the entries that the rules' `reduce` logs, or the declared `log`. */
 export type LogDataOf<Game> = Game extends { reduce: Returning<infer Outcome> }
   ? EntryData<Returned<Outcome, 'log'>>
   : Declared<Game, 'log'>

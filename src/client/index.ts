@@ -51,6 +51,14 @@ export interface SpectateOptions {
 /**
  * Connects to a Gamemesh cluster and finds the region that is nearest to this client. Pass server addresses from
  * several sites, so that players can connect while a site is down. One reachable address is enough.
+ *
+ * @example
+ * ```ts
+ * const guest = await loginAsGuest('http://localhost:8080')
+ * const client = await connect('http://localhost:8080', { token: guest.token })
+ * const session = await client.start(guest.userId)
+ * const match = await session.play('duel')
+ * ```
  */
 export async function connect(
   urls: string | readonly string[],
@@ -91,6 +99,13 @@ export class Gamemesh {
    * Starts a session for a player and opens its live connection. After a page reload, this method returns the session
    * that the page had before. If the player has an active session elsewhere, the server's `ACTIVE_SESSION_POLICY`
    * determines the result. The type parameter, such as `typeof rules`, applies to all of the session's matches.
+   *
+   * @example
+   * ```ts
+   * import type * as rules from './rules.ts'
+   *
+   * const session = await client.start<typeof rules>(guest.userId)
+   * ```
    */
   async start<Game extends GameTypes = GameTypes>(
     userId: string,

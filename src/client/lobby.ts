@@ -4,8 +4,10 @@ const MAX_PROFILE_LENGTH = 256
 const MAX_SETTINGS_LENGTH = 1024
 const MAX_DEPTH = 31
 
+/** A member of a match, as every other member sees them. */
 export interface MatchPlayer {
   readonly userId: string
+  /** An index into `match.teams`. */
   readonly team: number
   /** Null by default. The player chose this value, so check its type and never insert it as HTML. */
   readonly profile: unknown
@@ -15,6 +17,7 @@ export interface MatchPlayer {
 
 /** An omitted field stays as it is. */
 export interface LobbyUpdate {
+  /** Whether this player is ready to start. */
   readonly ready?: boolean
   /** Up to 256 bytes of JSON that replace this player's profile. */
   readonly profile?: unknown

@@ -5,6 +5,7 @@ import type { RequestOptions } from './servers.ts'
 
 /** An entry that the rules have logged for this player. */
 export interface LogEntry<Data = unknown> {
+  /** The `data` that the rules logged. */
   readonly data: Data
   /** The version of the state that the entry's event produced. The entries of one event share it. */
   readonly stateVersion: number

@@ -57,7 +57,9 @@ const NO_USER_IDS: readonly string[] = []
  * `match` on a `GameSession`.
  */
 export class Match<Game extends GameTypes = GameTypes> {
+  /** Pass this ID to `session.open()` or `client.spectate()`. */
   readonly id: string
+  /** The name of the match's queue. */
   readonly queue: string
   /** True if the queue is asynchronous. Such a match can last for weeks, and a player can have 50 at once. */
   readonly isAsync: boolean
@@ -127,6 +129,7 @@ export class Match<Game extends GameTypes = GameTypes> {
     return knownStatus(this.#snapshot.status)
   }
 
+  /** The region that the match was placed in. */
   get region(): string {
     return this.#snapshot.region
   }
@@ -208,7 +211,14 @@ export class Match<Game extends GameTypes = GameTypes> {
     return this.#deps.clock.isPaused()
   }
 
-  /** Adds an event listener and returns a function that removes it. */
+  /**
+   * Adds an event listener and returns a function that removes it.
+   *
+   * @example
+   * ```ts
+   * const stopListening = match.on('change', ({ state }) => draw(state))
+   * ```
+   */
   on<K extends keyof MatchEvents>(kind: K, listener: (event: MatchEvents<Game>[K]) => unknown): () => void {
     check(typeof listener === 'function', 'listener', 'be a function')
     if (kind === 'ended' && this.#current.ended) queueMicrotask(() => this.#deps.release?.())
@@ -227,6 +237,11 @@ export class Match<Game extends GameTypes = GameTypes> {
   /**
    * Reads this player's entries up to the point where the `log` event continues. If you also add a `log` listener in the
    * same tick, you get every entry exactly once. This method also works after the end.
+   *
+   * @example
+   * ```ts
+   * for await (const { data } of match.readLog()) addToHistory(data)
+   * ```
    */
   readLog(options: ReadLogOptions = {}): AsyncIterable<LogEntry<LogDataOf<Game>>> {
     return this.#log.read(options)
@@ -238,6 +253,11 @@ export class Match<Game extends GameTypes = GameTypes> {
    *
    * An update is applied at most once. If no server confirms the update within 30 s, the promise rejects with the code
    * `outcome_unknown`.
+   *
+   * @example
+   * ```ts
+   * await match.update((state) => ({ clicks: (state?.clicks ?? 0) + 1 }))
+   * ```
    */
   async update(updater: (state: StateOf<Game> | null) => StateOf<Game> | undefined): Promise<void> {
     check(typeof updater === 'function', 'updater', 'be a function')
@@ -258,10 +278,24 @@ export class Match<Game extends GameTypes = GameTypes> {
 
   /**
    * Sends a move to the queue's rules, and resolves once `state` includes it. Until then, the move is in `pendingMoves`.
-   * If the rules reject the move, the promise rejects with the code `illegal_move` and the rules' message.
+   * The client retries through outages, and a move is applied at most once.
    *
-   * A move is applied at most once. If no server confirms the move within two minutes, the promise rejects with the
-   * code `outcome_unknown`.
+   * @param move Any JSON value of up to 2 KiB. The rules receive it as `event.move`.
+   * @throws `illegal_move` if the rules reject the move. The error's `message` comes from the rules.
+   * @throws `match_not_started` in a lobby, and `match_ended` after the end.
+   * @throws `rules_failed` if the rules throw. Nothing was changed.
+   * @throws `rate_limited` if the player moves too fast, or 100 writes are pending.
+   * @throws `invalid_argument` if the move is too large or is not JSON.
+   * @throws `outcome_unknown` if no server confirms the move within two minutes. It may have been applied.
+   * @example
+   * ```ts
+   * try {
+   *   await match.move({ column: 3 })
+   * } catch (error) {
+   *   if (error instanceof GamemeshError && error.code === 'illegal_move') alert(error.message)
+   *   else throw error
+   * }
+   * ```
    */
   async move(move: MoveOf<Game>): Promise<void> {
     const pending = { move: checkJson(move, 'move', MAX_MOVE_LENGTH, MAX_STATE_DEPTH) as MoveOf<Game> }
@@ -284,6 +318,11 @@ export class Match<Game extends GameTypes = GameTypes> {
   /**
    * Changes this player's `ready` or `profile`, or the lobby's `settings`. Rejects with the code `settings_changed` if
    * the settings change before `ready` arrives, and with `lobby_closed` once the host has started the match.
+   *
+   * @example
+   * ```ts
+   * await match.updateLobby({ ready: true })
+   * ```
    */
   async updateLobby(update: LobbyUpdate): Promise<void> {
     // The player agreed to the settings as they are now, not as they are after the queued writes.

@@ -1,5 +1,6 @@
 import { checkToken } from './arguments.ts'
 
+/** Where a guest is saved, such as `localStorage`. */
 export type GuestStorage = Pick<Storage, 'getItem' | 'setItem'>
 
 /** The response of `POST /game/guests`. */

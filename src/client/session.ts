@@ -132,7 +132,9 @@ const END_REASONS: Readonly<Record<number, SessionEvents['ended']['reason']>> = 
  * one with `Gamemesh.start()`. The type parameter is that of its matches.
  */
 export class GameSession<Game extends GameTypes = GameTypes> {
+  /** The `session_id` of the HTTP API. */
   readonly id: string
+  /** The ID that was passed to `client.start()`. */
   readonly userId: string
   readonly #servers: Servers
   readonly #budget = new RetryBudget()
@@ -272,6 +274,12 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    *
    * In an asynchronous queue, the method resolves within seconds, with a lobby if nobody else is waiting. It rejects
    * with `too_many_matches` if the player has 50 open matches.
+   *
+   * @param queue The name of a queue in the server's queue file.
+   * @example
+   * ```ts
+   * const match = await session.play('duel', { skill: 1200, profile: { name: 'Alice' } })
+   * ```
    */
   play<QueueGame extends GameTypes = Game>(
     queue: string,
@@ -283,6 +291,12 @@ export class GameSession<Game extends GameTypes = GameTypes> {
   /**
    * Creates a private match that friends can join with its `code`. This player is its host. If the player is already
    * in a private live match in this queue, for example after a reload, the method returns that match.
+   *
+   * @example
+   * ```ts
+   * const lobby = await session.createLobby('duel')
+   * showInvitation(lobby.code)
+   * ```
    */
   createLobby<QueueGame extends GameTypes = Game>(
     queue: string,

@@ -38,7 +38,9 @@ export const spectatePath = (matchId: string) => `/game/matches/${matchId}/publi
 
 /** A match that this client watches. Get one from `Gamemesh.spectate()`. */
 export class SpectatedMatch<Game extends GameTypes = GameTypes> {
+  /** See `Match.id`. */
   readonly id: string
+  /** See `Match.queue`. */
   readonly queue: string
   readonly #events = new Emitter<SpectatedMatchEvents<Game>>(['change', 'ended', 'error'])
   readonly #current: { [K in keyof SpectatedMatchEvents]?: SpectatedMatchEvents<Game>[K] | undefined } = {}
@@ -57,6 +59,7 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
     void this.#poll(servers)
   }
 
+  /** Polling stops once the status is `ended`. */
   get status(): SpectatedSnapshot['status'] {
     return knownStatus(this.#snapshot.status)
   }

@@ -6,7 +6,20 @@ export type { EndReason } from '../backend/matches/match.ts'
 export { RulesBugError } from './rules-bug.ts'
 export type { MatchOptions, TestLogEntry, TestMatch, TestNotification, TestPlayer } from './test-match.ts'
 
-/** Loads a rules module as a server does, and starts a match. A relative path starts at the working directory. */
+/**
+ * Loads a rules module as a server does, and starts a match. A relative path starts at the working directory.
+ *
+ * @example
+ * ```ts
+ * const match = await startMatch('rules.ts', { players: ['alice', 'bob'] })
+ * const [first] = match.turn
+ *
+ * match.move(first, 3)
+ * match.advance(60_000)
+ *
+ * assert.deepEqual(match.result, { winner: first, reason: 'timeout' })
+ * ```
+ */
 export async function startMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown>(
   rules: string | URL,
   options: MatchOptions,

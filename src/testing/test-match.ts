@@ -63,6 +63,7 @@ const QUEUE = {
 /** A user ID, or a player with a team, a skill, ticket data or a profile. A player is ready by default. */
 export type TestPlayer = string | (Partial<RulesPlayer> & { readonly userId: string })
 
+/** An entry that the rules have logged for a player. */
 export interface TestLogEntry<Data = unknown> {
   readonly data: Data
   /** The version of the state that the entry's event produced. */
@@ -182,6 +183,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     return this.#match.status === 'ended' ? parseWithEscapedKeys(this.#match.resultJson) : undefined
   }
 
+  /** Why the match ended, or undefined while it runs. */
   get endReason(): EndReason | undefined {
     return this.#match.status === 'ended' ? this.#match.endReason : undefined
   }
@@ -210,18 +212,22 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     return this.#notifications
   }
 
+  /** Whether backfill is on, which `join()` requires. */
   get backfill(): boolean {
     return acceptsBackfill(this.#match)
   }
 
+  /** The match time. Only `advance()` changes it. */
   get nowMs(): number {
     return this.#nowMs
   }
 
+  /** When the pending timer is due, or undefined if there is none. */
   get timerAtMs(): number | undefined {
     return isRunningWithRules(this.#match) ? this.#match.timerAtMs : undefined
   }
 
+  /** Returns what the player sees, as `match.state` does in a client. */
   view(userId: string): View {
     return parseWithEscapedKeys(this.#viewJson(userId)) as View
   }
@@ -252,7 +258,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     return this.#rules.listMoves(this.#viewJson(userId), userId, this.#nowMs) as Move[]
   }
 
-  /** Takes no time, so the limit on moves per second does not apply. */
+  /** Sends a move, and throws if the rules reject it. It takes no time, so the limit on moves per second does not apply. */
   move(userId: string, move: Move): void {
     this.#checkMember(userId)
     const sent = parseWithEscapedKeys(serializeInput('move', moveRequest.shape.move, move))
@@ -274,6 +280,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#act((engine, match) => engine.join(match, [member]))
   }
 
+  /** Makes the player leave, which sends `leave` to the rules. */
   leave(userId: string): void {
     this.#checkMember(userId)
     this.#act((engine, match) => engine.leave(match, userId, this.#nowMs))
@@ -284,6 +291,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#changePresence({ type: 'away', userId })
   }
 
+  /** Reconnects a player who is away, which sends `back` to the rules. */
   back(userId: string): void {
     this.#changePresence({ type: 'connected', userId, server: 'test' })
   }

@@ -23,7 +23,16 @@ const DENIED_BY_VITE = [
   '**/.git/**',
 ]
 
-/** Runs the project's `server.ts` behind Vite's development server, and reloads the rules when they change. */
+/**
+ * Runs the project's `server.ts` behind Vite's development server, and reloads the rules when they change.
+ *
+ * @example
+ * ```ts
+ * import { gamemesh } from 'gamemesh/vite'
+ *
+ * export default defineConfig({ plugins: [gamemesh()] })
+ * ```
+ */
 export function gamemesh(): Plugin {
   let server: DevServer | undefined
   let folders: string[] = []

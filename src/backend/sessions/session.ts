@@ -36,6 +36,10 @@ export interface EndedSession extends SessionBase {
   readonly exitedAtMs: number
 }
 
+/**
+ * A player's session, as hooks and routes receive it. It has `sessionId`, `userId`, `region`, `startedAtMs` and `status`.
+ * If the status is `exited` or `expired` instead of `active`, it also has `exitedAtMs`.
+ */
 export type Session = ActiveSession | EndedSession
 export type SessionStatus = Session['status']
 

@@ -25,6 +25,7 @@ interface Revocable {
   readonly isRevoked?: () => boolean
 }
 
+/** A kind of authenticated caller, for `allow`. */
 export type Role = Exclude<Caller['kind'], 'anonymous'>
 
 export const ANONYMOUS: Caller = { kind: 'anonymous' }

@@ -3,9 +3,32 @@
  * than once for the same event, and on any server.
  */
 export interface Rules<State = unknown, Move = unknown, View = unknown> {
-  /** Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`. */
+  /**
+   * Returns the state that follows an event. `state` is a copy, so you can modify it. It is `null` for `start`.
+   *
+   * @example
+   * ```ts
+   * export function reduce(state, event, { random }) {
+   *   if (state === null) return { state: { secret: Math.floor(random() * 10) } }
+   *   if (event.type !== 'move') return { state }
+   *   if (typeof event.move !== 'number') return { error: 'Guess a number.' }
+   *
+   *   const hasWon = event.move === state.secret
+   *   return { state, result: hasWon ? { winner: event.userId } : null }
+   * }
+   * ```
+   */
   reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State>
-  /** Returns the part of the state that a player may see. Players receive nothing else. */
+  /**
+   * Returns the part of the state that a player may see. Players receive nothing else.
+   *
+   * @example
+   * ```ts
+   * export function view(state, userId) {
+   *   return { hand: state.hands[userId], cardsInDeck: state.deck.length }
+   * }
+   * ```
+   */
   view(state: State, userId: string): View
   /** Returns what anyone who knows the match ID may see, including the players. Without it, spectating is off. */
   spectate?(state: State): unknown
@@ -13,7 +36,17 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
   moves?(view: View, userId: string): readonly Move[]
 }
 
-/** A player can send any JSON value as a `move`, so validate it. `away` and `back` occur only if the queue sets `away_seconds`. */
+/**
+ * The second argument of `reduce`. `type` is one of:
+ *
+ * - `start`: the match begins.
+ * - `move`: a player called `match.move()`. The `move` can be any JSON value, so validate it.
+ * - `timer`: the match time has reached `timerAtMs`.
+ * - `join`: a player takes a free seat through backfill.
+ * - `leave`: a member has left the match.
+ * - `away` and `back`: a member has been disconnected for the queue's `away_seconds`, or has reconnected. They occur
+ *   only if the queue has that setting.
+ */
 export type RulesEvent =
   | { readonly type: 'start' }
   | { readonly type: 'timer' }
@@ -23,6 +56,7 @@ export type RulesEvent =
   | { readonly type: 'back'; readonly userId: string }
   | { readonly type: 'move'; readonly userId: string; readonly move: unknown }
 
+/** The third argument of `reduce`. */
 export interface RulesContext {
   /** The current members, in the order in which they joined. */
   readonly players: readonly RulesPlayer[]
@@ -38,9 +72,12 @@ export interface RulesContext {
   readonly random: () => number
 }
 
+/** A current member of the match. */
 export interface RulesPlayer {
   readonly userId: string
+  /** The index of the player's team, from 0. */
   readonly team: number
+  /** The `skill` of the player's ticket. */
   readonly skill: number
   /** The `data` of the player's ticket, or `null`. */
   readonly data: unknown
@@ -50,7 +87,9 @@ export interface RulesPlayer {
   readonly ready: boolean
 }
 
+/** An element of an outcome's `log`. */
 export interface RulesLogEntry<Data = unknown> {
+  /** Any JSON value. Clients receive it in the `log` event. */
   readonly data: Data
   /** The user IDs of the only members who receive the entry. The default is every member. */
   readonly to?: readonly string[] | undefined
