@@ -3,7 +3,7 @@ import { defineConfig, type UserConfig } from 'vite'
 
 const inFolder = (name: string) => join(import.meta.dirname, name)
 
-/** `scripts/build-web.js` runs these builds in this order. */
+/** `scripts/build-web.js` runs these builds in this order, except for `site`. */
 const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
   /** The script that is inlined in standalone reports. */
   replay: {
@@ -36,12 +36,21 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
     modulePreload: { polyfill: false },
     rolldownOptions: { input: inFolder('../examples/cards/cards.html') },
   },
+  /** The Lab on the documentation site, where it has no server. */
+  site: {
+    outDir: inFolder('../site/public'),
+    emptyOutDir: true,
+    assetsInlineLimit: 0,
+    // The site uses the Lab's icon, so it needs a fixed name.
+    rolldownOptions: { input: inFolder('lab.html'), output: { assetFileNames: '[name][extname]' } },
+  },
 }
 
 export default defineConfig(({ mode }) => ({
   root: mode === 'cards' ? inFolder('../examples/cards') : import.meta.dirname,
   resolve: { alias: { '@gamemesh/client': inFolder('../src/client/index.ts') } },
   base: './',
+  define: { IS_ON_SITE: mode === 'site' },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   ssr: { noExternal: true },
   build: { outDir: '../dist/web', emptyOutDir: false, target: 'es2022', ...BUILDS[mode] },

@@ -22,6 +22,9 @@ import { strings } from './strings.ts'
 const served = document.getElementById('page')?.textContent
 const base: EpidemicOptions = served ? JSON.parse(served) : START
 
+/** Vite sets this in the build for the documentation site, which has no console to link to. */
+declare const IS_ON_SITE: boolean
+
 const { views } = messagesFor(language)
 
 function Lab() {
@@ -32,7 +35,12 @@ function Lab() {
     <>
       <header>
         <strong>gamemesh</strong>
-        {!served && (
+        {IS_ON_SITE && (
+          <nav>
+            <a href="./">{strings.documentation}</a>
+          </nav>
+        )}
+        {!served && !IS_ON_SITE && (
           <nav>
             {Object.entries(views).map(([view, title]) => (
               <a

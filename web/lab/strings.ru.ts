@@ -3,6 +3,7 @@ import type { Strings } from './strings.ts'
 export const RUSSIAN: Strings = {
   title: 'Лаборатория gossip',
   hint: 'Симуляция выполняется в браузере, в виртуальном времени. Один и тот же seed всегда даёт одинаковый результат — и здесь, и в командной строке.',
+  documentation: 'Документация',
   experiment: 'Эксперимент',
   message: 'Рассылка одного сообщения',
   cluster: 'Mesh-сеть при сбоях',

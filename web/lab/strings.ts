@@ -8,6 +8,7 @@ const links = (count: number) => (count === 1 ? '1 link' : `${count} links`)
 export const ENGLISH = {
   title: 'Gossip lab',
   hint: 'Simulations run in your browser, in virtual time. The same seed always gives the same run, here and on the command line.',
+  documentation: 'Documentation',
   experiment: 'Experiment',
   message: 'Broadcast one message',
   cluster: 'Mesh engine with faults',
