@@ -9,7 +9,7 @@ const MEMORY_REDUCER_DELAY_MS = 300_000
 /** Older Node versions may not recognize the delay flags, and Node exits if its command line has an unknown flag. */
 const supportsDelayFlags = Number.parseInt(process.versions.node, 10) >= 26
 
-/** The V8 flags for a server process. `gamemesh up` and the Dockerfile pass them on Node's command line. */
+/** The V8 flags for a server process. `gamemesh up` passes them on Node's command line. */
 export const SERVER_V8_FLAGS: readonly string[] = [
   // Disables pretenuring. In Node.js, sockets and requests share allocation sites. Because sockets are long-lived, V8
   // would allocate short-lived requests in the old generation too, where a minor GC cannot free them.

@@ -6,7 +6,6 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
-import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
@@ -44,9 +43,8 @@ describe('the Dockerfile', () => {
     expect(of(instructions, 'FROM').length).toBeGreaterThan(1)
     expect(of(runtime, 'RUN').join(' ')).not.toContain('npm')
     const modules = of(runtime, 'COPY').find((rest) => rest.includes('node_modules'))
-    expect(modules).toContain('--from=dependencies')
-    const start = instructions.findIndex(({ rest }) => rest.endsWith('AS dependencies'))
-    expect(one(instructions.slice(start, lastFrom), 'RUN')).toMatch(/^npm ci --omit=dev\b/)
+    expect(modules).toContain('--from=build')
+    expect(one(instructions.slice(0, lastFrom), 'RUN')).toMatch(/^npm prune --omit=dev\b/)
   })
 
   it('runs as an unprivileged user in production mode', () => {
@@ -54,32 +52,33 @@ describe('the Dockerfile', () => {
     expect(one(runtime, 'ENV')).toBe('NODE_ENV=production')
   })
 
-  it('runs the server with the V8 flags, in exec form so that signals reach it', () => {
+  it('runs the server in exec form so that signals reach it', () => {
     expect(one(runtime, 'ENTRYPOINT')).toBe('["gamemesh"]')
     expect(one(runtime, 'CMD')).toBe('["serve"]')
-    const launcher = of(runtime, 'RUN').find((rest) => rest.includes('/bin/gamemesh'))
-    expect(launcher).toContain('exec node')
-    expect(launcher).toContain(`'${SERVER_V8_FLAGS.join(' ')}'`)
+    expect(of(runtime, 'RUN').join()).toContain('ln -s /app/dist/cli/main.js /usr/local/bin/gamemesh')
+    expect(read('src/cli/main.ts')).toMatch(/^#!\/usr\/bin\/env node\n/)
   })
 
-  // The check uses `mapfile`, which the Bash of macOS lacks.
-  itNeeding('Linux')('passes its health check only if /health on PORT responds with 200', async () => {
-    const check = one(runtime, 'HEALTHCHECK')
-    const [program = '', ...args]: string[] = JSON.parse(check.slice(check.indexOf('[')))
-    let status = 200
-    const server = createServer((req, res) => res.writeHead(req.url === '/health' ? status : 404).end('{}'))
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    const env = { PATH: process.env['PATH'], PORT: String((server.address() as AddressInfo).port) }
-    const runCheck = () => promisify(execFile)(program, args, { env })
-    try {
-      await runCheck()
-      status = 503
-      await expect(runCheck()).rejects.toMatchObject({ code: 1 })
-    } finally {
-      server.close()
-    }
-    await expect(runCheck()).rejects.toMatchObject({ code: 1 })
-  })
+  itNeeding('a POSIX shell', 'curl')(
+    'passes its health check only if /health on PORT responds with 200',
+    async () => {
+      const check = one(runtime, 'HEALTHCHECK')
+      const [, command = ''] = check.split(' CMD ')
+      let status = 200
+      const server = createServer((req, res) => res.writeHead(req.url === '/health' ? status : 404).end('{}'))
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      const env = { PATH: process.env['PATH'], PORT: String((server.address() as AddressInfo).port) }
+      const runCheck = () => promisify(execFile)('sh', ['-c', command], { env })
+      try {
+        await runCheck()
+        status = 503
+        await expect(runCheck()).rejects.toThrow('503')
+      } finally {
+        server.close()
+      }
+      await expect(runCheck()).rejects.toThrow(/connect/i)
+    },
+  )
 
   it('includes the documents that messages refer to', () => {
     expect(of(instructions, 'COPY')).toContain('docs ./docs')
@@ -93,8 +92,9 @@ describe('the Dockerfile', () => {
     const copied = of(instructions, 'COPY')
       .filter((rest) => !rest.startsWith('--from='))
       .flatMap((rest) => rest.split(' ').slice(0, -1))
-    const sources = copied.map((path) => allowed.find((folder) => path.startsWith(`${folder}/`)) ?? path)
-    expect([...new Set(sources)].toSorted()).toEqual(allowed.toSorted())
+    const isAllowed = (path: string) => allowed.some((entry) => `${path}/`.startsWith(`${entry}/`))
+    expect(copied.filter((path) => path !== '.' && !isAllowed(path))).toEqual([])
+    expect(allowed.filter((entry) => /^(\.|data|node_modules)/.test(entry))).toEqual([])
     expect(read('.dockerignore')).toMatch(/^\*$/m)
   })
 })
