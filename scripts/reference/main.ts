@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { gossiperSettings } from '../../src/gossiper/config.ts'
 import { nodeSettings } from '../../src/mesh-node/config.ts'
 import { commands } from './cli.ts'
+import { COMPOSE_SETTINGS_FILE, composeSettings } from './compose-settings.ts'
 import { tables } from './cql-schema.ts'
 import { errors } from './errors.ts'
 import { httpApi } from './http.ts'
@@ -11,7 +12,7 @@ import { metrics } from './metrics.ts'
 import { queueFields } from './queues.ts'
 import { envExample, flagTable, settings } from './settings.ts'
 
-// `npm run docs:reference` writes `.env.example`, and the part of each page that is between its two markers. With
+// `npm run docs:reference` writes two env files, and the part of each page that is between its two markers. With
 // `--check`, it only lists the files that are stale.
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -43,6 +44,7 @@ function update(file: string, generate: (current: string) => string): void {
 }
 
 update('.env.example', envExample)
+update(COMPOSE_SETTINGS_FILE, composeSettings)
 for (const [file, body] of Object.entries(BODIES))
   update(file, (page) => {
     const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)]

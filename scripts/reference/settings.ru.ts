@@ -32,7 +32,8 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   MATCH_QUEUES: {
     description:
       'Путь к JSON-файлу с очередями подбора игроков или к папке с `queues.json` и модулями правил (см. docs/build/matchmaking.md). На всех серверах файл должен быть одинаковым',
-    whenUnset: 'подбор игроков выключен; `npm start` и Compose без `DOMAIN` создают очереди `duel` и `cards`',
+    whenUnset:
+      'подбор игроков выключен; `npm start` и Compose без публичного файла создают очереди `duel` и `cards`',
   },
   PLACEMENT_POLICY: {
     description:

@@ -8,8 +8,14 @@ const CLOSE_GRACE_MS = 5_000
 /** How long to wait for the last log lines to be written. */
 const LAST_LINES_MS = 100
 
+export type OnListening = (config: ServerConfig, port: number) => void
+
 /** Runs one server until SIGTERM or SIGINT. Rejects if the server cannot start. */
-export async function runServer(config: ServerConfig, options: ServerOptions): Promise<void> {
+export async function runServer(
+  config: ServerConfig,
+  options: ServerOptions,
+  onListening?: OnListening,
+): Promise<void> {
   const stop = listenForStopSignal()
   try {
     const creating = createServer(config, options)
@@ -19,7 +25,8 @@ export async function runServer(config: ServerConfig, options: ServerOptions): P
       creating.then((late) => late.close()).catch(() => {})
       return
     }
-    await server.listen()
+    const { port } = await server.listen()
+    onListening?.(config, port)
     server.log.info('stopping', { signal: await stop.signal })
     const timeoutMs = config.shutdownTimeoutMs + CLOSE_GRACE_MS
     setTimeout(() => {

@@ -7,6 +7,7 @@ import { ClusterProtectedError } from '../backend/regions/errors.ts'
 import { SettingsMismatchError } from '../backend/sessions/errors.ts'
 import type { ServerOptions } from '../backend/server.ts'
 import { runMain } from './run-main.ts'
+import type { OnListening } from './run-server.ts'
 import { settingsCommand } from './settings.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE, reportProblems, printNotice } from './terminal.ts'
 import { setMissingV8Flags } from './v8-flags.ts'
@@ -39,6 +40,7 @@ export function serve({ defaults, ...options }: ServeOptions = {}): Promise<void
 export async function runOneServer(
   { environment, invalidLines }: LoadedEnvironment,
   options: ServerOptions = {},
+  onListening?: OnListening,
 ): Promise<number> {
   const loaded = tryLoadConfig(environment)
   const unreadable = findUnreadableFiles(environment)
@@ -50,7 +52,7 @@ export async function runOneServer(
   // Imported lazily, so that configuration errors are reported before the drivers and the web framework load.
   const { runServer } = await import('./run-server.ts')
   try {
-    await runServer(loaded.config, options)
+    await runServer(loaded.config, options, onListening)
     return EXIT_OK
   } catch (error) {
     const problem = describeListenError(error, loaded.config, { host: 'HOST', port: 'PORT' })

@@ -1,4 +1,5 @@
 import { readEnvironment } from '../platform/config/env.ts'
+import { printBannerWhenReady } from './banner.ts'
 import { type Command, runCommand } from './flags.ts'
 import { runOneServer } from './serve.ts'
 import { EXIT_USAGE, SHELL_COMMAND, printNotice } from './terminal.ts'
@@ -37,9 +38,13 @@ const SERVE = {
   name: 'serve',
   description:
     'Runs one server, configured by the environment or .env. See docs/reference/settings.md for the variables.',
-  flags: {},
+  flags: {
+    banner: { description: "print the regions and the console's URL when the cluster is ready" },
+  },
 } satisfies Command
 
 export function serve(argv: readonly string[]): Promise<number> {
-  return runCommand(SERVE, argv, () => runOneServer(readEnvironment()))
+  return runCommand(SERVE, argv, ({ flags }) =>
+    runOneServer(readEnvironment(), {}, flags.banner ? printBannerWhenReady : undefined),
+  )
 }

@@ -145,7 +145,7 @@ function commonConfig(env: CleanEnv) {
       /** If absent, the number of sessions is unlimited. */
       capacity: env.REGION_CAPACITY,
       location: env.REGION_LOCATION,
-      playerUrl: env.PLAYER_URL,
+      playerUrl: unlessWildcard(env.PLAYER_URL),
       /** If absent, the mesh listens on any free port. */
       meshAddress: env.MESH_ADDRESS,
       playerAudience: env.PLAYER_AUDIENCE,
@@ -168,6 +168,11 @@ function commonConfig(env: CleanEnv) {
     mainAcceptsSessions: env.MAIN_ACCEPTS_SESSIONS,
     logLevel: env.LOG_LEVEL,
   }
+}
+
+/** Compose builds PLAYER_URL from BIND. Players cannot connect to a wildcard address, so they use the main server. */
+function unlessWildcard(url: string | undefined): string | undefined {
+  return url !== undefined && ['0.0.0.0', '[::]'].includes(new URL(url).hostname) ? undefined : url
 }
 
 function cassandraConfig(env: CleanEnv): CassandraConfig {

@@ -136,7 +136,7 @@ const common = {
   }),
   MATCH_QUEUES: str({
     default: undefined,
-    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without `DOMAIN` provide the queues `duel` and `cards`',
+    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without its public file provide the queues `duel` and `cards`',
   }),
   MATCH_WEBHOOK_SECRET: webhookSecrets({
     default: undefined,

@@ -129,7 +129,7 @@ export function attributeToHost(problems: readonly SettingProblem[], host: strin
 }
 
 /** Uses the loopback address if the server listens on a wildcard address. */
-function serverUrlFor(host: string, port: number): string {
+export function serverUrlFor(host: string, port: number): string {
   if (host === '0.0.0.0' || host === '::') return `http://127.0.0.1:${port}`
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
 }

@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { findCompose } from '../../support/compose-command.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
+import { PLAYER_KEY } from '../../repository/deploy/server-environment.ts'
 import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
 
 /** Long enough to pull the images and build ours. */
@@ -17,6 +18,13 @@ const INHERITED = /^(PATH|HOME|XDG_\w+|DOCKER_\w+|SSH_AUTH_SOCK|COMPOSE_API_VERS
 /** The same for every run in this checkout, so that a run removes what an interrupted one left behind. */
 const PROJECT = `gamemesh-test-${createHash('sha256').update(ROOT).digest('hex').slice(0, 8)}`
 export const IMAGE = `${PROJECT}:local`
+
+/** The lines of `.env` that make the stack public. Caddy signs the certificate for a `.localhost` name itself. */
+export const PUBLIC = {
+  COMPOSE_FILE: 'docker-compose.yml:docker-compose.public.yml',
+  DOMAIN: 'game.localhost',
+  PLAYER_KEY,
+}
 
 const SERVERS = ['main', 'eu', 'us'] as const
 type Server = (typeof SERVERS)[number]
@@ -119,15 +127,16 @@ export class ComposeStack {
   }
 
   async #removeContainers(): Promise<void> {
-    await this.run('docker-compose --profile public down --volumes --timeout 0')
+    this.writeEnv(PUBLIC)
+    await this.run('docker-compose down --volumes --timeout 0')
+    this.writeEnv()
   }
 
   #copyProject(): void {
     const context = [...readProjectFile('.dockerignore').matchAll(/^!(.+)$/gm)].map(([, file = '']) => file)
-    for (const file of ['Dockerfile', '.dockerignore', ...context])
+    for (const file of ['Dockerfile', '.dockerignore', 'deploy/compose', ...context])
       cpSync(join(ROOT, file), join(this.#folder, file), { recursive: true })
-    mkdirSync(join(this.#folder, 'deploy'))
-    for (const file of ['docker-compose.yml', 'deploy/Caddyfile'])
+    for (const file of ['docker-compose.yml', 'docker-compose.public.yml', 'deploy/Caddyfile'])
       writeFileSync(join(this.#folder, file), this.#isolate(readProjectFile(file)))
   }
 

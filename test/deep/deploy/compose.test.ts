@@ -5,14 +5,11 @@ import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { connect } from '../../../src/client/index.ts'
-import { ComposeStack, IMAGE } from './compose-stack.ts'
-import { PLAYER_KEY } from '../../repository/deploy/server-environment.ts'
+import { ComposeStack, IMAGE, PUBLIC } from './compose-stack.ts'
 import { eventually } from '../../support/eventually.ts'
 
-/** Caddy signs the certificate for a `.localhost` name itself. */
-const DOMAIN = 'game.localhost'
+const { DOMAIN } = PUBLIC
 
 let stack: ComposeStack
 
@@ -83,6 +80,17 @@ describe('without a .env file', () => {
     expect(await (await fetch(stack.url('main'))).text()).toMatch(/<!doctype html>/i)
   })
 
+  it("[OPS-1040] prints where to go when the cluster is ready, and only Cassandra's warnings and errors", async () => {
+    const banner = await eventually('main has announced both regions', async () => {
+      const log = await stack.run('docker-compose logs --no-color main')
+      return /is ready\n.*\n.*Regions +eu, us\n.*/.exec(log)?.[0]
+    })
+    expect(banner).toContain(`${stack.url('main')}/console`)
+    const cassandraLog = await stack.run('docker-compose logs --no-color cassandra')
+    expect(cassandraLog).toContain('WARN')
+    expect(cassandraLog).not.toContain('INFO')
+  })
+
   it("[OPS-20] limits each container's memory, and Node fits its heap within the limit", async () => {
     const containers = await stack.containers()
     for (const container of Object.values(containers)) expect(container?.HostConfig.Memory).toBeGreaterThan(0)
@@ -143,15 +151,9 @@ describe('without a .env file', () => {
     await expect(stack.run('docker-compose exec -T main gamemesh tokn')).rejects.toThrow('"gamemesh --help"')
   })
 
-  it('[OPS-11] runs Node as process 1 with the V8 flags, and shuts down cleanly on SIGTERM', async () => {
+  it('[OPS-11] runs Node as process 1, and shuts down cleanly on SIGTERM', async () => {
     const commandLine = await stack.run('docker-compose exec -T us cat /proc/1/cmdline')
-    expect(commandLine.split('\0')).toEqual([
-      'node',
-      ...SERVER_V8_FLAGS,
-      '/app/dist/cli/main.js',
-      'serve',
-      '',
-    ])
+    expect(commandLine.split('\0')).toEqual(['node', '/usr/local/bin/gamemesh', 'serve', ''])
     try {
       await stack.run('docker-compose stop us')
       expect((await stack.containers())['us']?.State).toMatchObject({ Status: 'exited', ExitCode: 0 })
@@ -190,22 +192,18 @@ describe('with a .env file', () => {
   })
 })
 
-describe('with the public profile', () => {
+describe('with the public file', () => {
   // A protected keyspace stays protected, so these tests have their own.
   const keyspace = { CASSANDRA_KEYSPACE: 'public_game' }
-  const withoutKey = { ...keyspace, COMPOSE_PROFILES: 'public', DOMAIN }
+  const publicVariables = { ...keyspace, ...PUBLIC }
 
   it('[OPS-2] does not start without PLAYER_KEY', async () => {
-    try {
-      await failToStart(withoutKey, /PLAYER_KEY: is required/)
-      expect((await stack.containers())['caddy']?.State.Status).not.toBe('running')
-    } finally {
-      await stack.run('docker-compose rm --force --stop caddy')
-    }
+    stack.writeEnv({ ...publicVariables, PLAYER_KEY: '' })
+    await expect(stack.run('docker-compose up -d')).rejects.toThrow('public servers need PLAYER_KEY')
   })
 
   it('[OPS-2] lets Caddy connect to the servers, but not to Cassandra', async () => {
-    await stack.up({ ...withoutKey, PLAYER_KEY })
+    await stack.up(publicVariables)
     const containers = await stack.containers()
     const [store] = Object.values(containers['cassandra']?.NetworkSettings.Networks ?? {})
     // Caddy's image has no Bash, so the probe runs in the servers' image and shares the container's network.
@@ -220,7 +218,7 @@ describe('with the public profile', () => {
   })
 
   it('[OPS-2] serves only player routes at the public URLs, and works with plain `up` and `down`', async () => {
-    await stack.up({ ...withoutKey, PLAYER_KEY })
+    await stack.up(publicVariables)
     await eventually('Caddy has a certificate', () => callCaddy('/game/regions'))
     expect(await stack.regions()).toEqual([
       { region: 'eu', url: `https://${DOMAIN}/eu` },
@@ -231,7 +229,7 @@ describe('with the public profile', () => {
     const token = await stack.run('docker-compose exec -T main gamemesh token --player cat')
     expect((await callCaddy('/game/start', { user_id: 'cat' })).status).toBe(401)
 
-    await stack.up({ ...withoutKey, PLAYER_KEY })
+    await stack.up(publicVariables)
     expect((await stack.containers())['main']?.RestartCount).toBe(0)
     await stack.run('docker-compose kill main')
     const started = await callCaddy('/us/game/start', { user_id: 'cat' }, token)
