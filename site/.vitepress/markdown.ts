@@ -42,7 +42,11 @@ function showCodeTitles(md: MarkdownRenderer): void {
   const { fence } = md.renderer.rules
 
   md.renderer.rules.fence = (tokens, position, ...rest) => {
-    const [, title] = /title="(.+?)"/.exec(tokens[position]?.info ?? '') ?? []
+    const token = tokens[position]
+    const [attribute = '', title] = / title="(.+?)"/.exec(token?.info ?? '') ?? []
+    // VitePress would take a digit in the title for a line to highlight.
+    if (token) token.info = token.info.replace(attribute, '')
+
     const block = fence?.(tokens, position, ...rest) ?? ''
     return title ? `<div class="code-title">${md.utils.escapeHtml(title)}</div>${block}` : block
   }
