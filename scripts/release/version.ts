@@ -15,7 +15,7 @@ export const VERSIONED_FILES = [
   'packages/csharp/package.json',
   'packages/csharp/Runtime/GamemeshClient.cs',
   'src/client/version.ts',
-  'examples/godot/gamemesh.gd',
+  'examples/godot/addons/gamemesh/gamemesh.gd',
 ]
 /** Matches the value of the first field or constant that is named `version`. */
 const DECLARED_VERSION = /(?<=\bversion"? ?(?::|:?=) ?['"])[^'"]*/i

@@ -16,6 +16,7 @@ const NEEDS = {
   'a POSIX shell': () => isPosix,
   'loopback addresses besides 127.0.0.1': () => hasLoopbackRange,
   'permission to mount': () => succeeds('unshare', '--mount', 'true'),
+  Godot: () => succeeds('godot', '--version'),
   curl: () => succeeds('curl', '--version'),
   nginx: () => succeeds('nginx', '-v'),
   openssl: () => succeeds('openssl', 'version'),

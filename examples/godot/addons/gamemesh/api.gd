@@ -1,0 +1,115 @@
+extends Node
+## Sends HTTP requests, and retries them on other servers. The socket shares its current address.
+
+const Json := preload("json.gd")
+
+const ATTEMPT_SECONDS := 5.0
+const REQUEST_SECONDS := 30.0
+const FIRST_BACKOFF_SECONDS := 0.1
+const MAX_BACKOFF_SECONDS := 5.0
+const FINAL_CODES: Array[String] = ["cooldown", "rules_failed"]
+
+var token := ""
+## The first address is the current one.
+var addresses: Array[String] = []
+
+
+static func now() -> float:
+	return Time.get_ticks_msec() / 1000.0
+
+
+## The jitter keeps the players of a failed server from reaching the next one all at once.
+static func backoff_seconds(failures: int) -> float:
+	var seconds := minf(FIRST_BACKOFF_SECONDS * pow(2, failures), MAX_BACKOFF_SECONDS)
+	return seconds * randf_range(0.5, 1.0)
+
+
+func add_address(address: String) -> void:
+	if address.trim_suffix("/") not in addresses:
+		addresses.append(address.trim_suffix("/"))
+
+
+func prefer_address(address: String) -> void:
+	addresses.erase(address.trim_suffix("/"))
+	addresses.push_front(address.trim_suffix("/"))
+
+
+## Moves the address to the end. Several failures on one server therefore skip only that server.
+func report_failure(address: String) -> void:
+	addresses.erase(address)
+	addresses.append(address)
+
+
+func sleep(seconds: float) -> void:
+	# The timer ignores the game's pause and time scale.
+	await get_tree().create_timer(seconds, true, false, true).timeout
+
+
+func request(
+	method: HTTPClient.Method, path: String, body: Variant = null, limit_seconds := REQUEST_SECONDS
+) -> GamemeshResponse:
+	var json := "" if body == null else JSON.stringify(body, "", false, true)
+	var deadline := now() + limit_seconds
+	var failures := 0
+	var response: GamemeshResponse
+
+	while true:
+		var address := addresses[0]
+		var attempt := await _attempt(method, address + path, json)
+		response = attempt.to_response()
+		if not attempt.is_retryable() or response.code in FINAL_CODES:
+			break
+
+		report_failure(address)
+		var wait := maxf(backoff_seconds(failures), attempt.retry_after_seconds())
+		if now() + wait > deadline:
+			break
+		failures += 1
+		await sleep(wait)
+
+	return response
+
+
+func _attempt(method: HTTPClient.Method, url: String, json: String) -> Attempt:
+	var headers := PackedStringArray(["Content-Type: application/json"])
+	if token:
+		headers.append("Authorization: Bearer " + token)
+
+	var http := HTTPRequest.new()
+	http.timeout = ATTEMPT_SECONDS
+	add_child(http)
+
+	var attempt := Attempt.new()
+	if http.request(url, headers, method, json) == OK:
+		var completed: Array = await http.request_completed
+		if completed[0] == HTTPRequest.RESULT_SUCCESS:
+			attempt.status = completed[1]
+			attempt.headers = completed[2]
+			attempt.body = Json.parse_object(completed[3])
+	http.queue_free()
+	return attempt
+
+
+class Attempt:
+	## 0 after a network error or a timeout.
+	var status := 0
+	var headers := PackedStringArray()
+	var body := {}
+
+	func is_retryable() -> bool:
+		return status in [0, 408, 429] or status >= 500
+
+	func retry_after_seconds() -> float:
+		for header in headers:
+			if header.to_lower().begins_with("retry-after:"):
+				return header.get_slice(":", 1).to_float()
+		return 0.0
+
+	func to_response() -> GamemeshResponse:
+		var response := GamemeshResponse.new()
+		response.body = body
+		# A proxy's response may have no JSON.
+		if status < 200 or status >= 300 or body.is_empty():
+			response.code = body.get("code", "unreachable")
+			response.detail = body.get("detail", "The server is unreachable.")
+		return response

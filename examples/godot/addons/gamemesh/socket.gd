@@ -1,0 +1,145 @@
+extends Node
+## Keeps a session's WebSocket open, and moves it to the next server after a failure.
+
+signal received(message: Dictionary)
+signal connection_changed(is_online: bool)
+## The socket will not reconnect.
+signal closed(reason: String)
+
+const Api := preload("api.gd")
+const Json := preload("json.gd")
+
+const CONNECT_SECONDS := 7.0
+const IDLE_SECONDS := 1.5
+const PING_SECONDS := 2.0
+const GIVE_UP_SECONDS := 120.0
+## Godot's default of 64 KiB may be too small for the messages that arrive within one frame.
+const BUFFER_BYTES := 1 << 20
+const FINAL_CLOSE_CODES := {
+	1000: "ended",
+	4404: "ended",
+	4410: "ended",
+	1009: "invalid",
+	4400: "invalid",
+	4401: "unauthorized",
+	4403: "unauthorized",
+	4409: "replaced",
+}
+
+enum State { CLOSED, WAITING, CONNECTING, AUTHENTICATING, ONLINE, PINGING }
+
+## The server of the latest connection.
+var address := ""
+
+var _api: Api
+var _path := ""
+var _peer: WebSocketPeer
+var _state := State.CLOSED
+## When the current state times out.
+var _deadline := 0.0
+var _failures := 0
+var _first_failure_at := 0.0
+
+
+func _init(api: Api) -> void:
+	_api = api
+
+
+func _process(_delta: float) -> void:
+	# Reading comes first, so that a slow frame is not mistaken for a silent server.
+	if _peer:
+		_poll()
+	if _state != State.CLOSED and Api.now() >= _deadline:
+		_handle_timeout()
+
+
+func open(path: String) -> void:
+	_path = path
+	_failures = 0
+	_disconnect(State.WAITING, 0.0)
+
+
+func close() -> void:
+	_disconnect(State.CLOSED, 0.0)
+
+
+func is_online() -> bool:
+	return _state in [State.ONLINE, State.PINGING]
+
+
+func _poll() -> void:
+	_peer.poll()
+	if _state == State.CONNECTING and _peer.get_ready_state() == WebSocketPeer.STATE_OPEN:
+		_state = State.AUTHENTICATING
+		_peer.send_text(JSON.stringify({"type": "token", "token": _api.token}))
+
+	# A signal's handler may close the socket.
+	while _peer and _peer.get_available_packet_count() > 0:
+		_handle_message(Json.parse_object(_peer.get_packet()))
+
+	if _peer and _peer.get_ready_state() == WebSocketPeer.STATE_CLOSED:
+		var code := _peer.get_close_code()
+		if code in FINAL_CLOSE_CODES:
+			_give_up(FINAL_CLOSE_CODES[code])
+		else:
+			_fail_over()
+
+
+func _handle_message(message: Dictionary) -> void:
+	# A server that accepts sockets only to close them must not reset the backoff.
+	if message.get("type") in ["pong", "state"]:
+		_failures = 0
+	_enter(State.ONLINE, IDLE_SECONDS)
+	received.emit(message)
+
+
+func _handle_timeout() -> void:
+	match _state:
+		State.WAITING:
+			_connect_to_server()
+		State.ONLINE:
+			_peer.send_text('{"type":"ping"}')
+			_enter(State.PINGING, PING_SECONDS)
+		_:
+			_fail_over()
+
+
+func _connect_to_server() -> void:
+	address = _api.addresses[0]
+	_peer = WebSocketPeer.new()
+	_peer.inbound_buffer_size = BUFFER_BYTES
+	_enter(State.CONNECTING, CONNECT_SECONDS)
+	if _peer.connect_to_url("ws" + address.trim_prefix("http") + _path) != OK:
+		_fail_over()
+
+
+func _fail_over() -> void:
+	if _failures == 0:
+		_first_failure_at = Api.now()
+	if Api.now() - _first_failure_at > GIVE_UP_SECONDS:
+		_give_up("unreachable")
+		return
+
+	_api.report_failure(address)
+	var wait := Api.backoff_seconds(_failures)
+	_failures += 1
+	_disconnect(State.WAITING, wait)
+
+
+func _give_up(reason: String) -> void:
+	close()
+	closed.emit(reason)
+
+
+func _disconnect(state: State, seconds: float) -> void:
+	# Releasing the peer drops its connection. A frozen server would never finish a close handshake.
+	_peer = null
+	_enter(state, seconds)
+
+
+func _enter(state: State, seconds: float) -> void:
+	var was_online := is_online()
+	_state = state
+	_deadline = Api.now() + seconds
+	if is_online() != was_online:
+		connection_changed.emit(is_online())

@@ -1,0 +1,196 @@
+import { cpSync, globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect } from '@jest/globals'
+import type { Page } from 'playwright-core'
+import { openBrowser } from '../../../integration/browser/browser.ts'
+import { drop, shell, status } from '../../../integration/browser/generated-game.ts'
+import { readProjectFile, ROOT } from '../../../repository/tidy/project-files.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { itNeeding } from '../../../support/needs.ts'
+import { GodotProcess } from './godot-process.ts'
+import { buildStarter, startStarter } from './starter.ts'
+
+const it = itNeeding('Godot', 'POSIX signals')
+
+const GODOT_COLUMN = 1
+/** The browser never gets four in a row, so Godot wins with its fourth disc, whoever starts. */
+const BROWSER_COLUMNS = [2, 3, 2, 3]
+
+const GUIDE_SCENE = `[gd_scene format=3]
+[ext_resource type="Script" path="res://guide.gd" id="1"]
+[node name="Guide" type="Node"]
+script = ExtResource("1")
+`
+
+let folder: string
+let starter: string
+let project: string
+
+beforeAll(async () => {
+  folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-godot-')))
+  starter = join(folder, 'starter')
+  project = join(folder, 'godot')
+
+  cpSync(join(ROOT, 'examples/godot'), project, { recursive: true })
+  cpSync(join(import.meta.dirname, 'driver.gd'), join(project, 'driver.gd'))
+  await Promise.all([buildStarter(starter), shell(`HOME='${folder}' godot --headless --import`, project)])
+})
+
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const newHome = () => mkdtempSync(join(folder, 'home-'))
+
+const runScene = (url: string, home = newHome()) =>
+  new GodotProcess(project, home, ['--script', 'driver.gd', '--', url])
+
+/** Opens the starter's page. If the browser starts, it moves, so that Godot is always next. */
+async function joinMatch(page: Page, url: string): Promise<number[]> {
+  page.setDefaultTimeout(120_000)
+  await page.goto(url)
+  await status(page, 'turn')
+  if ((await page.getByRole('status').innerText()) !== 'Your turn') return []
+
+  await drop(page, 7)
+  return [7]
+}
+
+/** Plays one move for each side, and returns the columns. */
+async function playRound(godot: GodotProcess, page: Page, round: number): Promise<number[]> {
+  const column = BROWSER_COLUMNS[round] ?? 0
+  await godot.shows('Your turn')
+  godot.send(GODOT_COLUMN)
+  await drop(page, column)
+  await godot.until('Godot sees the reply', () => discsIn(godot, column) > Math.floor(round / 2))
+  return [GODOT_COLUMN, column]
+}
+
+const discsIn = (godot: GodotProcess, column: number) =>
+  godot.scene.board?.[column - 1]?.filter((seat) => seat !== null).length ?? 0
+
+/** Plays Godot's winning move, and compares both sides with each other and with the moves that were made. */
+async function expectGodotWins(godot: GodotProcess, page: Page, columns: number[]): Promise<void> {
+  await godot.shows('Your turn')
+  godot.send(GODOT_COLUMN)
+  await Promise.all([godot.shows('You win!'), status(page, 'You lose')])
+
+  const log = [...columns, GODOT_COLUMN].flatMap((column) => [{ column }, { padding: expect.any(String) }])
+  await godot.until('Godot has read the log', () => godot.printed('log').length >= log.length)
+  await page.waitForFunction(`record.log.length >= ${log.length}`)
+
+  const { board, result, userId } = godot.scene
+  expect(result).toEqual({ winner: userId, reason: 'line' })
+  expect(godot.printed('log')).toEqual(log)
+  expect(await page.evaluate('record')).toEqual({ board, result, log: godot.printed('log') })
+  expect(godot.scriptErrors).toEqual([])
+}
+
+it('[GAME-2] Godot finishes a game against a browser although its server is killed', async () => {
+  await using cluster = await startStarter(starter)
+  await using browser = await openBrowser()
+  await using godot = runScene(cluster.url)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, cluster.url)
+  columns.push(...(await playRound(godot, page, 0)))
+
+  await godot.until('Godot is online', () => godot.scene.server !== '')
+  cluster.kill(godot.scene.server)
+  columns.push(...(await playRound(godot, page, 1)), ...(await playRound(godot, page, 2)))
+
+  await expectGodotWins(godot, page, columns)
+})
+
+it('[GAME-2] Godot leaves a frozen server, and the move that it sent there is applied once', async () => {
+  await using cluster = await startStarter(starter)
+  await using browser = await openBrowser()
+  await using godot = runScene(cluster.url)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, cluster.url)
+  columns.push(...(await playRound(godot, page, 0)))
+
+  await godot.until('Godot is online', () => godot.scene.server !== '')
+  const { server } = godot.scene
+  columns.push(...(await cluster.whileFrozen(server, () => playRound(godot, page, 1))))
+
+  // The server now reads the first copy of the move. It is Godot's turn again, so the rules would accept it.
+  await eventually('the server resumes', async () => (await fetch(`${server}/ready`)).ok)
+  columns.push(...(await playRound(godot, page, 2)))
+
+  await expectGodotWins(godot, page, columns)
+})
+
+it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
+  await using cluster = await startStarter(starter)
+  await using browser = await openBrowser()
+  const home = newHome()
+  await using first = runScene(cluster.url, home)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, cluster.url)
+  for (const round of [0, 1, 2]) columns.push(...(await playRound(first, page, round)))
+
+  await first[Symbol.asyncDispose]()
+  await using second = runScene(cluster.url, home)
+
+  await expectGodotWins(second, page, columns)
+  expect(second.scene.userId).toBe(first.scene.userId)
+})
+
+it('[GAME-2] the scene reports a rejected move, a resignation, a canceled ticket and an ended session', async () => {
+  await using cluster = await startStarter(starter)
+  const home = newHome()
+  await using ann = runScene(cluster.url, home)
+  await using bob = runScene(cluster.url)
+  await ann.until('the match starts', () => [ann, bob].every(({ scene }) => scene.status.endsWith('turn')))
+
+  const waiting = ann.scene.status === 'Your turn' ? bob : ann
+  waiting.send(1)
+  await waiting.until('the move is rejected', () => waiting.scene.detail === 'It is not your turn.')
+
+  bob.send('Resign')
+  await Promise.all([ann.shows('You win!'), bob.shows('You lose')])
+
+  ann.send('Play')
+  const api = asPlayerIn(home, cluster.url)
+  await eventually('Ann waits', async () => {
+    return (await api(`/game/players/${ann.scene.userId}/ticket`))['status'] === 'waiting'
+  })
+  ann.send('cancel')
+  await ann.shows('No opponent found')
+
+  const session = await api('/game/start', { user_id: ann.scene.userId })
+  await api('/game/exit', { session_id: session['session_id'] })
+  await ann.shows('Disconnected')
+
+  bob.send('stop')
+  await bob.until('Bob exits', () => bob.printed('stop').length > 0)
+  expect(bob.printed('stop')).toEqual([''])
+  expect([...ann.scriptErrors, ...bob.scriptErrors]).toEqual([])
+})
+
+/** Returns a function that calls the API with the token that Godot has saved. */
+function asPlayerIn(home: string, url: string) {
+  const [file = ''] = globSync(join(home, '**/gamemesh.cfg'))
+  const [token] = /(?<==")[^"]+/.exec(readFileSync(file, 'utf8')) ?? []
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+
+  return async (path: string, body?: object) => {
+    const request = body ? { method: 'POST', body: JSON.stringify(body) } : {}
+    return (await (await fetch(url + path, { ...request, headers })).json()) as Record<string, unknown>
+  }
+}
+
+it("[GAME-2] two copies of the guide's script play a game to its end", async () => {
+  await using cluster = await startStarter(starter)
+  const [, script = ''] = /```gdscript\n(.*?)```/s.exec(readProjectFile('docs/clients/godot.md')) ?? []
+  writeFileSync(join(project, 'guide.gd'), script.replace('http://localhost:8080', cluster.url))
+  writeFileSync(join(project, 'guide.tscn'), GUIDE_SCENE)
+
+  // A request takes several frames, so Ann sees Bob's reply before the response to her own move.
+  await using ann = new GodotProcess(project, newHome(), ['--max-fps', '4', 'guide.tscn'])
+  await using bob = new GodotProcess(project, newHome(), ['guide.tscn'])
+  await ann.until('the game ends', () => [ann, bob].every((player) => player.printed('result').length > 0))
+
+  expect(ann.printed('result')[0]).toEqual(bob.printed('result')[0])
+  expect(ann.printed('result')[0]).toMatchObject({ reason: expect.stringMatching(/^(line|draw)$/) })
+  expect([...ann.scriptErrors, ...bob.scriptErrors]).toEqual([])
+})

@@ -1,0 +1,86 @@
+// Runs the starter's game on three servers. The starter keeps no log, so this copy adds one.
+import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { shell } from '../../../integration/browser/generated-game.ts'
+import { ROOT } from '../../../repository/tidy/project-files.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { freePorts } from '../../../support/ports.ts'
+
+const REGIONS = ['eu', 'us']
+
+/** Each move logs two entries. The padding pushes old entries out of the range that comes with a match. */
+const LOGGING_RULES = `import * as starter from './starter-rules.ts'
+export * from './starter-rules.ts'
+export function reduce(state, event, context) {
+  const outcome = starter.reduce(state, event, context)
+  if (event.type !== 'move' || outcome.error) return outcome
+  return { ...outcome, log: [{ data: { column: event.move + 1 } }, { data: { padding: 'x'.repeat(2000) } }] }
+}`
+
+const RECORD_MATCH = `$&
+  const record = (globalThis.record = { log: [] })
+  match.on('log', ({ data }) => record.log.push(data))
+  match.on('change', ({ state }) => (record.board = state?.board))
+  match.on('ended', ({ result }) => (record.result = result))`
+
+const WRITE_PID = `process.getBuiltinModule('fs').writeFileSync(process.env.PORT + '.pid', String(process.pid))
+$&`
+
+export async function buildStarter(folder: string): Promise<void> {
+  const path = (name: string) => join(folder, name)
+  const edit = (name: string, pattern: RegExp, replacement: string) =>
+    writeFileSync(path(name), readFileSync(path(name), 'utf8').replace(pattern, replacement))
+
+  cpSync(join(ROOT, 'template'), folder, { recursive: true })
+  mkdirSync(path('node_modules/@gamemesh'), { recursive: true })
+  symlinkSync(ROOT, path('node_modules/gamemesh'))
+  symlinkSync(join(ROOT, 'dist/client'), path('node_modules/@gamemesh/client'))
+  symlinkSync(join(ROOT, 'node_modules/vite'), path('node_modules/vite'))
+
+  renameSync(path('rules.ts'), path('starter-rules.ts'))
+  writeFileSync(path('rules.ts'), LOGGING_RULES)
+  edit('src/match.ts', /function showMatch.*/, RECORD_MATCH)
+  edit('server.ts', /^await serve/m, WRITE_PID)
+
+  await shell(`'${process.execPath}' node_modules/vite/bin/vite.js build --configLoader=native`, folder)
+}
+
+export async function startStarter(folder: string) {
+  const port = await freePorts(3)
+  const url = `http://localhost:${port}`
+  const dataDir = join(folder, `data.${port}`)
+  const cluster = runGamemesh(['up', 'server.ts', '--port', String(port), '--data-dir', dataDir], {
+    folder,
+    environment: { PLAYER_KEY: 'the-key-that-signs-the-guest-tokens' },
+  })
+  await eventually('both regions have joined', async () => {
+    const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
+    return regions.length === REGIONS.length
+  })
+
+  const portOf = (server: string) => Number(new URL(server).port)
+  const pidOf = (server: string) => Number(readFileSync(join(folder, `${portOf(server)}.pid`), 'utf8'))
+
+  return {
+    url,
+
+    kill(server: string) {
+      // The file keeps the supervisor from restarting the server.
+      const name = ['main', ...REGIONS][portOf(server) - port]
+      writeFileSync(join(dataDir, `${name}.down`), '')
+      process.kill(pidOf(server), 'SIGKILL')
+    },
+
+    /** Suspends the server during `action`. Its connections stay open. */
+    whileFrozen<T>(server: string, action: () => Promise<T>): Promise<T> {
+      process.kill(pidOf(server), 'SIGSTOP')
+      return action().finally(() => process.kill(pidOf(server), 'SIGCONT'))
+    },
+
+    async [Symbol.asyncDispose]() {
+      cluster.signal('SIGTERM')
+      await cluster.finished
+    },
+  }
+}
