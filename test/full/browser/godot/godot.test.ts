@@ -9,7 +9,8 @@ import { readProjectFile, ROOT } from '../../../repository/tidy/project-files.ts
 import { eventually } from '../../../support/eventually.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { GodotProcess } from './godot-process.ts'
-import { buildStarter, startStarter } from './starter.ts'
+import { startLossyProxy } from './lossy-proxy.ts'
+import { buildStarter, startCluster, startServer } from './starter.ts'
 
 const it = itNeeding('Godot', 'POSIX signals')
 
@@ -56,13 +57,18 @@ async function joinMatch(page: Page, url: string): Promise<number[]> {
 }
 
 /** Plays one move for each side, and returns the columns. */
-async function playRound(godot: GodotProcess, page: Page, round: number): Promise<number[]> {
+async function playRound(
+  godot: GodotProcess,
+  page: Page,
+  round: number,
+  godotColumn = GODOT_COLUMN,
+): Promise<number[]> {
   const column = BROWSER_COLUMNS[round] ?? 0
   await godot.shows('Your turn')
-  godot.send(GODOT_COLUMN)
+  godot.send(godotColumn)
   await drop(page, column)
   await godot.until('Godot sees the reply', () => discsIn(godot, column) > Math.floor(round / 2))
-  return [GODOT_COLUMN, column]
+  return [godotColumn, column]
 }
 
 const discsIn = (godot: GodotProcess, column: number) =>
@@ -86,7 +92,7 @@ async function expectGodotWins(godot: GodotProcess, page: Page, columns: number[
 }
 
 it('[GAME-2] Godot finishes a game against a browser although its server is killed', async () => {
-  await using cluster = await startStarter(starter)
+  await using cluster = await startCluster(starter)
   await using browser = await openBrowser()
   await using godot = runScene(cluster.url)
   const page = await browser.newPage()
@@ -100,8 +106,8 @@ it('[GAME-2] Godot finishes a game against a browser although its server is kill
   await expectGodotWins(godot, page, columns)
 })
 
-it('[GAME-2] Godot leaves a frozen server, and the move that it sent there is applied once', async () => {
-  await using cluster = await startStarter(starter)
+it('[GAME-2] Godot finishes a game against a browser although its server freezes', async () => {
+  await using cluster = await startCluster(starter)
   await using browser = await openBrowser()
   await using godot = runScene(cluster.url)
   const page = await browser.newPage()
@@ -112,34 +118,51 @@ it('[GAME-2] Godot leaves a frozen server, and the move that it sent there is ap
   const { server } = godot.scene
   columns.push(...(await cluster.whileFrozen(server, () => playRound(godot, page, 1))))
 
-  // The server now reads the first copy of the move. It is Godot's turn again, so the rules would accept it.
   await eventually('the server resumes', async () => (await fetch(`${server}/ready`)).ok)
   columns.push(...(await playRound(godot, page, 2)))
 
   await expectGodotWins(godot, page, columns)
 })
 
+it('[GAME-2] a move whose response is lost is applied once, and the next move waits for it', async () => {
+  await using server = await startServer(starter)
+  await using proxy = await startLossyProxy(server.url)
+  await using browser = await openBrowser()
+  await using godot = runScene(proxy.url)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, server.url)
+
+  proxy.dropsResponses = true
+  columns.push(...(await playRound(godot, page, 0, 5)))
+
+  // It is Godot's turn again, so the rules would accept the retry as a new move.
+  proxy.dropsResponses = false
+  for (const round of [1, 2, 3]) columns.push(...(await playRound(godot, page, round)))
+
+  await expectGodotWins(godot, page, columns)
+})
+
 it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
-  await using cluster = await startStarter(starter)
+  await using server = await startServer(starter)
   await using browser = await openBrowser()
   const home = newHome()
-  await using first = runScene(cluster.url, home)
+  await using first = runScene(server.url, home)
   const page = await browser.newPage()
-  const columns = await joinMatch(page, cluster.url)
+  const columns = await joinMatch(page, server.url)
   for (const round of [0, 1, 2]) columns.push(...(await playRound(first, page, round)))
 
   await first[Symbol.asyncDispose]()
-  await using second = runScene(cluster.url, home)
+  await using second = runScene(server.url, home)
 
   await expectGodotWins(second, page, columns)
   expect(second.scene.userId).toBe(first.scene.userId)
 })
 
 it('[GAME-2] the scene reports a rejected move, a resignation, a canceled ticket and an ended session', async () => {
-  await using cluster = await startStarter(starter)
+  await using server = await startServer(starter)
   const home = newHome()
-  await using ann = runScene(cluster.url, home)
-  await using bob = runScene(cluster.url)
+  await using ann = runScene(server.url, home)
+  await using bob = runScene(server.url)
   await ann.until('the match starts', () => [ann, bob].every(({ scene }) => scene.status.endsWith('turn')))
 
   const waiting = ann.scene.status === 'Your turn' ? bob : ann
@@ -150,7 +173,7 @@ it('[GAME-2] the scene reports a rejected move, a resignation, a canceled ticket
   await Promise.all([ann.shows('You win!'), bob.shows('You lose')])
 
   ann.send('Play')
-  const api = asPlayerIn(home, cluster.url)
+  const api = asPlayerIn(home, server.url)
   await eventually('Ann waits', async () => {
     return (await api(`/game/players/${ann.scene.userId}/ticket`))['status'] === 'waiting'
   })
@@ -180,9 +203,9 @@ function asPlayerIn(home: string, url: string) {
 }
 
 it("[GAME-2] two copies of the guide's script play a game to its end", async () => {
-  await using cluster = await startStarter(starter)
+  await using server = await startServer(starter)
   const [, script = ''] = /```gdscript\n(.*?)```/s.exec(readProjectFile('docs/clients/godot.md')) ?? []
-  writeFileSync(join(project, 'guide.gd'), script.replace('http://localhost:8080', cluster.url))
+  writeFileSync(join(project, 'guide.gd'), script.replace('http://localhost:8080', server.url))
   writeFileSync(join(project, 'guide.tscn'), GUIDE_SCENE)
 
   // A request takes several frames, so Ann sees Bob's reply before the response to her own move.

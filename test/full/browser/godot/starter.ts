@@ -1,4 +1,4 @@
-// Runs the starter's game on three servers. The starter keeps no log, so this copy adds one.
+// Runs the starter's game on one server or on three. The starter keeps no log, so this copy adds one.
 import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
@@ -6,8 +6,10 @@ import { shell } from '../../../integration/browser/generated-game.ts'
 import { ROOT } from '../../../repository/tidy/project-files.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
+import { ServerProcess } from '../../../support/server-process.ts'
 
 const REGIONS = ['eu', 'us']
+const PLAYER_KEY = 'the-key-that-signs-the-guest-tokens'
 
 /** Each move logs two entries. The padding pushes old entries out of the range that comes with a match. */
 const LOGGING_RULES = `import * as starter from './starter-rules.ts'
@@ -46,13 +48,21 @@ export async function buildStarter(folder: string): Promise<void> {
   await shell(`'${process.execPath}' node_modules/vite/bin/vite.js build --configLoader=native`, folder)
 }
 
-export async function startStarter(folder: string) {
+export async function startServer(folder: string) {
+  const port = String(await freePorts(1))
+  const env = { PLAYER_KEY, HOST: '127.0.0.1', PORT: port, DATA_DIR: `data.${port}` }
+  const server = new ServerProcess({ name: port, folder, args: ['server.ts'], env })
+  await server.waitUntilReady()
+  return { url: server.url, [Symbol.asyncDispose]: () => server.kill() }
+}
+
+export async function startCluster(folder: string) {
   const port = await freePorts(3)
   const url = `http://localhost:${port}`
   const dataDir = join(folder, `data.${port}`)
   const cluster = runGamemesh(['up', 'server.ts', '--port', String(port), '--data-dir', dataDir], {
     folder,
-    environment: { PLAYER_KEY: 'the-key-that-signs-the-guest-tokens' },
+    environment: { PLAYER_KEY },
   })
   await eventually('both regions have joined', async () => {
     const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
