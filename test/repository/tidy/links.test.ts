@@ -28,7 +28,7 @@ function brokenLinks(pages: Sources, exists: (path: string) => boolean): string[
 }
 
 it('[DOC-2] links between pages lead to files and headings that exist', () => {
-  const pages = new Map([...readProject('*.md'), ...readProject('{docs,examples}/**/*.md')])
+  const pages = new Map([...readProject('*.md'), ...readProject('{bench,docs,examples,test}/**/*.md')])
   expect(brokenLinks(pages, (path) => existsSync(join(ROOT, path)))).toEqual([])
 })
 
