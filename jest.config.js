@@ -1,8 +1,12 @@
-import { execPinnedNode, isNodeTooOld } from './scripts/pinned-node.js'
+import { execNode, isNodeTooOld, pinnedNode } from './scripts/pinned-node.js'
+import { root, setUpIfNeeded } from './scripts/setup-state.js'
 import { createConfig } from './test/support/jest/create-config.js'
 
-// npm and npx put the pinned Node on PATH, but an editor may start Jest on an older Node that cannot run TypeScript.
-if (isNodeTooOld()) await execPinnedNode([...process.execArgv, ...process.argv.slice(1)])
+// An editor may start Jest on a Node that is too old for the tests.
+if (isNodeTooOld({ toDevelop: true })) {
+  if (setUpIfNeeded({ toDevelop: true }) !== 0) process.exit(1)
+  await execNode(pinnedNode(root), [...process.execArgv, ...process.argv.slice(1)])
+}
 
 // The slower tiers run only when the command line names a path in them, as an editor does.
 const namesSlowTest = process.argv.some((arg) => /\btest[\\/]+(deep|full)\b/.test(arg))

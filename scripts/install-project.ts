@@ -1,5 +1,5 @@
 import { execSync } from 'node:child_process'
-import { cpSync, mkdtempDisposableSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeProject } from '../src/cli/new/write-project.ts'
@@ -7,12 +7,15 @@ import { version } from '../src/platform/version.ts'
 
 /** Installs an example that `gamemesh new` created. Git has neither its key nor its packages, so a new project supplies them. */
 export function installProject(folder: string): void {
-  using fresh = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-example-'))
-  writeProject(fresh.path, 'example')
-
-  cpSync(join(fresh.path, '.env'), join(folder, '.env'), { force: false })
-  for (const tarball of readdirSync(join(fresh.path, 'vendor')))
-    cpSync(join(fresh.path, 'vendor', tarball), join(folder, 'vendor', tarball.replace(`-${version()}`, '')))
+  const fresh = mkdtempSync(join(tmpdir(), 'gamemesh-example-'))
+  try {
+    writeProject(fresh, 'example')
+    cpSync(join(fresh, '.env'), join(folder, '.env'), { force: false })
+    for (const tarball of readdirSync(join(fresh, 'vendor')))
+      cpSync(join(fresh, 'vendor', tarball), join(folder, 'vendor', tarball.replace(`-${version()}`, '')))
+  } finally {
+    rmSync(fresh, { recursive: true })
+  }
 
   // An earlier lock file has the checksums of earlier packages.
   rmSync(join(folder, 'package-lock.json'), { force: true })

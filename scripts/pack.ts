@@ -5,9 +5,11 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { npmPack } from '../src/cli/new/npm-pack.ts'
 import { shellQuote } from '../src/cli/terminal.ts'
+import { installTool } from './install-tool.ts'
 
 interface Manifest {
   readonly name: string
@@ -19,7 +21,8 @@ const ROOT = join(import.meta.dirname, '..')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const DIST = 'dist'
 const WEB_DIST = 'dist/web'
-const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'overrides', 'allowScripts']
+const OTEL_BUNDLE = 'dist/backend/telemetry/otel-sdk.js'
+const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'allowScripts', 'scarfSettings']
 /** Declares `Symbol.asyncDispose` for programs that compile to an older target. */
 const LIB_REFERENCE = '/// <reference lib="esnext.disposable" />\n'
 const TARBALL_INSTRUCTIONS = /^The package is not on npm\..*?\.tgz$/ms
@@ -68,6 +71,8 @@ function packServer(clientTarball: string): string {
   // Setup builds the browser pages before this script runs.
   const files = [...rootManifest.files.filter((file: string) => file !== DIST), WEB_DIST]
   const folder = build('gamemesh', serverManifest(), files)
+  // Setup's bundle replaces the compiler's output, which imports development dependencies.
+  cpSync(join(ROOT, OTEL_BUNDLE), join(folder, OTEL_BUNDLE))
 
   // An installed package cannot build the client, which `gamemesh new` needs.
   if (!flags.release) cpSync(clientTarball, join(folder, 'template/vendor', basename(clientTarball)))
@@ -75,10 +80,10 @@ function packServer(clientTarball: string): string {
 }
 
 async function checkAndList(tarballs: readonly string[]): Promise<void> {
-  // The linters are slow to load.
-  const { lintPackage } = await import('./lint-package.ts')
+  const linters = installTool('package-linters', stagingFolder)
+  const { lintPackage } = await import(pathToFileURL(join(linters, 'lint-package.js')).href)
   for (const tarball of tarballs) {
-    const findings = await lintPackage(tarball)
+    const findings: string[] = await lintPackage(tarball)
     for (const finding of findings) console.error(`${tarball}: ${finding}`)
     if (findings.length > 0) process.exitCode = 1
   }

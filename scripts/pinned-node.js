@@ -1,31 +1,57 @@
-// Plain JavaScript, because it runs on whichever Node the machine has (20 or later).
-import { spawn } from 'node:child_process'
-import { pinnedNode } from './setup-state.js'
+// Provides a newer Node to a machine whose own is too old. Plain JavaScript, because it runs on Node 20.
+import { execSync, spawn } from 'node:child_process'
+import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 
-export const MIN_NODE_VERSION = [22, 21]
+export const PINNED_VERSION = '26.15.1'
+/** The same range as `engines` in package.json. */
+export const SUPPORTED_VERSIONS = '^22.21 || >=24.9'
 
-export function isNodeTooOld() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  const [minMajor, minMinor] = MIN_NODE_VERSION
-  return major < minMajor || (major === minMajor && minor < minMinor)
+const BINARY = process.platform === 'win32' ? 'node.exe' : 'node'
+
+/** The tests and benchmarks need the pinned major version. Everything else runs on the supported versions. */
+export function isNodeTooOld({ toDevelop }) {
+  const [major, minor] = process.versions.node.split('.').map(Number)
+  if (toDevelop) return major < Number.parseInt(PINNED_VERSION)
+  return major === 22 ? minor < 21 : major < 24 || (major === 24 && minor < 9)
+}
+
+/** npm puts this folder first on the PATH of a project's scripts, and `npm install` leaves the file alone. */
+export function pinnedNode(project) {
+  return join(project, 'node_modules', '.bin', BINARY)
+}
+
+/** Installs the package that npm's `node` package would choose, because that one needs an install script. */
+export function downloadPinnedNode(project) {
+  if (existsSync(pinnedNode(project))) return
+  process.stderr.write(`gamemesh: downloading Node ${PINNED_VERSION} into node_modules (once)\n`)
+  const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
+  const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
+  const cwd = mkdtempSync(join(project, 'node_modules', '.node-'))
+  try {
+    const command = `npm install ${name}@${PINNED_VERSION} --prefix . --no-audit --no-fund --loglevel=error`
+    execSync(command, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+    renameSync(join(cwd, 'node_modules', name, 'bin', BINARY), pinnedNode(project))
+  } finally {
+    rmSync(cwd, { recursive: true })
+  }
 }
 
 /**
- * Replaces this process with the pinned Node. Where `execve` is unavailable, it runs a child process instead, forwards signals
+ * Replaces this process with another Node. Where `execve` is unavailable, it runs a child process instead, forwards signals
  * to it, and exits the same way the child does. Never resolves.
  */
-export function execPinnedNode(args) {
-  if (process.execve && process.platform !== 'win32')
-    process.execve(pinnedNode, [pinnedNode, ...args], process.env)
+export function execNode(node, args) {
+  if (process.execve && process.platform !== 'win32') process.execve(node, [node, ...args], process.env)
   // The IPC channel carries no messages. It closes when this process dies, even from SIGKILL, which lets the child stop too.
-  const child = spawn(pinnedNode, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'] })
+  const child = spawn(node, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'] })
   const forward = (signal) => {
     // On Windows, the console sends Ctrl-C to the child too, and `kill` would interrupt its graceful shutdown.
     if (process.platform !== 'win32') child.kill(signal)
   }
   process.on('SIGINT', forward).on('SIGTERM', forward)
   child.once('error', (error) => {
-    process.stderr.write(`gamemesh: cannot run ${pinnedNode}: ${error.message}\n`)
+    process.stderr.write(`gamemesh: cannot run ${node}: ${error.message}\n`)
     process.exit(1)
   })
   child.once('exit', (code, signal) => {

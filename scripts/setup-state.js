@@ -1,32 +1,34 @@
-// Checks whether setup is needed. Every command runs this check, so it starts no processes and reads only the lockfile.
+// Checks whether setup is needed. Every command runs this check, so it reads only the lockfile.
+import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { isNodeTooOld, pinnedNode } from './pinned-node.js'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 export const lockfile = join(root, 'package-lock.json')
 export const installedLockfile = join(root, 'node_modules', '.gamemesh-lock.json')
 export const buildStamp = join(root, 'dist', '.built')
-
-/** The Node binary that npm installs as a dependency. */
-export const pinnedNode = join(
-  root,
-  'node_modules',
-  'node',
-  'bin',
-  process.platform === 'win32' ? 'node.exe' : 'node',
-)
+export const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
 
 const sources = ['src', 'web', 'examples/cards'].map((folder) => join(root, folder))
 
 /** An installed package has no lockfile and needs no setup, because npm installed its dependencies. */
-export function isSetUp() {
-  return !existsSync(lockfile) || (isInstalled() && isBuilt())
+export function isSetUp(purpose) {
+  const hasNode = !isNodeTooOld(purpose) || existsSync(pinnedNode(root))
+  return !existsSync(lockfile) || (hasNode && isInstalled() && isBuilt())
 }
 
-/** The pinned Node is missing if npm has omitted or pruned the development dependencies. */
+/** Returns an exit status. Setup runs in a child process, so that its signal handlers do not remain in this one. */
+export function setUpIfNeeded(purpose) {
+  if (isSetUp(purpose)) return 0
+  const args = [join(root, 'scripts', 'setup.js'), ...(purpose.toDevelop ? [] : ['--to-run'])]
+  return spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1
+}
+
+/** The compiler is missing if npm has omitted or pruned the development dependencies. */
 export function isInstalled() {
-  if (!existsSync(pinnedNode) || !existsSync(installedLockfile)) return false
+  if (!existsSync(compiler) || !existsSync(installedLockfile)) return false
   return readFileSync(installedLockfile).equals(readFileSync(lockfile))
 }
 

@@ -1,7 +1,7 @@
-// Installs the dependencies if package-lock.json has changed, and rebuilds `dist` if a source file has changed. A
-// server that runs from `dist` uses 30 MB less memory than a server that strips types at startup. This script must run
-// on Node 20, because it is what installs the pinned Node.
-import { spawnSync } from 'node:child_process'
+// Installs the dependencies if package-lock.json has changed, downloads Node if this one is too old, and rebuilds `dist` if
+// a source file has changed. A server that runs from `dist` uses 30 MB less memory than one that strips types at startup.
+// With `--to-run`, any supported Node is recent enough. This script itself must run on Node 20.
+import { execFileSync, execSync } from 'node:child_process'
 import {
   copyFileSync,
   existsSync,
@@ -13,16 +13,20 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { downloadPinnedNode, isNodeTooOld, pinnedNode } from './pinned-node.js'
 import {
   buildStamp,
+  compiler,
   installedLockfile,
   isBuilt,
   isInstalled,
   isSetUp,
   lockfile,
-  pinnedNode,
   root,
 } from './setup-state.js'
+
+const purpose = { toDevelop: !process.argv.includes('--to-run') }
+const commandOptions = { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }
 
 const lockFolder = join(root, '.setup-running')
 /** Contains the PID of the process that holds the lock. */
@@ -58,66 +62,30 @@ function sleep(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 }
 
-/** Uses a shell, because npm is a batch file on Windows. */
-function runNpm(command) {
-  const result = spawnSync(`npm ${command} --no-audit --no-fund --loglevel=error`, {
-    cwd: root,
-    stdio: ['ignore', 'inherit', 'inherit'],
-    shell: true,
-  })
-  if (result.error) throw result.error
-  return result.status === 0
-}
-
-function installPackages() {
-  // `npm ci` deletes node_modules, but Windows cannot delete the pinned Node while it runs this script.
-  const isNodeLocked = process.platform === 'win32' && existsSync(pinnedNode)
-  const command = isNodeLocked ? 'install --no-save' : 'ci'
-  // The build needs these packages even if NODE_ENV=production or npm's `omit` setting excludes them.
-  return runNpm(`${command} --include=dev --include=optional`)
-}
-
-/** The `node` package downloads its binary in an install script. If npm ignores scripts, this runs only that one. */
-function installPinnedNode() {
-  if (!existsSync(pinnedNode)) runNpm('rebuild node --ignore-scripts=false')
-  return existsSync(pinnedNode)
-}
-
 function install() {
   process.stderr.write('gamemesh: installing dependencies (once)\n')
-  if (!installPackages() || !installPinnedNode()) {
-    process.stderr.write('gamemesh: the installation failed; see above, then run "npm run setup" again\n')
-    process.exitCode = 1
-    return false
-  }
+  // `npm ci` deletes node_modules, but Windows cannot delete the pinned Node while it runs this script.
+  const isNodeLocked = process.platform === 'win32' && existsSync(pinnedNode(root))
+  const command = isNodeLocked ? 'install --no-save' : 'ci'
+  // The build needs these packages even if NODE_ENV=production or npm's `omit` setting excludes them.
+  const flags = '--include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error'
+  execSync(`npm ${command} ${flags}`, commandOptions)
   copyFileSync(lockfile, installedLockfile)
-  return true
-}
-
-function runNode(args) {
-  const result = spawnSync(pinnedNode, args, { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] })
-  if (result.error) throw result.error
-  return result.status === 0
 }
 
 /** Strips types without checking them. `npm run typecheck` checks them. */
-function build() {
+function build(node) {
   const startedAt = new Date()
-  const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const options = ['-p', 'tsconfig.build.json', '--noCheck', '--declaration', 'false', '--sourceMap', 'false']
-  const succeeded = runNode([compiler, ...options]) && runNode([join(root, 'scripts', 'build-web.js')])
-  if (!succeeded) {
-    process.stderr.write('gamemesh: the build failed; see the errors above\n')
-    process.exitCode = 1
-    return
-  }
+  execFileSync(node, [compiler, ...options], commandOptions)
+  execFileSync(node, [join(root, 'scripts', 'build-web.js')], commandOptions)
   // The stamp gets the build's start time, so that a file edited during the build triggers another build.
   writeFileSync(buildStamp, '')
   utimesSync(buildStamp, startedAt, startedAt)
 }
 
 function main() {
-  if (isSetUp()) return
+  if (isSetUp(purpose)) return
   while (!tryLock()) {
     if (isLockStale()) rmSync(lockFolder, { recursive: true, force: true })
     else sleep(LOCK_POLL_MS)
@@ -128,7 +96,14 @@ function main() {
     process.exit(130)
   })
   try {
-    if ((isInstalled() || install()) && !isBuilt()) build()
+    // If the pinned Node is here, it may be running this script and hiding an older one, so an installation must restore it.
+    const needsPinnedNode = isNodeTooOld(purpose) || existsSync(pinnedNode(root))
+    if (!isInstalled()) install()
+    if (needsPinnedNode) downloadPinnedNode(root)
+    if (!isBuilt()) build(needsPinnedNode ? pinnedNode(root) : process.execPath)
+  } catch (error) {
+    process.stderr.write(`gamemesh: setup failed; see above, then try again\n${error.message}\n`)
+    process.exitCode = 1
   } finally {
     release()
   }

@@ -1,13 +1,13 @@
-import { createRequire } from 'node:module'
-import { dirname } from 'node:path'
+import { join } from 'node:path'
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { DOCS_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
+import { WEB_ROOT } from '../../platform/http/web-files.ts'
 import { openApiDocument } from './openapi/openapi.ts'
 
-/** Swagger UI is served from the installed package instead of a CDN, so that the page works offline. */
-const SWAGGER_UI_ROOT = dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'))
+/** The build copies Swagger UI here, so that the page needs no CDN and works offline. */
+const SWAGGER_UI_ROOT = join(WEB_ROOT, 'swagger-ui')
 const SWAGGER_UI_FILES = ['swagger-ui.css', 'swagger-ui-bundle.js', 'favicon-32x32.png']
 
 /** The page loads its scripts from files, so that its Content-Security-Policy can forbid inline scripts. */

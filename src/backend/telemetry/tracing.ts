@@ -12,21 +12,35 @@ import {
   TraceFlags,
   type Tracer,
 } from '@opentelemetry/api'
-import { defaultResource, envDetector, resourceFromAttributes } from '@opentelemetry/resources'
-import { NodeSDK } from '@opentelemetry/sdk-node'
-import { AlwaysOnSampler, StackContextManager } from '@opentelemetry/sdk-trace'
 import type { Logger } from '../../base/logger-port.ts'
 import type { BackgroundTracer, Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
 import { type Environment, copyToProcessEnv } from '../../platform/config/env.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { version } from '../../platform/version.ts'
+import {
+  AlwaysOnSampler,
+  BatchSpanProcessor,
+  defaultResource,
+  detectResources,
+  envDetector,
+  GrpcExporter,
+  JsonExporter,
+  ProtobufExporter,
+  resourceFromAttributes,
+  TracerProvider,
+} from './otel-sdk.ts'
 import { traceSampler } from './trace-sampler.ts'
 
 /** How long shutdown waits for the collector to accept the remaining spans. */
 const FLUSH_TIMEOUT_MS = 1_000
 /** Extracts the message from an SDK error. The SDK logs each error as JSON that includes a stack trace. */
 const SDK_ERROR_MESSAGE = /"message":"([^"]+)"/
+const EXPORTERS = new Map<string, typeof ProtobufExporter | typeof JsonExporter | typeof GrpcExporter>([
+  ['http/protobuf', ProtobufExporter],
+  ['http/json', JsonExporter],
+  ['grpc', GrpcExporter],
+])
 
 export interface Tracing {
   readonly tracer: RequestTracer & BackgroundTracer
@@ -45,25 +59,22 @@ export function openTracing(
 ): Tracing {
   sendDiagnosticsTo(log)
   copyToProcessEnv(variables)
-  const sdk = new NodeSDK({
-    resource: defaultResource().merge(
-      resourceFromAttributes({
-        'service.name': 'gamemesh',
-        'service.version': version(),
-        'service.instance.id': `${region}/${instance}`,
-        'gamemesh.region': region,
-        'gamemesh.role': role,
-      }),
-    ),
-    // The default detectors would export the command line, username and hostname.
-    resourceDetectors: [envDetector],
-    sampler: new AlwaysOnSampler(),
-    // The default context manager uses AsyncLocalStorage. On Node versions older than 24, that slows down all promises.
-    contextManager: new StackContextManager(),
-    metricReaders: [],
-    logRecordProcessors: [],
+  const identity = resourceFromAttributes({
+    'service.name': 'gamemesh',
+    'service.version': version(),
+    'service.instance.id': `${region}/${instance}`,
+    'gamemesh.region': region,
+    'gamemesh.role': role,
   })
-  sdk.start()
+  const provider = new TracerProvider({
+    // The other detectors would export the command line, username and hostname.
+    resource: defaultResource()
+      .merge(identity)
+      .merge(detectResources({ detectors: [envDetector] })),
+    sampler: new AlwaysOnSampler(),
+    spanProcessors: [createSpanProcessor(variables)],
+  })
+  if (!isDisabled(variables)) trace.setGlobalTracerProvider(provider)
   const tracer = trace.getTracer('gamemesh', version())
   const shouldSample = traceSampler(variables, log)
   return {
@@ -76,10 +87,36 @@ export function openTracing(
           : undefined,
     },
     async close() {
-      const flushPromise = sdk.shutdown().catch(() => {})
+      const flushPromise = provider.shutdown().catch(() => {})
       await Promise.race([flushPromise, sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
     },
   }
+}
+
+function isDisabled(variables: Environment): boolean {
+  return (
+    variables['OTEL_SDK_DISABLED']?.toLowerCase() === 'true' || variables['OTEL_TRACES_EXPORTER'] === 'none'
+  )
+}
+
+/** Each exporter reads its own variables, such as the endpoint and the headers. */
+function createSpanProcessor(variables: Environment): BatchSpanProcessor {
+  const protocol =
+    variables['OTEL_EXPORTER_OTLP_TRACES_PROTOCOL'] ??
+    variables['OTEL_EXPORTER_OTLP_PROTOCOL'] ??
+    'http/protobuf'
+  if (!EXPORTERS.has(protocol)) diag.warn(`the OTLP protocol "${protocol}" is unknown; using http/protobuf`)
+  const Exporter = EXPORTERS.get(protocol) ?? ProtobufExporter
+
+  const option = (key: keyof ConstructorParameters<typeof BatchSpanProcessor>[0], name: string) =>
+    Number(variables[name]) >= 0 && { [key]: Number(variables[name]) }
+  return new BatchSpanProcessor({
+    exporter: new Exporter(),
+    ...option('maxQueueSize', 'OTEL_BSP_MAX_QUEUE_SIZE'),
+    ...option('maxExportBatchSize', 'OTEL_BSP_MAX_EXPORT_BATCH_SIZE'),
+    ...option('scheduledDelayMillis', 'OTEL_BSP_SCHEDULE_DELAY'),
+    ...option('exportTimeoutMillis', 'OTEL_BSP_EXPORT_TIMEOUT'),
+  })
 }
 
 function startRequest(

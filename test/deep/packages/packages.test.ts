@@ -83,6 +83,19 @@ it('[PACK-1] gamemesh includes every document that its code refers to', () => {
   expect(documents.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
+it('[PACK-1021] gamemesh includes the OpenTelemetry SDK and Swagger UI with their licenses, but not their packages', async () => {
+  const cwd = installed('gamemesh')
+  const packages = globSync('{*swagger*,@scarf/*,@grpc/*,@opentelemetry/*}', { cwd: join(cwd, '..') })
+  expect(packages).toEqual(['@opentelemetry/api'])
+
+  await run(process.execPath, ['dist/backend/telemetry/tracing.js'], { cwd })
+  const sdk = readFileSync(join(cwd, 'dist/backend/telemetry/otel-sdk.js'), 'utf8')
+  expect(sdk).toMatch(/^\/\/ @grpc\/grpc-js [\d.]+\n[\s/]*Apache License/m)
+  expect(readdirSync(join(cwd, 'dist/web/swagger-ui'))).toEqual(
+    expect.arrayContaining(['swagger-ui-bundle.js', 'swagger-ui-bundle.js.LICENSE.txt', 'LICENSE', 'NOTICE']),
+  )
+})
+
 it.each(SDKS)('[PACK-1] %s has no dependencies', (name) => {
   const packages = readdirSync(join(project(name), 'node_modules')).filter((each) => !each.startsWith('.'))
   expect(packages).toEqual(['@gamemesh'])

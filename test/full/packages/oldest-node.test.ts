@@ -20,9 +20,9 @@ it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
   const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
   const npx = (...args: string[]) =>
     run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
-  // On a Node that is too old, jest.config.js would switch to the pinned one.
-  const { stdout: tooOld } = await npx('--print', "require('./scripts/pinned-node.js').isNodeTooOld()")
-  expect(tooOld).toContain('false')
+  // On a Node that is too old, the global setup would download the pinned one.
+  const isTooOld = "require('./scripts/pinned-node.js').isNodeTooOld({ toDevelop: false })"
+  expect((await npx('--print', isTooOld)).stdout).toContain('false')
   const { stdout } = await npx('node_modules/jest/bin/jest.js', ...selection).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
   )

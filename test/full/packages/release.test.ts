@@ -1,4 +1,4 @@
-// Follows CONTRIBUTING.md up to the dry run, in a copy of the repository that has another version.
+// Follows RELEASING.md up to the dry run, in a copy of the repository that has another version.
 import { once } from 'node:events'
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -19,7 +19,7 @@ const read = (path: string) => readFileSync(join(clone, path), 'utf8')
 beforeAll(async () => {
   clone = mkdtempSync(join(tmpdir(), 'gamemesh-release-'))
   const sources = (await shell("git ls-files -- ':!test'", ROOT)).trim().split('\n')
-  for (const path of [...sources, 'dist/web'])
+  for (const path of [...sources, 'dist/web', 'dist/backend/telemetry/otel-sdk.js'])
     cpSync(join(ROOT, path), join(clone, path), { recursive: true })
 
   await shell(`npm version ${VERSION} --no-git-tag-version`, clone)

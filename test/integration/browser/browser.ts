@@ -1,7 +1,10 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Browser, type BrowserServer, chromium } from 'playwright-core'
+import { installTool } from '../../../scripts/install-tool.ts'
+import { errorMessage } from '../../../src/base/errors.ts'
 
 /** Holds the address of the browser that Jest's global setup starts for all test files. */
 export const BROWSER_ENDPOINT = 'GAMEMESH_TEST_BROWSER'
@@ -39,7 +42,7 @@ async function launchOptions() {
   const installed = SYSTEM_BROWSERS.find((path) => existsSync(path))
   if (installed !== undefined) return { executablePath: installed, args }
   if (process.platform !== 'linux') throw new Error('install Google Chrome; the bundled browser needs Linux')
-  if (!existsSync(UNPACKED)) await unpack()
+  if (!existsSync(UNPACKED)) await download()
   return {
     executablePath: join(UNPACKED, 'chromium'),
     args,
@@ -47,22 +50,22 @@ async function launchOptions() {
   }
 }
 
-/** Two runs may unpack concurrently, so each uses a separate folder. The first to finish renames its folder. */
-async function unpack(): Promise<void> {
+/** Two runs may download concurrently, so each uses a separate folder. The first to finish renames its folder. */
+async function download(): Promise<void> {
+  console.error('\nDownloading Chromium (once)')
   await mkdir(dirname(UNPACKED), { recursive: true })
   const folder = await mkdtemp(`${UNPACKED}-`)
-  const { TMPDIR } = process.env
-  process.env['TMPDIR'] = folder
   try {
-    const { default: packed } = await import('@sparticuz/chromium')
-    await packed.executablePath()
+    const tool = installTool('chromium', folder)
+    execFileSync(process.execPath, [join(tool, 'unpack.js')], { env: { ...process.env, TMPDIR: folder } })
+    await rm(tool, { recursive: true })
     await writeFile(join(folder, 'fonts.conf'), FONTS)
     await rename(folder, UNPACKED)
   } catch (error) {
-    if (!existsSync(UNPACKED)) throw error
+    if (existsSync(UNPACKED)) return
+    const remedy = 'check that npm can reach its registry, or install Chromium or Google Chrome'
+    throw new Error(`cannot download Chromium; ${remedy}\n${errorMessage(error)}`, { cause: error })
   } finally {
-    if (TMPDIR === undefined) delete process.env['TMPDIR']
-    else process.env['TMPDIR'] = TMPDIR
     await rm(folder, { recursive: true, force: true })
   }
 }

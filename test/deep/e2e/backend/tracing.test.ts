@@ -1,4 +1,8 @@
 // Real servers that send their traces to a real OTLP receiver.
+import { once } from 'node:events'
+import { createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -10,9 +14,9 @@ const CLIENT_SPAN = 'b'.repeat(16)
 const CLIENT_HEADERS = { traceparent: `00-${CLIENT_TRACE}-${CLIENT_SPAN}-01`, 'gamemesh-traced': 'true' }
 /** Longer than a shutdown takes on a busy machine. */
 const COLLECTOR_TIMEOUT_MS = 60_000
-/** Writes to stderr whenever an SDK file is loaded. */
+/** Writes to stderr when the SDK is loaded. */
 const REPORT_SDK = `data:text/javascript,import { registerHooks } from 'node:module';
-registerHooks({ resolve(name, context, next) { if (name.includes('opentelemetry')) console.error(name); return next(name, context) } })`
+registerHooks({ resolve(name, context, next) { if (name.includes('otel-sdk')) console.error(name); return next(name, context) } })`
 
 const receiver = new OtlpReceiver({ responds: true })
 const hangingReceiver = new OtlpReceiver({ responds: false })
@@ -60,7 +64,7 @@ describe('tracing', () => {
       ...environment,
       OTEL_TRACES_SAMPLER: 'parentbased_always_off',
     })
-    expect(main.log()).toContain('@opentelemetry/sdk')
+    expect(main.log()).toContain('otel-sdk')
 
     await start(main, 'eu')
     // The client's trace flags are ignored, and `eu` does not start traces itself.
@@ -88,6 +92,28 @@ describe('tracing', () => {
     ])
   })
 
+  it('[TRC-2] exports over gRPC, with the service name that the environment sets', async () => {
+    const collector = createServer().listen(0, '127.0.0.1').unref()
+    await once(collector, 'listening')
+    const called = once(collector, 'request')
+    const server = await cluster.addServer({
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${(collector.address() as AddressInfo).port}`,
+      OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc',
+      OTEL_SERVICE_NAME: 'my-game',
+      OTEL_TRACES_SAMPLER: 'always_on',
+      OTEL_BSP_SCHEDULE_DELAY: '50',
+    })
+    await start(server)
+
+    const [request, response] = await called
+    const body = await text(request)
+    response.writeHead(200, { 'grpc-status': '0' }).end()
+    collector.close()
+    expect(request.url).toBe('/opentelemetry.proto.collector.trace.v1.TraceService/Export')
+    expect(body).toContain('POST /game/start')
+    expect(body).toContain('my-game')
+  })
+
   it('[TEL-6] does not delay requests or shutdown when the collector is unresponsive', async () => {
     const server = await cluster.addServer({
       OTEL_EXPORTER_OTLP_ENDPOINT: await hangingReceiver.listen(),
@@ -113,7 +139,6 @@ describe('tracing', () => {
   it('[TRC-2] does not load the SDK unless an endpoint is configured', async () => {
     const server = await cluster.addServer({ OTEL_TRACES_SAMPLER: 'always_on' })
     await start(server)
-    // The metrics library loads the small API package, so check only for the SDK.
-    expect(server.log()).not.toContain('@opentelemetry/sdk')
+    expect(server.log()).not.toContain('otel-sdk')
   })
 })

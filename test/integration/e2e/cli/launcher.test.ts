@@ -13,8 +13,9 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { readProjectFile } from '../../../repository/tidy/project-files.ts'
 import { itNeeding } from '../../../support/needs.ts'
-import { placeNode } from './place-node.ts'
+import { pretendNode } from './pretend-node.ts'
 
 const LAUNCHER = fileURLToPath(new URL('../../../../bin/gamemesh.js', import.meta.url))
 const SCRIPTS = fileURLToPath(new URL('../../../../scripts', import.meta.url))
@@ -61,15 +62,20 @@ interface Launched {
 
 interface LaunchOptions {
   readonly args?: readonly string[]
-  /** Simulates a Node version that has no `process.execve`. */
-  readonly oldNode?: boolean
+  /** The version that the launcher's Node reports. */
+  readonly node?: string
   /** Called once, when the command prints "waiting". */
   readonly whenWaiting?: (launcher: ChildProcess) => void
 }
 
-function launch({ args = [], oldNode = false, whenWaiting }: LaunchOptions = {}): Promise<Launched> {
+function launch({
+  args = [],
+  node = process.versions.node,
+  whenWaiting,
+}: LaunchOptions = {}): Promise<Launched> {
   return new Promise((resolve) => {
-    const preload = oldNode ? ['--require', join(root, 'without-execve.cjs')] : []
+    const withoutExecve = node.startsWith('20.') ? ['--require', join(root, 'without-execve.cjs')] : []
+    const preload = [pretendNode(node), ...withoutExecve]
     const child = spawn(process.execPath, [...preload, join(root, 'bin', 'gamemesh.js'), ...args])
     let output = ''
     const collect = (chunk: Buffer) => {
@@ -86,7 +92,7 @@ function launch({ args = [], oldNode = false, whenWaiting }: LaunchOptions = {})
 /** Installs a fake pinned Node that prints a marker when it runs. */
 function pinNode(): void {
   const script = `#!/bin/sh\nprintf 'pinned, '\nexec '${process.execPath}' "$@"\n`
-  chmodSync(put('node_modules/node/bin/node', script), 0o755)
+  chmodSync(put('node_modules/.bin/node', script), 0o755)
 }
 
 /** A script that waits for SIGTERM or an IPC disconnect, and prints which occurred. */
@@ -111,11 +117,6 @@ describe('bin/gamemesh.js', () => {
     })
   })
 
-  it('[CLI-10] runs the sources if there is no build', async () => {
-    put('src/cli/main.ts', 'const words: string[] = process.argv.slice(2); console.log("sources", ...words)')
-    expect(await launch({ args: ['serve'] })).toEqual({ status: 0, output: 'set up, sources serve\n' })
-  })
-
   it("[CLI-10] runs dist in a packaged copy, and exits with the command's status", async () => {
     put('dist/cli/main.js', 'console.log("dist"); process.exitCode = 2')
     expect(await launch()).toEqual({ status: 2, output: 'set up, dist\n' })
@@ -123,7 +124,7 @@ describe('bin/gamemesh.js', () => {
 
   it('[CLI-10] skips setup until a source file changes', async () => {
     put('node_modules/.gamemesh-lock.json', '{}')
-    placeNode(join(root, 'node_modules/node'))
+    put('node_modules/typescript/bin/tsc', '')
     for (const file of ['tsconfig.json', 'tsconfig.build.json']) put(file, '{}')
     const source = put('src/cli/main.ts', '')
     put('web/page.tsx', '')
@@ -146,18 +147,32 @@ describe('bin/gamemesh.js', () => {
     expect(await launch()).toEqual({ status: 3, output: '' })
   })
 
-  for (const oldNode of [false, true]) {
-    itWithShell(`[CLI-10] switches to the pinned Node (old Node: ${oldNode})`, async () => {
+  itWithShell('[CLI-1020] stays on a supported Node, even if the pinned one is there', async () => {
+    pinNode()
+    put('dist/cli/main.js', 'console.log("dist")')
+    expect(await launch({ node: '22.21.0' })).toEqual({ status: 0, output: 'set up, dist\n' })
+  })
+
+  it('[CLI-1020] names the supported versions if an installed package runs on another one', async () => {
+    rmSync(join(root, 'package-lock.json'))
+    const { engines } = JSON.parse(readProjectFile('package.json'))
+    const output = expect.stringContaining(`Node ${engines.node} is required`)
+    expect(await launch({ node: '24.8.0' })).toEqual({ status: 1, output })
+  })
+
+  // Node 20 has no `process.execve`.
+  for (const node of ['20.20.2', '22.20.0']) {
+    itWithShell(`[CLI-10] switches to the pinned Node (Node ${node})`, async () => {
       pinNode()
       put('dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2)); process.exitCode = 2')
-      const launched = await launch({ args: ['serve', 'a b'], oldNode })
+      const launched = await launch({ args: ['serve', 'a b'], node })
       expect(launched).toEqual({ status: 2, output: 'set up, pinned, dist serve a b\n' })
     })
 
-    itWithShell(`[CLI-10] forwards signals to the command (old Node: ${oldNode})`, async () => {
+    itWithShell(`[CLI-10] forwards signals to the command (Node ${node})`, async () => {
       pinNode()
       put('dist/cli/main.js', WAITS)
-      const launched = await launch({ oldNode, whenWaiting: (launcher) => launcher.kill('SIGTERM') })
+      const launched = await launch({ node, whenWaiting: (launcher) => launcher.kill('SIGTERM') })
       expect(launched).toEqual({ status: 7, output: 'set up, pinned, waiting\nSIGTERM\n' })
     })
   }
@@ -165,7 +180,7 @@ describe('bin/gamemesh.js', () => {
   itWithShell('[CLI-10] disconnects from the command when the launcher is killed', async () => {
     pinNode()
     put('dist/cli/main.js', WAITS)
-    const { output } = await launch({ oldNode: true, whenWaiting: (launcher) => launcher.kill('SIGKILL') })
+    const { output } = await launch({ node: '20.20.2', whenWaiting: (launcher) => launcher.kill('SIGKILL') })
     expect(output).toBe('set up, pinned, waiting\nalone\n')
   })
 })

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { spawnSync } from 'node:child_process'
 import {
   appendFileSync,
+  chmodSync,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -11,10 +12,10 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { placeNode } from './place-node.ts'
+import { itNeeding } from '../../../support/needs.ts'
+import { pretendNode } from './pretend-node.ts'
 
 const SCRIPTS = join(import.meta.dirname, '../../../../scripts')
-const PLACE_NODE = new URL('place-node.ts', import.meta.url).href
 const INSTALL_TIMEOUT_MS = 120_000
 
 let root: string
@@ -34,9 +35,8 @@ beforeEach(() => {
   for (const file of ['tsconfig.json', 'tsconfig.build.json', 'src/main.ts', 'web/page.tsx', 'dist/main.js'])
     put(file)
   for (const tool of ['node_modules/typescript/bin/tsc', 'scripts/build-web.js']) put(tool)
-  for (const script of ['setup.js', 'setup-state.js'])
+  for (const script of ['setup.js', 'setup-state.js', 'pinned-node.js', 'provide-node.js'])
     copyFileSync(join(SCRIPTS, script), join(root, 'scripts', script))
-  placeNode(join(root, 'node_modules/node'))
 })
 
 afterEach(() => rmSync(root, { recursive: true }))
@@ -69,36 +69,73 @@ it('[CLI-10] setup runs on early versions of Node 20, whose directory entries ha
   expect(setUp(20_000, { NODE_OPTIONS })).toMatchObject({ status: 0, stderr: '' })
 })
 
+describe('the pinned Node', () => {
+  const itWithShell = itNeeding('a POSIX shell')
+  const hasPinnedNode = () => existsSync(join(root, 'node_modules/.bin/node'))
+
+  /** Stands in for `npm ci`, and for `npm install` of a package that contains Node. */
+  const NPM = `#!/bin/sh
+    if [ "$1" = ci ]; then rm -f node_modules/.bin/node; exit; fi
+    mkdir -p "node_modules/\${2%@*}/bin" && ln -s '${process.execPath}' "node_modules/\${2%@*}/bin/node"`
+
+  function runOn(node: string, command: string, npm = NPM) {
+    chmodSync(put('node_modules/.bin/npm', npm), 0o755)
+    const env = { ...process.env, PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}` }
+    const args = [pretendNode(node), ...`scripts/${command}`.split(' ')]
+    return spawnSync(process.execPath, args, { cwd: root, env, encoding: 'utf8' })
+  }
+
+  for (const [node, command, downloads] of [
+    ['20.20.2', 'setup.js --to-run', true],
+    ['22.21.0', 'setup.js --to-run', false],
+    ['24.9.0', 'setup.js', true],
+    ['26.0.0', 'setup.js', false],
+    ['23.11.0', 'provide-node.js', true],
+    ['24.9.0', 'provide-node.js', false],
+  ] as const)
+    itWithShell(`[CLI-1020] is ${downloads ? '' : 'not '}downloaded by ${command} on Node ${node}`, () => {
+      expect(runOn(node, command)).toMatchObject({ status: 0 })
+      expect(hasPinnedNode()).toBe(downloads)
+    })
+
+  itWithShell('[CLI-1020] is restored after an installation that it ran itself', () => {
+    put('node_modules/.bin/node')
+    put('package-lock.json', '{"changed":true}')
+
+    expect(runOn('26.0.0', 'setup.js')).toMatchObject({ status: 0 })
+    expect(hasPinnedNode()).toBe(true)
+  })
+
+  itWithShell('[CLI-1020] fails the setup if it cannot be downloaded', () => {
+    const stderr = expect.stringContaining('setup failed')
+
+    expect(runOn('20.20.2', 'setup.js', '#!/bin/sh\nexit 1')).toMatchObject({ status: 1, stderr })
+    expect(existsSync(join(root, '.setup-running'))).toBe(false)
+  })
+})
+
 describe('a checkout without its build tools', () => {
   /** Declares the tools as local packages, so that the real npm can install them offline. */
   beforeEach(() => {
     rmSync(join(root, 'node_modules'), { recursive: true })
-    put(
-      'tools/node/package.json',
-      '{"name":"node","version":"1.0.0","scripts":{"preinstall":"node install.mjs"}}',
-    )
-    put('tools/node/install.mjs', `import { placeNode } from ${JSON.stringify(PLACE_NODE)}; placeNode('.')`)
+    put('tools/bundler/package.json', '{"name":"bundler","version":"1.0.0"}')
     put('tools/typescript/package.json', '{"name":"typescript","version":"1.0.0"}')
     put('tools/typescript/bin/tsc')
+    put('scripts/build-web.js', "import '../node_modules/bundler/index.js'")
+    put('tools/bundler/index.js')
     put('.npmrc', 'install-links=true\n')
 
     const dependencies = {
-      devDependencies: { node: 'file:tools/node' },
+      devDependencies: { bundler: 'file:tools/bundler' },
       // The real compiler's native binary is an optional dependency.
       optionalDependencies: { typescript: 'file:tools/typescript' },
     }
     const packages = {
       '': dependencies,
-      'node_modules/node': {
-        version: '1.0.0',
-        resolved: 'file:tools/node',
-        dev: true,
-        hasInstallScript: true,
-      },
+      'node_modules/bundler': { version: '1.0.0', resolved: 'file:tools/bundler', dev: true },
       'node_modules/typescript': { version: '1.0.0', resolved: 'file:tools/typescript', optional: true },
     }
-    const allowScripts = { 'file:tools/node': true }
-    put('package.json', JSON.stringify({ type: 'module', ...dependencies, allowScripts }))
+    put('package.json', JSON.stringify({ type: 'module', ...dependencies }))
     put('package-lock.json', JSON.stringify({ lockfileVersion: 3, packages }))
   })
 

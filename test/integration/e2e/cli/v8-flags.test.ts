@@ -34,7 +34,7 @@ function runNode(script: string, extraFlags: readonly string[] = []) {
 }
 
 // V8 reports an unknown flag on standard error, and then ignores it.
-it('the pinned Node supports the flags that delay the memory reducer', async () => {
+it('Node supports the flags that delay the memory reducer', async () => {
   expect(await runNode(SET_FLAGS)).toMatchObject({ stderr: '' })
 })
 

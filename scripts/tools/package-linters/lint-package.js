@@ -5,10 +5,10 @@ import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 
 /** The packages contain only ES modules, so CommonJS type resolution is not checked. */
-const RESOLUTIONS = ['node16-esm', 'bundler'] as const
+const RESOLUTIONS = ['node16-esm', 'bundler']
 
 /** Returns the packaging problems that would affect the package's users. */
-export async function lintPackage(tarball: string): Promise<string[]> {
+export async function lintPackage(tarball) {
   const bytes = readFileSync(tarball)
   const { messages, pkg } = await publint({ pack: { tarball: new Uint8Array(bytes).buffer } })
   const analysis = await checkPackage(createPackageFromTarballData(bytes))

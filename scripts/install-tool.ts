@@ -1,0 +1,14 @@
+import { execSync } from 'node:child_process'
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+
+/**
+ * Installs a copy of `scripts/tools/NAME` in a temporary folder, and returns the copy's path. These tools are large and
+ * only one task needs each of them, so `npm start` does not install them. Throws an error that includes npm's output.
+ */
+export function installTool(name: 'chromium' | 'package-linters', temporaryFolder: string): string {
+  const cwd = join(temporaryFolder, `${name}-tool`)
+  cpSync(join(import.meta.dirname, 'tools', name), cwd, { recursive: true })
+  execSync('npm ci --ignore-scripts --prefer-offline --no-audit --no-fund', { cwd, stdio: 'pipe' })
+  return cwd
+}
