@@ -21,20 +21,21 @@ defaults:
     # Naming the shell turns on pipefail.
     shell: bash
 
-# The runner's own Node is enough, because `npm run setup` installs the pinned version.
+# The runner's own Node is enough, because `npm run setup` downloads a newer one if the tests need it.
 jobs:
   test:
     runs-on: ubuntu-24.04
     # Exceeds the sum of the step limits in .ci/run, so that the script can report which step hung.
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-dotnet@v6
+      - uses: actions/setup-dotnet@a98b56852c35b8e3190ac28c8c2271da59106c68 # v6.0.0
         with:
           dotnet-version: 8.0.x
-      # If Docker is running, .ci/run would repeat the compose job within its own time limit.
+      # If Docker is running, .ci/run would repeat the compose job within its own time limit. Without it, Cassandra runs
+      # on Java, and the testcontainers job covers the other way.
       - name: Stop Docker
         run: sudo systemctl stop docker.socket docker.service
       # The storage tests need root to mount a tmpfs and to attach strace to a running server. With CI set, they
@@ -48,12 +49,12 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
           # The rolling upgrade starts from the last release's tag.
           fetch-depth: 0
-      - uses: actions/setup-dotnet@v6
+      - uses: actions/setup-dotnet@a98b56852c35b8e3190ac28c8c2271da59106c68 # v6.0.0
         with:
           dotnet-version: 8.0.x
       - name: Stop Docker
@@ -67,11 +68,11 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       # The runner has Maven and Chrome but no Docker, so Cassandra runs on Java.
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@b6effb05e454b25005698d916606bdc6ffcbf961 # v5.7.0
         with:
           distribution: temurin
           java-version: 17
@@ -81,7 +82,7 @@ jobs:
     runs-on: windows-2025
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       # Cassandra does not run on Windows, and the runner cannot run Linux containers. Without CI, the Cassandra tests
@@ -96,12 +97,17 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
+        # Setup downloads Node on the first, and uses the second, which is the oldest supported version.
+        node: ['20', '22.21.0']
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: ${{ matrix.node }}
       # The runner stops the servers when the job ends.
       - name: Run npm start in a fresh clone, open the console and start a session
         run: |
@@ -116,24 +122,43 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: npm run test:deep -- deploy/compose
         env:
           # Naming the command makes a missing engine a failure instead of a skipped test.
           GAMEMESH_TEST_COMPOSE: docker compose
-      # If Docker is running, the tests start Cassandra through testcontainers.
-      - run: npm test -- test/integration/cassandra/cli
+
+  # Runs the Cassandra tests as they run for a contributor who has Docker.
+  testcontainers:
+    strategy:
+      fail-fast: false
+      matrix:
+        cassandra: ['4.1', '5.0']
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      CASSANDRA_TEST_VERSION: ${{ matrix.cassandra }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      # The tests would otherwise fall back to Java and pass, even if no container started.
+      - name: Remove Maven
+        run: while mvn=$(type -P mvn); do sudo rm "$mvn"; hash -r; done
+      - run: npm test -- test/integration/cassandra
+      # Clusters of several nodes run only on Java.
+      - run: npm run test:deep -- 'test/deep/cassandra/(?!own-cluster)'
 
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      # Includes development dependencies, because some of them are bundled into the console.
+      # Includes development dependencies, because some of them are bundled into the console and the server.
       - run: npm audit --audit-level=high
 
   # Checks the deployment files with the real tools, which `npm test` does not require.
@@ -141,7 +166,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v7
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - name: Build the Kubernetes overlays
