@@ -61,6 +61,13 @@ jobs:
         run: sudo systemctl stop docker.socket docker.service
       - run: sudo env "PATH=$PATH" .ci/provide-tools
       - run: sudo apt-get update -q && sudo apt-get install -q -y nginx
+      - name: Install Godot
+        working-directory: ${{ runner.temp }}
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh release download 4.6.3-stable --repo godotengine/godot --pattern '*_linux.x86_64.zip' --output godot.zip
+          unzip -p godot.zip | sudo install /dev/stdin /usr/local/bin/godot
       - run: sudo env "PATH=$PATH" npm run setup
       - run: sudo env "PATH=$PATH" CI=true npm run test:full
 
