@@ -3,8 +3,8 @@ import { root, setUpIfNeeded } from './scripts/setup-state.js'
 import { createConfig } from './test/support/jest/create-config.js'
 
 // An editor may start Jest on a Node that is too old for the tests.
-if (isNodeTooOld({ toDevelop: true })) {
-  if (setUpIfNeeded({ toDevelop: true }) !== 0) process.exit(1)
+if (isNodeTooOld({ toRun: false })) {
+  if (setUpIfNeeded({ toRun: false }) !== 0) process.exit(1)
   await execNode(pinnedNode(root), [...process.execArgv, ...process.argv.slice(1)])
 }
 

@@ -8,11 +8,11 @@ import { execNode, isNodeTooOld, pinnedNode, SUPPORTED_VERSIONS } from '../scrip
 import { root, setUpIfNeeded } from '../scripts/setup-state.js'
 
 const entryPoint = join(root, 'dist', 'cli', 'main.js')
-const status = setUpIfNeeded({ toDevelop: false })
+const status = setUpIfNeeded({ toRun: true })
 
 if (status !== 0) {
   process.exitCode = status
-} else if (!isNodeTooOld({ toDevelop: false })) {
+} else if (!isNodeTooOld({ toRun: true })) {
   await import(pathToFileURL(entryPoint).href)
 } else if (existsSync(pinnedNode(root))) {
   await execNode(pinnedNode(root), [entryPoint, ...process.argv.slice(2)])

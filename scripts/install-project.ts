@@ -1,9 +1,9 @@
-import { execSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeProject } from '../src/cli/new/write-project.ts'
 import { version } from '../src/platform/version.ts'
+import { runNpm } from './pinned-node.js'
 
 /** Installs an example that `gamemesh new` created. Git has neither its key nor its packages, so a new project supplies them. */
 export function installProject(folder: string): void {
@@ -19,5 +19,5 @@ export function installProject(folder: string): void {
 
   // An earlier lock file has the checksums of earlier packages.
   rmSync(join(folder, 'package-lock.json'), { force: true })
-  execSync('npm install --prefer-offline --no-audit --no-fund', { cwd: folder })
+  runNpm('install --prefer-offline', { cwd: folder })
 }

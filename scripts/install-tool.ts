@@ -1,6 +1,6 @@
-import { execSync } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
+import { runNpm } from './pinned-node.js'
 
 /**
  * Installs a copy of `scripts/tools/NAME` in a temporary folder, and returns the copy's path. These tools are large and
@@ -9,6 +9,6 @@ import { join } from 'node:path'
 export function installTool(name: 'chromium' | 'package-linters', temporaryFolder: string): string {
   const cwd = join(temporaryFolder, `${name}-tool`)
   cpSync(join(import.meta.dirname, 'tools', name), cwd, { recursive: true })
-  execSync('npm ci --ignore-scripts --prefer-offline --no-audit --no-fund', { cwd, stdio: 'pipe' })
+  runNpm('ci --ignore-scripts --prefer-offline', { cwd, stdio: 'pipe' })
   return cwd
 }

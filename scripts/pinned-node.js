@@ -1,6 +1,6 @@
 // Provides a newer Node to a machine whose own is too old. Plain JavaScript, because it runs on Node 20.
-import { execSync, spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { execSync, spawn, spawnSync } from 'node:child_process'
+import { mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 export const PINNED_VERSION = '26.15.1'
@@ -9,10 +9,10 @@ export const SUPPORTED_VERSIONS = '^22.21 || >=24.9'
 
 const BINARY = process.platform === 'win32' ? 'node.exe' : 'node'
 
-/** The tests and benchmarks need the pinned major version. Everything else runs on the supported versions. */
-export function isNodeTooOld({ toDevelop }) {
+/** Any supported version is enough to run Gamemesh. The tests and benchmarks need the pinned major version. */
+export function isNodeTooOld({ toRun }) {
   const [major, minor] = process.versions.node.split('.').map(Number)
-  if (toDevelop) return major < Number.parseInt(PINNED_VERSION)
+  if (!toRun) return major < Number.parseInt(PINNED_VERSION)
   return major === 22 ? minor < 21 : major < 24 || (major === 24 && minor < 9)
 }
 
@@ -21,16 +21,21 @@ export function pinnedNode(project) {
   return join(project, 'node_modules', '.bin', BINARY)
 }
 
-/** Installs the package that npm's `node` package would choose, because that one needs an install script. */
+/** npm passes a user's `allow-scripts` setting to scripts in a variable that it rejects when they call npm again. */
+export function runNpm(args, options) {
+  const env = { ...process.env, npm_config_allow_scripts: undefined }
+  execSync(`npm ${args} --no-audit --no-fund --loglevel=error`, { env, ...options })
+}
+
+/** Installs the platform's binary package directly, because npm's `node` package needs an install script. */
 export function downloadPinnedNode(project) {
-  if (existsSync(pinnedNode(project))) return
+  if (`${spawnSync(pinnedNode(project), ['--version']).stdout}`.trim() === `v${PINNED_VERSION}`) return
   process.stderr.write(`gamemesh: downloading Node ${PINNED_VERSION} into node_modules (once)\n`)
   const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
   const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
   const cwd = mkdtempSync(join(project, 'node_modules', '.node-'))
   try {
-    const command = `npm install ${name}@${PINNED_VERSION} --prefix . --no-audit --no-fund --loglevel=error`
-    execSync(command, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+    runNpm(`install ${name}@${PINNED_VERSION} --prefix .`, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
     renameSync(join(cwd, 'node_modules', name, 'bin', BINARY), pinnedNode(project))
   } finally {
     rmSync(cwd, { recursive: true })

@@ -1,4 +1,5 @@
-// The `postinstall` script of a project from `gamemesh new`.
-import { downloadPinnedNode, isNodeTooOld } from './pinned-node.js'
+// The `postinstall` script of a project from `gamemesh new`. It also updates a Node that it has downloaded before.
+import { existsSync } from 'node:fs'
+import { downloadPinnedNode, isNodeTooOld, pinnedNode } from './pinned-node.js'
 
-if (isNodeTooOld({ toDevelop: false })) downloadPinnedNode(process.cwd())
+if (isNodeTooOld({ toRun: true }) || existsSync(pinnedNode(process.cwd()))) downloadPinnedNode(process.cwd())

@@ -11,7 +11,7 @@ export const installedLockfile = join(root, 'node_modules', '.gamemesh-lock.json
 export const buildStamp = join(root, 'dist', '.built')
 export const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
 
-const sources = ['src', 'web', 'examples/cards'].map((folder) => join(root, folder))
+const sources = ['src', 'web', 'scripts', 'examples/cards'].map((folder) => join(root, folder))
 
 /** An installed package has no lockfile and needs no setup, because npm installed its dependencies. */
 export function isSetUp(purpose) {
@@ -22,7 +22,7 @@ export function isSetUp(purpose) {
 /** Returns an exit status. Setup runs in a child process, so that its signal handlers do not remain in this one. */
 export function setUpIfNeeded(purpose) {
   if (isSetUp(purpose)) return 0
-  const args = [join(root, 'scripts', 'setup.js'), ...(purpose.toDevelop ? [] : ['--to-run'])]
+  const args = [join(root, 'scripts', 'setup.js'), ...(purpose.toRun ? ['--to-run'] : [])]
   return spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1
 }
 
@@ -42,7 +42,9 @@ export function isBuilt() {
   const paths = sources.flatMap((folder) =>
     readdirSync(folder, { recursive: true }).map((path) => join(folder, path)),
   )
-  const configurations = ['tsconfig.json', 'tsconfig.build.json'].map((name) => join(root, name))
+  const configurations = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json'].map((name) =>
+    join(root, name),
+  )
   const modifiedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
   return [...sources, ...paths, ...configurations].every((path) => modifiedAtMs(path) < builtAtMs)
 }

@@ -1,7 +1,7 @@
 // Installs the dependencies if package-lock.json has changed, downloads Node if this one is too old, and rebuilds `dist` if
 // a source file has changed. A server that runs from `dist` uses 30 MB less memory than one that strips types at startup.
 // With `--to-run`, any supported Node is recent enough. This script itself must run on Node 20.
-import { execFileSync, execSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import {
   copyFileSync,
   existsSync,
@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { downloadPinnedNode, isNodeTooOld, pinnedNode } from './pinned-node.js'
+import { downloadPinnedNode, isNodeTooOld, pinnedNode, runNpm } from './pinned-node.js'
 import {
   buildStamp,
   compiler,
@@ -25,7 +25,7 @@ import {
   root,
 } from './setup-state.js'
 
-const purpose = { toDevelop: !process.argv.includes('--to-run') }
+const purpose = { toRun: process.argv.includes('--to-run') }
 const commandOptions = { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }
 
 const lockFolder = join(root, '.setup-running')
@@ -68,8 +68,7 @@ function install() {
   const isNodeLocked = process.platform === 'win32' && existsSync(pinnedNode(root))
   const command = isNodeLocked ? 'install --no-save' : 'ci'
   // The build needs these packages even if NODE_ENV=production or npm's `omit` setting excludes them.
-  const flags = '--include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error'
-  execSync(`npm ${command} ${flags}`, commandOptions)
+  runNpm(`${command} --include=dev --include=optional --ignore-scripts`, commandOptions)
   copyFileSync(lockfile, installedLockfile)
 }
 
@@ -96,7 +95,7 @@ function main() {
     process.exit(130)
   })
   try {
-    // If the pinned Node is here, it may be running this script and hiding an older one, so an installation must restore it.
+    // `npm ci` deletes the pinned Node. Restore it, because the system's Node may be too old.
     const needsPinnedNode = isNodeTooOld(purpose) || existsSync(pinnedNode(root))
     if (!isInstalled()) install()
     if (needsPinnedNode) downloadPinnedNode(root)

@@ -21,7 +21,7 @@ it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
   const npx = (...args: string[]) =>
     run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
   // On a Node that is too old, the global setup would download the pinned one.
-  const isTooOld = "require('./scripts/pinned-node.js').isNodeTooOld({ toDevelop: false })"
+  const isTooOld = "require('./scripts/pinned-node.js').isNodeTooOld({ toRun: true })"
   expect((await npx('--print', isTooOld)).stdout).toContain('false')
   const { stdout } = await npx('node_modules/jest/bin/jest.js', ...selection).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),

@@ -7,7 +7,9 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  realpathSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -69,6 +71,18 @@ it('[CLI-10] setup runs on early versions of Node 20, whose directory entries ha
   expect(setUp(20_000, { NODE_OPTIONS })).toMatchObject({ status: 0, stderr: '' })
 })
 
+it('[CLI-10] setup rebuilds after a dependency update, because the build bundles some dependencies', () => {
+  put('examples/cards/game.ts')
+  const builtAtMs = () => statSync(join(root, 'dist/.built')).mtimeMs
+  setUp(20_000)
+  const firstBuildAtMs = builtAtMs()
+
+  for (const file of ['package-lock.json', 'node_modules/.gamemesh-lock.json']) put(file, '{"changed":true}')
+
+  expect(setUp(20_000)).toMatchObject({ status: 0 })
+  expect(builtAtMs()).toBeGreaterThan(firstBuildAtMs)
+})
+
 describe('the pinned Node', () => {
   const itWithShell = itNeeding('a POSIX shell')
   const hasPinnedNode = () => existsSync(join(root, 'node_modules/.bin/node'))
@@ -98,13 +112,21 @@ describe('the pinned Node', () => {
       expect(hasPinnedNode()).toBe(downloads)
     })
 
-  itWithShell('[CLI-1020] is restored after an installation that it ran itself', () => {
+  itWithShell('[CLI-1020] is downloaded again after npm has deleted it', () => {
     put('node_modules/.bin/node')
     put('package-lock.json', '{"changed":true}')
 
     expect(runOn('26.0.0', 'setup.js')).toMatchObject({ status: 0 })
     expect(hasPinnedNode()).toBe(true)
   })
+
+  for (const command of ['setup.js', 'provide-node.js'])
+    itWithShell(`[CLI-1020] is replaced by ${command} if another version was downloaded earlier`, () => {
+      chmodSync(put('node_modules/.bin/node', '#!/bin/sh\necho v26.0.0'), 0o755)
+
+      expect(runOn('26.0.0', command)).toMatchObject({ status: 0 })
+      expect(realpathSync(join(root, 'node_modules/.bin/node'))).toBe(realpathSync(process.execPath))
+    })
 
   itWithShell('[CLI-1020] fails the setup if it cannot be downloaded', () => {
     const stderr = expect.stringContaining('setup failed')
@@ -144,6 +166,10 @@ describe('a checkout without its build tools', () => {
 
     expect(setUp(INSTALL_TIMEOUT_MS, { NODE_ENV: 'production' })).toMatchObject({ status: 0 })
     expect(existsSync(join(root, 'dist/.built'))).toBe(true)
+  })
+
+  it("[CLI-10] is set up if npm passes on the user's allow-scripts setting", () => {
+    expect(setUp(INSTALL_TIMEOUT_MS, { npm_config_allow_scripts: 'esbuild' })).toMatchObject({ status: 0 })
   })
 
   it('[CLI-10] is set up if npm is configured to omit dependencies and ignore scripts', () => {
