@@ -226,6 +226,9 @@ describe('with the public file', () => {
     ])
     for (const path of ['/', '/metrics', '/api/regions', '/eu/metrics', '/eu/game/../metrics'])
       expect([path, (await callCaddy(path)).status]).toEqual([path, 404])
+    // Caddy matches these paths as /game/, but a server would route them to its operator API.
+    for (const path of ['/api/users/..%2F..%2Fgame%2F', '/eu/api/users/..%2F..%2Fgame%2F'])
+      expect([path, await callCaddy(path)]).toEqual([path, { status: 404, text: '' }])
     const token = await stack.run('docker-compose exec -T main gamemesh token --player cat')
     expect((await callCaddy('/game/start', { user_id: 'cat' })).status).toBe(401)
 

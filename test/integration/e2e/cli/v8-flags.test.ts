@@ -44,6 +44,15 @@ it('new objects start in the young generation, even if earlier objects from the 
   expect(await runNode(ALLOCATE, SERVER_V8_FLAGS)).toMatchObject({ stdout: 'young\n' })
 })
 
+it('a server sets the flags, because its Docker image does not', async () => {
+  // The server stops at once, because its data folder is a file.
+  const environment = { STORAGE: 'embedded', DATA_DIR: import.meta.filename, PORT: '0', LOG_LEVEL: 'error' }
+  const serve = `const { runOneServer } = await import(${JSON.stringify(new URL('serve.ts', MODULE))})
+    await runOneServer(${JSON.stringify({ environment, invalidLines: [] })})`
+
+  expect(await runNode(`${serve};${ALLOCATE}`)).toMatchObject({ stdout: 'young\n' })
+})
+
 it("a flag on Node's command line takes precedence", async () => {
   const output = await runNode(`${SET_FLAGS};${ALLOCATE}`, ['--allocation-site-pretenuring'])
   expect(output).toMatchObject({ stdout: 'old\n' })
