@@ -24,6 +24,7 @@ x-server-environment: &server-environment
 services:
   main:
     <<: *server
+    # Omits the banner, because its addresses are not public.
     command: [serve]
     environment:
       <<: *server-environment

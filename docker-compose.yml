@@ -32,7 +32,6 @@ x-region: &region
 
 x-server-environment: &server-environment
   HOST: 0.0.0.0
-  # This Cassandra needs no CASSANDRA_USERNAME or CASSANDRA_PASSWORD.
   CASSANDRA_HOSTS: cassandra:9042
   CASSANDRA_KEYSPACE: ${CASSANDRA_KEYSPACE:-game_backend}
   CASSANDRA_CONSISTENCY: ${CASSANDRA_CONSISTENCY:-QUORUM}

@@ -35,7 +35,7 @@ jobs:
         with:
           dotnet-version: 8.0.x
       # If Docker is running, .ci/run would repeat the compose job within its own time limit. Without it, Cassandra runs
-      # on Java, and the testcontainers job covers the other way.
+      # on Java, and the testcontainers job covers Docker.
       - name: Stop Docker
         run: sudo systemctl stop docker.socket docker.service
       # The storage tests need root to mount a tmpfs and to attach strace to a running server. With CI set, they
@@ -104,7 +104,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
-        # Setup downloads Node on the first, and uses the second, which is the oldest supported version.
+        # Node 20 tests the download. 22.21.0 is the oldest supported version.
         node: ['20', '22.21.0']
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15

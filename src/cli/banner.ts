@@ -33,7 +33,7 @@ export async function announceRegions({ listRegions, wait, print }: BannerDeps):
   }
 }
 
-/** Prints where to go once this server offers regions to players. The polling does not keep the process alive. */
+/** Prints the console and API URLs once this server offers regions to players. The polling does not keep the process alive. */
 export function printBannerWhenReady(config: ServerConfig, port: number): void {
   const url = config.playerUrl ?? `http://localhost:${port}`
   void announceRegions({

@@ -39,7 +39,7 @@ const SERVE = {
   description:
     'Runs one server, configured by the environment or .env. See docs/reference/settings.md for the variables.',
   flags: {
-    banner: { description: "print the regions and the console's URL when the cluster is ready" },
+    banner: { description: "print the regions and the console's URL once a region has joined" },
   },
 } satisfies Command
 

@@ -209,7 +209,7 @@ func _handle_message(message: Dictionary) -> void:
 
 
 func _handle_ticket(ticket: Dictionary) -> void:
-	# The ticket is from before a restart.
+	# Adopts an open ticket from before the game restarted.
 	if ticket.number > _ticket_number and _is_open(ticket):
 		_ticket_number = ticket.number
 	if ticket.number != _ticket_number:
