@@ -92,7 +92,7 @@ const common = {
   }),
   PLAYER_KEY: playerKey({
     default: undefined,
-    desc: "Key that verifies player tokens (JWT): either your login service's HS256 secret (use `new,old` during a rotation) or the `https://` URL of its public keys (JWKS). Setting it turns on authentication for the whole cluster. Default: no authentication",
+    desc: "Key that verifies player tokens (JWT): either your login service's HS256 secret (or two, separated by a comma, during a rotation) or the `https://` URL of its public keys (JWKS). Setting it turns on authentication for the whole cluster. Default: no authentication",
   }),
   PLAYER_AUDIENCE: str({
     default: undefined,
