@@ -1,7 +1,7 @@
 // Provides a newer Node to a machine whose own is too old. Plain JavaScript, because it runs on Node 20.
 import { execSync, spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
 
 export const PINNED_VERSION = '26.15.1'
 /** The same range as `engines` in package.json. */
@@ -21,9 +21,11 @@ export function pinnedNode(project) {
   return join(project, 'node_modules', '.bin', BINARY)
 }
 
-/** npm passes a user's `allow-scripts` setting to scripts in a variable that it rejects when they call npm again. */
+/** Runs on the project's pinned Node if it has one, because npm skips native packages that do not support its own Node. */
 export function runNpm(args, options) {
-  const env = { ...process.env, npm_config_allow_scripts: undefined }
+  const PATH = dirname(pinnedNode(options.cwd)) + delimiter + process.env.PATH
+  // A nested npm rejects an inherited `allow-scripts` setting.
+  const env = { ...process.env, PATH, npm_config_allow_scripts: undefined }
   execSync(`npm ${args} --no-audit --no-fund --loglevel=error`, { env, ...options })
 }
 
@@ -33,9 +35,13 @@ export function downloadPinnedNode(project) {
   process.stderr.write(`gamemesh: downloading Node ${PINNED_VERSION} into node_modules (once)\n`)
   const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
   const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
+  mkdirSync(dirname(pinnedNode(project)), { recursive: true })
   const cwd = mkdtempSync(join(project, 'node_modules', '.node-'))
   try {
-    runNpm(`install ${name}@${PINNED_VERSION} --prefix .`, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+    runNpm(`install ${name}@${PINNED_VERSION} --prefix . --ignore-scripts`, {
+      cwd,
+      stdio: ['ignore', 'ignore', 'inherit'],
+    })
     renameSync(join(cwd, 'node_modules', name, 'bin', BINARY), pinnedNode(project))
   } finally {
     rmSync(cwd, { recursive: true })

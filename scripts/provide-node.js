@@ -1,5 +1,11 @@
 // The `postinstall` script of a project from `gamemesh new`. It also updates a Node that it has downloaded before.
 import { existsSync } from 'node:fs'
-import { downloadPinnedNode, isNodeTooOld, pinnedNode } from './pinned-node.js'
+import { downloadPinnedNode, isNodeTooOld, pinnedNode, runNpm } from './pinned-node.js'
 
-if (isNodeTooOld({ toRun: true }) || existsSync(pinnedNode(process.cwd()))) downloadPinnedNode(process.cwd())
+const project = process.cwd()
+
+if (isNodeTooOld({ toRun: true }) || existsSync(pinnedNode(project))) {
+  downloadPinnedNode(project)
+  // Adds the native packages that npm has skipped on the old Node.
+  runNpm('install --no-save --ignore-scripts', { cwd: project })
+}

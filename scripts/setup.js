@@ -1,4 +1,4 @@
-// Installs the dependencies if package-lock.json has changed, downloads Node if this one is too old, and rebuilds `dist` if
+// Downloads Node if this one is too old, installs the dependencies if package-lock.json has changed, and rebuilds `dist` if
 // a source file has changed. A server that runs from `dist` uses 30 MB less memory than one that strips types at startup.
 // With `--to-run`, any supported Node is recent enough. This script itself must run on Node 20.
 import { execFileSync } from 'node:child_process'
@@ -64,9 +64,8 @@ function sleep(ms) {
 
 function install() {
   process.stderr.write('gamemesh: installing dependencies (once)\n')
-  // `npm ci` deletes node_modules, but Windows cannot delete the pinned Node while it runs this script.
-  const isNodeLocked = process.platform === 'win32' && existsSync(pinnedNode(root))
-  const command = isNodeLocked ? 'install --no-save' : 'ci'
+  // `npm ci` would delete the pinned Node.
+  const command = existsSync(pinnedNode(root)) ? 'install --no-save' : 'ci'
   // The build needs these packages even if NODE_ENV=production or npm's `omit` setting excludes them.
   runNpm(`${command} --include=dev --include=optional --ignore-scripts`, commandOptions)
   copyFileSync(lockfile, installedLockfile)
@@ -95,10 +94,10 @@ function main() {
     process.exit(130)
   })
   try {
-    // `npm ci` deletes the pinned Node. Restore it, because the system's Node may be too old.
+    // An earlier download is kept up to date.
     const needsPinnedNode = isNodeTooOld(purpose) || existsSync(pinnedNode(root))
-    if (!isInstalled()) install()
     if (needsPinnedNode) downloadPinnedNode(root)
+    if (!isInstalled()) install()
     if (!isBuilt()) build(needsPinnedNode ? pinnedNode(root) : process.execPath)
   } catch (error) {
     process.stderr.write(`gamemesh: setup failed; see above, then try again\n${error.message}\n`)

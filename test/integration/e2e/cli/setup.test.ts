@@ -7,6 +7,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   realpathSync,
   rmSync,
   statSync,
@@ -87,14 +88,15 @@ describe('the pinned Node', () => {
   const itWithShell = itNeeding('a POSIX shell')
   const hasPinnedNode = () => existsSync(join(root, 'node_modules/.bin/node'))
 
-  /** Stands in for `npm ci`, and for `npm install` of a package that contains Node. */
+  /** Stands in for npm. It installs a package that contains Node, or records which Node would install the dependencies. */
   const NPM = `#!/bin/sh
     if [ "$1" = ci ]; then rm -f node_modules/.bin/node; exit; fi
+    if [ "$2" = --no-save ]; then command -v node >installed-with; exit; fi
     mkdir -p "node_modules/\${2%@*}/bin" && ln -s '${process.execPath}' "node_modules/\${2%@*}/bin/node"`
 
   function runOn(node: string, command: string, npm = NPM) {
-    chmodSync(put('node_modules/.bin/npm', npm), 0o755)
-    const env = { ...process.env, PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}` }
+    chmodSync(put('tools/npm', npm), 0o755)
+    const env = { ...process.env, PATH: `${join(root, 'tools')}:${process.env['PATH']}` }
     const args = [pretendNode(node), ...`scripts/${command}`.split(' ')]
     return spawnSync(process.execPath, args, { cwd: root, env, encoding: 'utf8' })
   }
@@ -112,13 +114,15 @@ describe('the pinned Node', () => {
       expect(hasPinnedNode()).toBe(downloads)
     })
 
-  itWithShell('[CLI-1020] is downloaded again after npm has deleted it', () => {
-    put('node_modules/.bin/node')
-    put('package-lock.json', '{"changed":true}')
+  for (const command of ['setup.js', 'provide-node.js'])
+    itWithShell(`[CLI-1020] runs npm for ${command}, so that no native package is skipped`, () => {
+      put('package-lock.json', '{"changed":true}')
 
-    expect(runOn('26.0.0', 'setup.js')).toMatchObject({ status: 0 })
-    expect(hasPinnedNode()).toBe(true)
-  })
+      expect(runOn('20.11.1', command)).toMatchObject({ status: 0 })
+      expect(readFileSync(join(root, 'installed-with'), 'utf8')).toContain(
+        join(root, 'node_modules/.bin/node'),
+      )
+    })
 
   for (const command of ['setup.js', 'provide-node.js'])
     itWithShell(`[CLI-1020] is replaced by ${command} if another version was downloaded earlier`, () => {
