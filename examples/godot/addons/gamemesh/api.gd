@@ -1,5 +1,5 @@
 extends Node
-## Sends HTTP requests, and retries them on other servers. The socket shares its current address.
+## Sends HTTP requests, and retries them on other servers. The socket uses the same addresses.
 
 const Json := preload("json.gd")
 
@@ -34,7 +34,7 @@ func prefer_address(address: String) -> void:
 	addresses.push_front(address.trim_suffix("/"))
 
 
-## Moves the address to the end. Several failures on one server therefore skip only that server.
+## Moves the address to the end. Idempotent, so concurrent failures do not skip a healthy server.
 func report_failure(address: String) -> void:
 	addresses.erase(address)
 	addresses.append(address)

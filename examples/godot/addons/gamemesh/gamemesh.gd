@@ -14,6 +14,7 @@ signal connection_changed(is_online: bool)
 ## The add-on has stopped reconnecting. The reason is "ended", "unreachable", "replaced",
 ## "unauthorized" or "invalid". Call [method start] to continue.
 signal disconnected(reason: String)
+signal _join_finished
 signal _move_finished
 
 const VERSION := "0.1.0"
@@ -37,8 +38,9 @@ var _api := Api.new()
 var _socket := Socket.new(_api)
 var _session_id := ""
 var _ticket_number := 0
-## The match as the socket has delivered it. After a failover, it can be behind [member current_match].
-var _socket_match := {}
+var _joins_in_flight := 0
+## The merged updates. After a failover, they can be behind [member current_match].
+var _received_match := {}
 var _is_moving := false
 ## The state versions from which the unfinished moves were made.
 var _move_versions: Array[int] = []
@@ -96,21 +98,19 @@ func stop() -> GamemeshResponse:
 ## Joins a queue, unless the player is already waiting or playing. [signal match_changed] or
 ## [signal ticket_failed] follows.
 func play(queue: String) -> GamemeshResponse:
-	var last := await _api.request(HTTPClient.METHOD_GET, _ticket_path() + "?allow_missing=true")
-	if not last.ok:
-		return last
-	if _is_open(last.body):
-		_ticket_number = last.body.number
-		return last
-
-	# The socket can deliver the ticket before the response does.
-	_ticket_number = last.body.number + 1
-	var ticket := {"queue": queue, "number": _ticket_number}
-	return await _api.request(HTTPClient.METHOD_PUT, _ticket_path(), ticket)
+	_joins_in_flight += 1
+	var response := await _join(queue)
+	_joins_in_flight -= 1
+	_join_finished.emit()
+	return response
 
 
 ## Leaves the queue.
 func cancel() -> GamemeshResponse:
+	# The ticket may not exist until play() returns.
+	while _joins_in_flight > 0:
+		await _join_finished
+
 	var path := "%s?number=%d" % [_ticket_path(), _ticket_number]
 	return await _api.request(HTTPClient.METHOD_DELETE, path)
 
@@ -137,6 +137,10 @@ func move(value: Variant) -> GamemeshResponse:
 
 	_is_moving = true
 	var response := await _api.request(HTTPClient.METHOD_POST, path, body, MOVE_SECONDS)
+	# If the socket lags, a player who does not see their move would make it again.
+	if response.ok and response.body.version > current_match.get("version", 0):
+		_update_match(response.body)
+
 	_is_moving = false
 	_move_versions.erase(version)
 	_move_finished.emit()
@@ -185,6 +189,20 @@ func _log_in() -> GamemeshResponse:
 	return response
 
 
+func _join(queue: String) -> GamemeshResponse:
+	var last := await _api.request(HTTPClient.METHOD_GET, _ticket_path() + "?allow_missing=true")
+	if not last.ok:
+		return last
+	if _is_open(last.body):
+		_ticket_number = last.body.number
+		return last
+
+	# The socket can deliver the ticket before the response does.
+	_ticket_number = last.body.number + 1
+	var ticket := {"queue": queue, "number": _ticket_number}
+	return await _api.request(HTTPClient.METHOD_PUT, _ticket_path(), ticket)
+
+
 func _ticket_path() -> String:
 	return "/game/players/%s/ticket" % user_id.uri_encode()
 
@@ -216,8 +234,8 @@ func _handle_ticket(ticket: Dictionary) -> void:
 		return
 
 	if ticket.has("match"):
-		if ticket.match.match_id != _socket_match.get("match_id"):
-			_socket_match = ticket.match
+		if ticket.match.match_id != _received_match.get("match_id"):
+			_received_match = ticket.match
 			current_match = {}
 			_log_cursor = 0
 			_log_end = 0
@@ -229,16 +247,22 @@ func _handle_ticket(ticket: Dictionary) -> void:
 
 
 func _update_match(update: Dictionary) -> void:
-	if update.match_id != _socket_match.get("match_id"):
+	if update.match_id != _received_match.get("match_id"):
 		return
-	_socket_match.merge(update, true)
+	_received_match.merge(update, true)
 	if update.version < current_match.get("version", 0):
 		return
 
-	current_match = _socket_match.duplicate(true)
+	# Each new socket sends the ended match again.
+	var is_repeated_end: bool = (
+		current_match.get("status") == "ended"
+		and current_match.get("state_version") == _received_match.get("state_version")
+	)
+	current_match = _received_match.duplicate(true)
 	if update.has("log"):
 		_follow_log(update.log)
-	match_changed.emit(current_match)
+	if not is_repeated_end:
+		match_changed.emit(current_match)
 
 
 func _follow_log(recent: Dictionary) -> void:
@@ -250,10 +274,10 @@ func _follow_log(recent: Dictionary) -> void:
 
 	_is_fetching_log = true
 	while _log_cursor < _log_end:
-		var match_id: String = _socket_match.match_id
+		var match_id: String = _received_match.match_id
 		var path := "/game/matches/%s/log?after=%d" % [match_id, _log_cursor]
 		var page := await _api.request(HTTPClient.METHOD_GET, path)
-		if match_id != _socket_match.match_id:
+		if match_id != _received_match.match_id:
 			continue
 		if not page.ok:
 			push_warning("Gamemesh will read the log again after the next update: " + page.detail)

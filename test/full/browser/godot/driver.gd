@@ -9,6 +9,7 @@ var last_report := ""
 
 func _initialize() -> void:
 	gamemesh.servers = OS.get_cmdline_user_args()
+	gamemesh.match_changed.connect(report_end)
 	root.add_child(scene)
 	reader.start(read_commands)
 
@@ -28,6 +29,11 @@ func _process(_delta: float) -> bool:
 	return false
 
 
+func report_end(current: Dictionary) -> void:
+	if current.status == "ended":
+		print("ended: ", JSON.stringify(current.match_id))
+
+
 func read_commands() -> void:
 	var line := OS.read_string_from_stdin()
 	while line:
@@ -36,10 +42,13 @@ func read_commands() -> void:
 	quit.call_deferred()
 
 
-## A command is a column from 1 to 7, a button's name, or a method that the scene has no button for.
+## A command is a column from 1 to 7, a button's name, or a call that the scene has no button for.
 func run(command: String) -> void:
 	if command.is_valid_int():
 		click(scene.get_node("%Board"), (command.to_int() - 0.5) / 7)
+	elif command == "play_and_cancel":
+		gamemesh.play("duel")
+		run("cancel")
 	elif gamemesh.has_method(command):
 		var response: GamemeshResponse = await gamemesh.call(command)
 		print(command, ": ", JSON.stringify(response.code))

@@ -142,6 +142,27 @@ it('[GAME-2] a move whose response is lost is applied once, and the next move wa
   await expectGodotWins(godot, page, columns)
 })
 
+it('[GAME-2] Godot shows its move while its socket is silent, reports the end once, and cancels a pending search', async () => {
+  await using server = await startServer(starter)
+  await using proxy = await startLossyProxy(server.url)
+  await using browser = await openBrowser()
+  await using godot = runScene(proxy.url)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, server.url)
+  for (const round of [0, 1, 2]) columns.push(...(await playRound(godot, page, round)))
+
+  proxy.dropsMessages = true
+  await expectGodotWins(godot, page, columns)
+
+  await godot.until('Godot is offline', () => godot.scene.server === '')
+  proxy.dropsMessages = false
+  await godot.until('Godot is online', () => godot.scene.server !== '')
+  // The new socket delivers the ended match before this ticket.
+  godot.send('play_and_cancel')
+  await godot.shows('No opponent found')
+  expect(godot.printed('ended')).toHaveLength(1)
+})
+
 it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
   await using server = await startServer(starter)
   await using browser = await openBrowser()
