@@ -7,7 +7,7 @@
 # docs/operate/compose.md has the details.
 
 x-server: &server
-  # Caddy is only on `public`, so it can reach neither Cassandra nor a server that was started without this file.
+  # Caddy is only on `public`, so it can reach only the servers in this file, which require authentication.
   networks: [default, public]
   # Public servers do not provide the example queues.
   volumes:

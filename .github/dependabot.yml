@@ -25,10 +25,3 @@ updates:
     groups:
       actions:
         patterns: ['*']
-
-  - package-ecosystem: docker
-    directories: [/, /template]
-    schedule:
-      interval: monthly
-    cooldown:
-      default-days: 7

@@ -141,7 +141,7 @@ const FIELDS = {
   ),
   away_seconds: optional(
     number(1, MAX_AWAY_SECONDS),
-    `How long a member can be disconnected before being away. Setting it also sends the \`away\` and \`back\` events to your rules. Default: \`${DEFAULT_AWAY_MS / 1000}\`, without the events`,
+    `How long a member can be disconnected before being marked away. Setting it also sends the \`away\` and \`back\` events to your rules. Default: \`${DEFAULT_AWAY_MS / 1000}\`, without the events`,
   ),
   max_minutes: field(
     number(0.01, MAX_MATCH_MINUTES),
@@ -169,7 +169,7 @@ const FIELDS = {
   server_timeout_seconds: field(
     number(MIN_SERVER_TIMEOUT_SECONDS, MAX_SERVER_TIMEOUT_SECONDS),
     10,
-    'How long a game server must be silent before a report from a player replaces it.',
+    "How long a game server must be silent before a player's report triggers a replacement.",
   ),
 }
 
