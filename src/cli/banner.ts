@@ -51,7 +51,7 @@ Gamemesh ${version()} is ready
 }
 
 async function fetchRegions(serverUrl: string): Promise<string[]> {
-  const response = await fetch(`${serverUrl}/game/regions`)
+  const response = await fetch(`${serverUrl}/game/regions`, { signal: AbortSignal.timeout(POLL_INTERVAL_MS) })
   const { regions } = (await response.json()) as GameRegionsView
   return regions.map(({ region }) => region).toSorted()
 }
