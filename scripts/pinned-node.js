@@ -31,7 +31,8 @@ export function runNpm(args, options) {
 
 /** Installs the platform's binary package directly, because npm's `node` package needs an install script. */
 export function downloadPinnedNode(project) {
-  if (`${spawnSync(pinnedNode(project), ['--version']).stdout}`.trim() === `v${PINNED_VERSION}`) return
+  const { stdout } = spawnSync(pinnedNode(project), ['--version'], { encoding: 'utf8' })
+  if (stdout?.trim() === `v${PINNED_VERSION}`) return
   process.stderr.write(`gamemesh: downloading Node ${PINNED_VERSION} into node_modules (once)\n`)
   const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
   const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
