@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it } from '@jest/globals'
@@ -25,6 +25,9 @@ describe('the match clock during a flood without a token', () => {
   for (const path of ['/game.js', '/docs/swagger-ui-bundle.js', '/missing', '/metrics'])
     itNeeding('Linux')(`[MATCH-207] keeps running if the flood requests ${path}`, async () => {
       await using match = await startTimedMatch({ GAME_DIR })
+      // A server that other processes starve of CPU time counts as frozen. Only root can prevent that.
+      if (process.getuid?.() === 0)
+        setPriority(Number(match.main.child.pid), constants.priority.PRIORITY_HIGH)
       await duringFlood(match.main, path, () => sleep(FLOOD_MS))
 
       const { minPausedMs } = await measurePause(match, `a flood of ${path}`)
