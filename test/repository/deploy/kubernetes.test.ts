@@ -174,9 +174,9 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
     expect(config).toMatchObject({ instance: POD_NAME, port: 8080 })
   })
 
-  it('[OPS-3] expires and deletes sessions, with the TTL that the documented command stores', () => {
+  it('[OPS-3] expires and deletes sessions, with the TTL that the guide states', () => {
     const guide = readFileSync(join(import.meta.dirname, '../../../docs/operate/kubernetes.md'), 'utf8')
-    const [, seconds] = /env SESSION_TTL_SECONDS=(\d+) gamemesh settings --apply/.exec(guide) ?? []
+    const [, seconds] = /base configuration sets `SESSION_TTL_SECONDS=(\d+)`/.exec(guide) ?? []
     expect(config.sessionSettings.ttlMs).toBe(Number(seconds) * 1000)
     expect(config.retentionMs).toBeGreaterThan(0)
   })
