@@ -29,7 +29,7 @@ const EXPORTED_TYPE = [ReflectionKind.Class, ReflectionKind.Interface, Reflectio
 
 /** Returns the blocks of a page. */
 export function renderExports(exports: readonly DeclarationReflection[], main: readonly string[]): string[] {
-  const byName = new Map(exports.map((item) => [item.name, item]))
+  const byName = new Map<string, DeclarationReflection>(exports.map((item) => [item.name, item]))
   const others = [...byName.keys()].filter((name) => !main.includes(name)).sort()
 
   const section = (level: string, name: string) => {
