@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import {
   decideStart,
@@ -204,11 +205,12 @@ export class UserAuthority {
     const operation = this.#runtime.newId()
     const maybeEndedIds = new Set<string>()
     let snapshot = await this.#initialSnapshot(command, call)
+    let startState: StartState | undefined
     for (;;) {
       const { requested } = snapshot
       if (requested?.startedBy === operation)
         return await this.#recoverStart(requested, operation, maybeEndedIds, call)
-      const startState = await this.#withKeepAlives(snapshot, expiryNowMs, call)
+      startState ??= await this.#withKeepAlives(snapshot, expiryNowMs, call)
       const decision = decideStart(startState, command, expiryNowMs, this.#settings)
       const { kind, session } = decision
       if (kind === 'reject') throw new ActiveSessionExistsError(session)
@@ -232,7 +234,10 @@ export class UserAuthority {
         }
         return { result, changedSessions: sessionToEnd ? [session, sessionToEnd] : [session] }
       }
-      snapshot = await this.#nextSnapshot(command, snapshot, outcome, call)
+      const next = await this.#nextSnapshot(command, snapshot, outcome, call)
+      // Until the snapshot changes, the batch can still be applied, so a late keep-alive must not change the decision.
+      if (!isDeepStrictEqual(next, snapshot)) startState = undefined
+      snapshot = next
     }
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { keepAliveWrite } from '../../../../../../src/backend/storage/cassandra/sessions/keep-alives.ts'
 import { START_MS, DEADLINE_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
@@ -57,6 +58,24 @@ describe('session expiry', () => {
     expect(events.expired).toBe(1)
     expect(tables.slot('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
   })
+
+  it.each(['reject', 'resume'] as const)(
+    '[SES-25] finishes replacing an expired session under %s, because its first write can still arrive',
+    async (policy) => {
+      const sessionSettings = settingsOf({ ttlMs: TTL_MS, policy })
+      const { tables, start } = createRepository({ sessionSettings })
+      await start('s1')
+      const unacknowledged = keepAliveWrite('s1', END_MS - 1, sessionSettings)
+      tables.afterKeepAlives = () => tables.write([unacknowledged], (END_MS - 1) * 1_000)
+      tables.faults.push('late')
+
+      const started = await start('s2', { nowMs: END_MS })
+      await tables.deliver()
+
+      expect(tables.slot('ann')).toMatchObject({ activeSessionId: 's2' })
+      expect(started).toMatchObject({ error: undefined, value: { outcome: 'created' } })
+    },
+  )
 
   it("[SES-25] ends an expired session when the user's sessions are listed", async () => {
     const { tables, start, listByUser } = expiring()
