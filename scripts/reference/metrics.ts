@@ -17,6 +17,7 @@ export function metrics(): string {
     liveFeeds: unread,
     feedsByClient: unread,
     storeLimit: { current: 0, inFlight: 0, count: unread },
+    canRenewLease: unread,
     regionAvailability: unread,
     regionsAlive: unread,
     breakersOpen: unread,

@@ -27,7 +27,20 @@ export function createDiscardReporter(
     log.warn('ignored data that this version cannot read', {
       ...fields,
       kind,
-      remedy: 'a newer version of Gamemesh probably wrote it; upgrade this server',
+      remedy: 'upgrade this server if a newer version wrote the data; otherwise, run "gamemesh doctor"',
     })
   }
+}
+
+/** Names a stored record in logs and commands, such as `tickets/ann%20lee`. The name is safe to print and to paste into a shell. */
+export function recordName(table: string, ...keys: readonly (string | Uint8Array)[]): string {
+  return [table, ...keys].map(percentEncode).join('/')
+}
+
+function percentEncode(key: string | Uint8Array): string {
+  const bytes = typeof key === 'string' ? new TextEncoder().encode(key) : key
+  return Array.from(bytes, (byte) => {
+    const character = String.fromCharCode(byte)
+    return /[\w.-]/.test(character) ? character : `%${byte.toString(16).padStart(2, '0')}`
+  }).join('')
 }

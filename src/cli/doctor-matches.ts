@@ -27,7 +27,7 @@ const CHANGES: Readonly<Record<QueueChange, { readonly problem: string; readonly
 
 /** `servedQueues` has the names of the queues that the running servers have. */
 export function* describeRolloutCheck(
-  { queues: checks, unreadable, rowCount, isComplete, scanError, isSampleComplete }: RolloutCheck,
+  { queues: checks, rowCount, isComplete, scanError, isSampleComplete }: RolloutCheck,
   queues: MatchConfigs,
   servedQueues: ReadonlySet<string>,
 ): Generator<Finding> {
@@ -53,12 +53,6 @@ export function* describeRolloutCheck(
   for (const queue of servedQueues)
     if (!queues.has(queue) && !checks.has(queue)) yield describeRemovedQueue(queue, isComplete)
 
-  if (unreadable)
-    yield {
-      severity: 'error',
-      message: `this version of Gamemesh cannot read ${describeMatches(unreadable, 'stored')}`,
-      remedy: 'deploy the version that wrote them, or wait until they have expired',
-    }
   if (scanError !== undefined)
     yield {
       severity: 'error',

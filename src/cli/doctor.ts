@@ -18,19 +18,20 @@ import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
 import { describeRolloutCheck } from './doctor-matches.ts'
 import { findCluster } from './find-cluster.ts'
 import { type Command, count, runCommand } from './flags.ts'
+import { checkRecords } from './records.ts'
 import { EXIT_FAILED, EXIT_OK, printable, SHELL_COMMAND } from './terminal.ts'
 
 const DOCTOR = {
   name: 'doctor',
   description:
     "Checks the configuration, the store, Cassandra's replication and settings, and every region and server.\n" +
-    'Tries the queues and rules of MATCH_QUEUES on the stored matches without saving anything.\n' +
+    'Looks for unreadable records, and tries the queues and rules of MATCH_QUEUES on the stored matches without saving anything.\n' +
     'Prints a fix for each error and warning. Exits with status 1 if it finds an error.',
   flags: {
-    scanSeconds: { ...count('the time limit for reading the stored matches', 1, 3_600), default: '20' },
+    scanSeconds: { ...count('the time limit for each scan of the store', 1, 3_600), default: '20' },
   },
   notes:
-    'Before you deploy new queues or rules, run it with MATCH_QUEUES set to the new file. Without that variable, it reads no matches. See docs/operate/deploying-rules.md.',
+    'Before you deploy new queues or rules, run it with MATCH_QUEUES set to the new file. See docs/operate/deploying-rules.md.',
 } satisfies Command
 
 const CONNECT_TIMEOUT_MS = 3_000
@@ -116,6 +117,7 @@ async function* checkDeployment(
       message: `schema step ${step} is pending, and the first server of this version will apply it`,
       remedy: 'make sure that every Cassandra node is up before you start that server',
     }
+  yield await checkRecords(config, scanMs)
   yield* checkSessionLimits(config)
   const registry = withoutRemovedRegions(await store.serverRegistry.read())
   if (config.role === 'regional') yield await checkMain(config.mainServerUrl)

@@ -19,6 +19,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   regions: async () => (await import('./api/regions.ts')).regions,
   top: async () => (await import('./api/top.ts')).top,
   doctor: async () => (await import('./doctor.ts')).doctor,
+  records: async () => (await import('./records.ts')).records,
   start: async () => (await import('./start.ts')).start,
   backup: async () => (await import('./backup.ts')).backup,
   'finish-restore': async () => (await import('./finish-restore.ts')).finishRestore,
@@ -62,6 +63,7 @@ Manage a cluster:
   regions    list, drain, undrain and remove regions
   top        show a live overview of the cluster
   doctor     check the configuration, the store, the regions and the servers
+  records    list and remove the stored records that this version cannot read
   token      issue, list and revoke tokens for game servers and operators
   secret     renew the cluster secret
   settings   show or change the stored session policy and TTL

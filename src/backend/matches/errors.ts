@@ -48,14 +48,19 @@ export class MatchRejectedError extends OperatingError {
 }
 
 /**
- * A newer version wrote a match or a ticket that this version cannot interpret. Unlike a `MatchRejectedError`, it is
- * temporary, so it must not cancel a ticket or void a claim.
+ * A match or a ticket is damaged, or a newer version wrote it in a way that this version cannot interpret. Unlike a
+ * `MatchRejectedError`, this can be temporary, so it must not cancel a ticket or void a claim.
  */
 export class UnsupportedRowError extends OperatingError {
   readonly code = 'match_unsupported'
+  /** When the match expires, or Infinity if the row does not say. */
+  readonly expiresAtMs: number
 
-  constructor(kind: 'match' | 'ticket') {
-    super(`a newer version of Gamemesh wrote this ${kind}; upgrade this server`)
+  constructor(kind: 'match' | 'ticket', expiresAtMs = Infinity) {
+    super(
+      `this ${kind} is damaged, or a newer version of Gamemesh wrote it; upgrade this server, or run "gamemesh doctor"`,
+    )
+    this.expiresAtMs = expiresAtMs
   }
 }
 

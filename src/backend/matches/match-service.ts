@@ -30,10 +30,11 @@ import {
   updateState,
 } from './match-state.ts'
 import { hasStarted, isRunningOnGameServer, type LogEntry, type Match } from './match.ts'
-import type { MatchReadLevel, MatchStore } from './ports.ts'
+import type { MatchReadLevel } from './ports.ts'
 import { findMember } from './roster.ts'
 import { applyMove, type Move } from './rules/moves.ts'
 import type { RulesEngine } from './rules/rules-engine.ts'
+import type { RowReader } from './versioned-rows.ts'
 import type { MatchChange } from './writes/queued-request.ts'
 
 type AllocatedServer = Extract<Actor, { kind: 'allocated-server' }>
@@ -63,8 +64,7 @@ interface ChangeOptions extends Pick<MatchChange, 'isIdempotent' | 'isPaced' | '
   readonly sender?: Actor
 }
 
-export interface MatchServiceDeps {
-  readonly store: MatchStore
+export interface MatchServiceDeps extends RowReader {
   readonly queues: MatchConfigs
   readonly localMatches: LocalMatches
   readonly gameServers: Pick<GameServers, 'failOver'>
@@ -102,7 +102,7 @@ export class MatchService {
     const lastVersion = userId === undefined ? match.stateVersion : lastReadableVersion(match, userId)
     if (after >= lastVersion) return { entries: [], through: after, hasMore: false }
 
-    const page = await readLogPage(this.#deps.store, match, after, context.deadline)
+    const page = await readLogPage(this.#deps, match, after, context.deadline)
     const { entries, through } = userId === undefined ? page : filterForPlayer(match, page, userId)
     return { entries, through, hasMore: through < lastVersion }
   }

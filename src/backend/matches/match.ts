@@ -332,10 +332,10 @@ const STATUSES: Record<Match['status'], true> = {
 const MODES: Record<RunningMatch['mode'], true> = { shared_state: true, rules: true, game_server: true }
 const WAIT_STEPS: Record<Wait['step'], true> = { calling: true, starting: true, 'backing-off': true }
 
-/** Returns false if a newer version gave the match a value that decides who may read or change it. */
+/** Returns false if the row is damaged, or if a newer version gave it a value that decides who may read or change it. */
 export function isSupported(match: Match): boolean {
-  if (!Object.hasOwn(STATUSES, match.status)) return false
-  if (match.status === 'placing' && !Object.hasOwn(WAIT_STEPS, match.wait.step)) return false
+  if (!Object.hasOwn(STATUSES, match.status) || !Array.isArray(match.members)) return false
+  if (match.status === 'placing' && !Object.hasOwn(WAIT_STEPS, match.wait?.step)) return false
   // A newer version can keep its mode after the end, when the state must still be hidden.
   return match.status === 'running' || 'mode' in match ? Object.hasOwn(MODES, String(match.mode)) : true
 }

@@ -66,8 +66,6 @@ export interface QueueCheck {
 export interface RolloutCheck {
   /** Has every configured queue, and every missing queue that a match still needs. */
   readonly queues: Map<string, QueueCheck>
-  /** The matches that this version cannot read. */
-  unreadable: AffectedMatches | undefined
   rowCount: number
   /** False if the scan reached its time limit or failed. */
   isComplete: boolean
@@ -104,7 +102,6 @@ export async function checkRollout(deps: RolloutCheckDeps, limitMs: number): Pro
   const { queues, runtime } = deps
   const result: RolloutCheck = {
     queues: new Map(queues.keys().map((name) => [name, emptyCheck()])),
-    unreadable: undefined,
     rowCount: 0,
     isComplete: false,
     scanError: undefined,
@@ -159,11 +156,7 @@ function checkRow(
   const exampleId = row.matchId
   const match = parseMatch(row, nowMs)
   result.rowCount += 1
-  if (!match) {
-    result.unreadable ??= { exampleId, count: 0 }
-    result.unreadable.count += 1
-    return undefined
-  }
+  if (!match) return undefined
 
   const queue = queues.get(match.queue)
   if (!queue && isUndelivered(match) && failureOutcome(nowMs - match.endedAtMs) !== 'dropped') {
@@ -180,7 +173,7 @@ function checkRow(
   return !change && isRunningWithRules(match) ? match : undefined
 }
 
-/** Returns undefined if this version cannot read the match. */
+/** Returns undefined if this version cannot read the match, which `gamemesh doctor` reports separately. */
 function parseMatch({ version, data }: ScannedMatch, nowMs: number): Match | undefined {
   try {
     const match: Match = { ...JSON.parse(data), version }

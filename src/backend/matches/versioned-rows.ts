@@ -1,4 +1,5 @@
-import type { ReportDiscard } from '../../base/discards.ts'
+import { recordName, type ReportDiscard } from '../../base/discards.ts'
+import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { UnsupportedRowError } from './errors.ts'
 import { isSupported, type Match } from './match.ts'
@@ -37,8 +38,8 @@ export async function readMatchRow(
   const match = await readRow<Match>(store, 'matches', matchId, level, deadline)
   if (!match || isSupported(match)) return match
 
-  reportDiscard('match', { match_id: matchId })
-  throw new UnsupportedRowError('match')
+  reportDiscard('match', { match_id: matchId, record: recordName('matches', matchId) })
+  throw new UnsupportedRowError('match', match.expiresAtMs)
 }
 
 export async function readRow<T extends Versioned>(
@@ -49,7 +50,13 @@ export async function readRow<T extends Versioned>(
   deadline: Deadline,
 ): Promise<T | undefined> {
   const row = await store.read(table, key, level, deadline)
-  return row && { ...JSON.parse(row.data), version: row.version }
+  return row && (parseRow(row) as T)
+}
+
+/** A damaged row has no fields except its version, so callers must check the fields that they need. */
+export function parseRow({ version, data }: VersionedRow): Versioned {
+  const fields = tryParseJson(data)
+  return { ...(isObject(fields) && fields), version }
 }
 
 /** Every write of a match or a ticket goes through here. Returns the row with its new version, or undefined after a conflict. */

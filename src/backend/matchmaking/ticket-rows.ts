@@ -1,13 +1,14 @@
-import type { ReportDiscard } from '../../base/discards.ts'
+import { recordName, type ReportDiscard } from '../../base/discards.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../matches/async/async-match.ts'
 import { UnsupportedRowError } from '../matches/errors.ts'
 import type { Attempt } from '../matches/match-rows.ts'
+import type { Match } from '../matches/match.ts'
 import type { MatchStore } from '../matches/ports.ts'
 import { type RowWrite, tryWriteRow } from '../matches/versioned-rows.ts'
 import type { TicketListener } from './ports.ts'
 import { claimTicket, closeTicket, hasOutlivedMatch, reasonToClose } from './ticket-commands.ts'
-import { CLOSED_STATUSES, type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
+import { isSupportedTicket, type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
 
 /** Reads and writes tickets. An operation uses one `Attempt` for a ticket and its match, so a conflict on either restarts it. */
 export class TicketRows {
@@ -27,9 +28,11 @@ export class TicketRows {
     if (!ticket) return undefined
 
     const { matchId, closed } = ticket
-    const match = matchId === undefined || closed ? undefined : await attempt.readMatch(matchId)
-    const state = ticketState(ticket, match)
+    const match = matchId === undefined || closed ? undefined : await readMatch(attempt, matchId)
+    if (match === 'expired')
+      return this.write(attempt, ticket, closeTicket(ticketState(ticket, undefined), 'timed_out'))
 
+    const state = ticketState(ticket, match)
     const nowMs = attempt.expiryNowMs()
     if (attempt.level === 'local' && hasOutlivedMatch(state, nowMs)) attempt.restart()
 
@@ -39,9 +42,9 @@ export class TicketRows {
 
   async readRow(attempt: Attempt, userId: string): Promise<Ticket | undefined> {
     const ticket = await attempt.readRow<Ticket>('tickets', userId)
-    if (ticket?.closed === undefined || CLOSED_STATUSES.includes(ticket.closed)) return ticket
+    if (!ticket || isSupportedTicket(ticket)) return ticket
 
-    this.#reportDiscard('ticket')
+    this.#reportDiscard('ticket', { record: recordName('tickets', userId) })
     throw new UnsupportedRowError('ticket')
   }
 
@@ -64,6 +67,18 @@ export class TicketRows {
   ): Promise<Ticket | undefined> {
     const claimed = claimTicket(offer, matchId, rosterVersion)
     return tryWriteRow(this.#store, ticketWrite(offer, claimed), deadline)
+  }
+}
+
+/** A match that this version cannot read holds its players only until it expires. */
+async function readMatch(attempt: Attempt, matchId: string): Promise<Match | 'expired' | undefined> {
+  try {
+    return await attempt.readMatch(matchId)
+  } catch (error) {
+    const hasExpired = error instanceof UnsupportedRowError && attempt.expiryNowMs() >= error.expiresAtMs
+    if (!hasExpired) throw error
+    // A newer server may have postponed the expiry.
+    return attempt.level === 'serial' ? 'expired' : attempt.restart()
   }
 }
 

@@ -88,6 +88,11 @@ export interface TicketState {
   readonly status: TicketStatus
 }
 
+/** Returns false if the row is damaged, or if a newer version has closed the ticket with an unknown status. */
+export function isSupportedTicket({ userId, closed }: Ticket): boolean {
+  return typeof userId === 'string' && (closed === undefined || CLOSED_STATUSES.includes(closed))
+}
+
 export function toParty(userIds: readonly string[]): Party {
   const key = createHash('sha256').update(JSON.stringify(userIds.toSorted())).digest('base64url')
   return { key, size: userIds.length }

@@ -13,6 +13,8 @@ import { isClaimable, type TicketRequest, type TicketState } from './ticket.ts'
 /** How long the matcher can look for players of similar skill. */
 export const WAITING_LOBBY_AFTER_MS = 3_000
 
+const UNREADABLE = { status: 'unreadable' } as const
+
 interface PoolRow extends Versioned {
   readonly matchId: string
 }
@@ -31,6 +33,16 @@ export function isWaitingLobby(match: Match, request: TicketRequest): boolean {
   return match.status === 'lobby' && match.lobby.isPublic === true && poolKey(match) === poolKey(request)
 }
 
+/** Neither a damaged row nor a lobby that a newer server has started in a new mode may block a pool. */
+async function readLobby(
+  attempt: Attempt,
+  { matchId }: PoolRow,
+): Promise<Match | typeof UNREADABLE | undefined> {
+  return typeof matchId === 'string'
+    ? attempt.readMatch(matchId).catch(ifUnsupported(UNREADABLE))
+    : UNREADABLE
+}
+
 /** Returns the pool's lobby, and replaces it if it has closed. A new lobby is stored empty, so that no canceled claim can void it. */
 export async function openWaitingLobby(
   attempt: Attempt,
@@ -42,9 +54,7 @@ export async function openWaitingLobby(
   const key = poolKey({ queue: queue.name, pool })
   let row = await attempt.readRow<PoolRow>('match_values', key)
 
-  // A lobby that a newer server has started in a new mode must not block its pool.
-  const current =
-    row && (await attempt.readMatch(row.matchId).catch(ifUnsupported({ status: 'unsupported' } as const)))
+  const current = row && (await readLobby(attempt, row))
   if (current?.status === 'lobby') {
     if (current.members.length < MAX_MEMBERS) return current
     // Players who join and leave in a loop must not block the pool.

@@ -53,6 +53,8 @@ const utf8 = new TextEncoder()
 
 /** Rows that outlive a player contain only this hash of the ID. It must never change, because it is stored. */
 export function hashId(id: string): string {
+  // UTF-8 replaces every lone surrogate with U+FFFD, which would give two players one row.
+  if (!id.isWellFormed()) throw new RangeError('a player ID must not contain lone surrogates')
   return v5(utf8.encode(id), HASH_NAMESPACE)
 }
 

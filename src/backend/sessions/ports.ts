@@ -193,4 +193,6 @@ export interface SessionEvents {
 /** Events that the store emits. The store must report expiry itself, because any read can expire a session. */
 export interface StoreEvents {
   sessionExpired(session: Session): void
+  /** The store has skipped a record that it cannot decode. */
+  recordSkipped?(name: string): void
 }

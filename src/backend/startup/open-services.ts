@@ -47,6 +47,7 @@ export async function openServices(
       metrics.sessionExpired(session)
       emit('ended', session)
     },
+    recordSkipped: (record) => reportDiscard('record', { record }),
   }
   const store = await openStore(config, runtime, storeEvents, log)
   lifecycle.opened('session store', () => store.close())

@@ -1,4 +1,10 @@
-import type { Entry, EntryTable, MatchTable, VersionedRow } from '../matches/ports.ts'
+import {
+  type Entry,
+  ENTRY_TTL_MS,
+  type EntryTable,
+  type MatchTable,
+  type VersionedRow,
+} from '../matches/ports.ts'
 import { type Removal, REMOVAL_TTL_SECONDS, type StoredScore } from '../players/player-row.ts'
 import type { ClusterValues, HasClusterValues } from '../regions/cluster-secret.ts'
 import type { HasServerRegistry, RegistryRow } from '../regions/discovery/server-registry.ts'
@@ -20,8 +26,21 @@ export type StoreRecord =
   | ScoreRecord
   | RemovalRecord
   | { readonly kind: 'protected_metadata'; readonly playerHash: string; readonly json: string }
+  | MatchRecord
+
+export type MatchRecord =
   | ({ readonly kind: MatchTable; readonly key: string; readonly expiresAtMs: number } & VersionedRow)
   | ({ readonly kind: EntryTable; readonly partition: string; readonly expiresAtMs: number } & Entry)
+
+/** A record that is damaged, or that only a newer version understands. Servers and exports skip it. */
+export interface UnreadableRecord {
+  readonly kind: 'unreadable'
+  readonly name: string
+  /** Deletes the record, unless a server has rewritten it in the meantime. */
+  remove(): Promise<void>
+}
+
+export type ScannedRecord = StoreRecord | UnreadableRecord
 
 const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
   settings: true,
@@ -40,9 +59,11 @@ const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
   match_log: true,
 }
 
-/** Checks only the kind. An export's checksum covers the other fields. */
+/** An export's checksum covers the other fields. */
 export function isKnownRecord(record: { readonly kind: string }): record is StoreRecord {
-  return Object.hasOwn(RECORD_KINDS, record.kind)
+  // Early builds exported a row whose key contains a separator as an entry.
+  const isMisread = 'partition' in record && !Object.hasOwn(ENTRY_TTL_MS, record.kind)
+  return Object.hasOwn(RECORD_KINDS, record.kind) && !isMisread
 }
 
 export interface SessionRecord extends TrackedSession {
@@ -73,7 +94,8 @@ interface RemovalRecord {
   readonly erasedThrough: Int64
 }
 
-export type Direction = 'export' | 'import'
+/** Only an import creates a store, and an inspection does not upgrade its schema. */
+export type Direction = 'export' | 'import' | 'inspect'
 
 /** What later versions have added to a store. `read` omits their data. */
 export interface Additions {
@@ -83,10 +105,12 @@ export interface Additions {
   readonly schemaChanges: readonly string[]
 }
 
-/** Bulk access to a store that no server is using. */
+/** Bulk access to a store. Only `inspect` is meant for a store that servers are using. */
 export interface TransferStore extends HasClusterValues, HasServerRegistry {
   /** Yields every record once, starting with the settings. Expired records may be included. */
-  read(): AsyncIterable<StoreRecord> | Iterable<StoreRecord>
+  read(): AsyncIterable<ScannedRecord> | Iterable<ScannedRecord>
+  /** Like `read`, but also checks the content of tickets and matches. It can omit the kinds that are never unreadable. */
+  inspect(): AsyncIterable<ScannedRecord> | Iterable<ScannedRecord>
   /** Writes the records and their indexes. Safe to repeat with the same records. */
   write(batches: AsyncIterable<readonly StoreRecord[]>): Promise<void>
   /**

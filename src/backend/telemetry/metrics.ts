@@ -31,6 +31,7 @@ export interface GaugeSources {
   readonly liveFeeds: () => number
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
+  readonly canRenewLease: () => boolean
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
   readonly regionsAlive?: () => number
@@ -93,7 +94,7 @@ export function createMetrics(
   )
   const discards = counter(
     'discarded_total',
-    'Stored rows and messages from other servers that this version could not read, by kind.',
+    'Stored records and messages from other servers that this version could not read, by kind.',
     'kind',
   )
   const storeDuration = histogram(
@@ -122,10 +123,14 @@ export function createMetrics(
       liveFeeds,
       feedsByClient,
       storeLimit,
+      canRenewLease,
       regionAvailability,
       regionsAlive,
       breakersOpen,
     }) {
+      gauge('can_write', 'Whether this server can write new rows and renew its lease (1) or not (0).', () =>
+        Number(canRenewLease()),
+      )
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)
       gauges(

@@ -23,7 +23,7 @@ export function composeApi(deps: ComposeDeps, features: Features): AppDeps {
     guestLimiter: auth.guestLimiter,
     ...requests,
     metrics: () => metrics.text(),
-    readiness: readiness(deps, () => config.role === 'main' && cluster.discovery.isDiscovering),
+    readiness: readiness(deps, cluster.discovery),
 
     starts: role.starts,
     sessions: sessions.service,

@@ -50,6 +50,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     liveFeeds: () => feeds.size,
     feedsByClient: () => feeds.countByClient(),
     storeLimit,
+    canRenewLease: () => cluster.discovery.canRenewLease,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),
     ...role.gauges,
   })

@@ -160,7 +160,7 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
   const watchers: MatchWatchers = new MatchWatchers({ localMatches, tasks, runtime })
 
   const sweep = (handler: ReminderHandler) =>
-    new ReminderSweep({ handler, store, isAssigned: matchmaking.isAssigned, tasks, runtime })
+    new ReminderSweep({ handler, store, isAssigned: matchmaking.isAssigned, reportDiscard, tasks, runtime })
   const asyncDeps = { ...deps, ...shared, localMatches, reminders: asyncReminders }
   const deadlineSweep = sweep(new Deadlines({ ...asyncDeps, downtime, rematches }))
   const sweeps = [

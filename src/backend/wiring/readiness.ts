@@ -2,6 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { Readiness } from '../api/ports.ts'
+import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 
 /**
@@ -11,6 +12,7 @@ import type { SessionStore } from '../sessions/ports.ts'
 const MIN_CHECK_DURATION_MS = 500
 
 interface ReadinessDeps {
+  readonly config: { readonly role: 'main' | 'regional' }
   readonly store: Pick<SessionStore, 'check'>
   readonly isStopping: () => boolean
   readonly runtime: Runtime
@@ -18,14 +20,14 @@ interface ReadinessDeps {
 }
 
 /**
- * A server is ready if its store responds and the server is not shutting down. A main server must also finish
- * discovering the regional servers. Until then, it would host new sessions itself instead of forwarding them.
+ * A server is ready if its store can take writes, it renews its lease, and it is not shutting down. A main server must
+ * also finish discovering the regional servers. Until then, it would host new sessions itself instead of forwarding them.
  *
  * The public response omits store errors, because they can contain hostnames. The errors are logged once per outage.
  */
 export function readiness(
-  { store, isStopping, runtime, log }: ReadinessDeps,
-  isDiscovering: () => boolean,
+  { config, store, isStopping, runtime, log }: ReadinessDeps,
+  discovery: Pick<ServerDiscovery, 'isDiscovering' | 'canRenewLease'>,
 ): Readiness {
   let lastFailure: string | undefined
   let pending: Promise<void> | undefined
@@ -47,6 +49,11 @@ export function readiness(
     if (failure === undefined && lastFailure !== undefined) log.info('ready again: the store has recovered')
     lastFailure = failure
   }
+  const serverState = () => {
+    if (isStopping()) return 'shutting down'
+    if (!discovery.canRenewLease) return 'cannot renew its lease'
+    return config.role === 'main' && discovery.isDiscovering ? 'discovering other servers' : 'ok'
+  }
   return {
     async check(deadline) {
       const startedAtMs = runtime.monotonicNowMs()
@@ -55,7 +62,7 @@ export function readiness(
         deadline.expired && runtime.monotonicNowMs() - startedAtMs < MIN_CHECK_DURATION_MS
       if (!wasCanceledEarly) logChange(failure)
       return {
-        server: isStopping() ? 'shutting down' : isDiscovering() ? 'discovering other servers' : 'ok',
+        server: serverState(),
         store: failure === undefined ? 'ok' : 'not responding',
       }
     },

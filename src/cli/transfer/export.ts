@@ -6,6 +6,7 @@ import { commandWithVersion, describeWriter, isLaterVersion } from '../../backen
 import { version } from '../../platform/version.ts'
 import { withServerConfig } from '../find-cluster.ts'
 import { type Command, runCommand } from '../flags.ts'
+import { countUnreadable } from '../records.ts'
 import { CommandError, printable } from '../terminal.ts'
 import { type Counts, describeCounts } from './counts.ts'
 import { verifyExportFile, writeExportFile } from './export-file.ts'
@@ -28,12 +29,23 @@ export function exportData(argv: readonly string[]): Promise<number> {
 
       const report = await withStoppedStore(config, 'export', async (store) => {
         const omissions = describeOmissions(await store.findAdditions())
-        const counts = await exportStore(store, path)
-        return [`exported ${describeStore(config)} to ${path}`, ...describeCounts(counts), ...omissions]
+        const skipped: string[] = []
+        const counts = await exportStore(store, path, (name) => skipped.push(name))
+        return [
+          `exported ${describeStore(config)} to ${path}`,
+          ...describeCounts(counts),
+          ...describeSkipped(skipped),
+          ...omissions,
+        ]
       })
       return report.join('\n')
     }),
   )
+}
+
+function describeSkipped(names: readonly string[]): string[] {
+  if (names.length === 0) return []
+  return [`the file omits ${countUnreadable(names.length)}`, ...names.map((name) => `  ${name}`)]
 }
 
 /** A later version may also have added fields, which this version cannot list. */
@@ -56,7 +68,11 @@ async function checkDestination(path: string): Promise<void> {
 }
 
 /** The file gets its name only once it is complete. */
-async function exportStore(store: TransferStore, path: string): Promise<Counts> {
+async function exportStore(
+  store: TransferStore,
+  path: string,
+  onUnreadable: (name: string) => void,
+): Promise<Counts> {
   await rejectUnfinishedImport(store.clusterValues)
 
   const unfinished = `${path}.unfinished`
@@ -64,7 +80,7 @@ async function exportStore(store: TransferStore, path: string): Promise<Counts> 
 
   try {
     await withProgress('exporting', undefined, (advance) =>
-      writeExportFile(unfinished, readAll(store, advance)),
+      writeExportFile(unfinished, readAll(store, advance, onUnreadable)),
     )
     const { counts, unknownCounts } = await withProgress('verifying the file', undefined, (advance) =>
       verifyExportFile(unfinished, advance),
@@ -77,8 +93,8 @@ async function exportStore(store: TransferStore, path: string): Promise<Counts> 
   }
 }
 
-async function* readAll(store: TransferStore, advance: Advance) {
-  for await (const record of readLiveRecords(store)) {
+async function* readAll(store: TransferStore, advance: Advance, onUnreadable: (name: string) => void) {
+  for await (const record of readLiveRecords(store, onUnreadable)) {
     yield record
     advance(1)
   }

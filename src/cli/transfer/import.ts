@@ -131,7 +131,7 @@ async function compareCounts(stored: Counts, file: VerifiedFile): Promise<void> 
 function describeSkipped(unknownCounts: Counts): string[] {
   if (totalCount(unknownCounts) === 0) return []
   return [
-    'skipped these records, which only a later version of Gamemesh can read; keep the file if you need them',
+    'skipped these records, which this version of Gamemesh cannot read; keep the file if a later version wrote it',
     ...describeCounts(unknownCounts),
   ]
 }

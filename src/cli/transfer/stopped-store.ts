@@ -18,23 +18,30 @@ export function describeStore({ storage }: ServerConfig): string {
 }
 
 /** Opens the store, and calls `use` unless a server is running. */
-export async function withStoppedStore<T>(
+export function withStoppedStore<T>(
+  config: ServerConfig,
+  direction: Direction,
+  use: (store: TransferStore) => Promise<T>,
+): Promise<T> {
+  return withTransferStore(config, direction, async (store) => {
+    await waitForLeasesToExpire(store)
+    return use(store)
+  })
+}
+
+export async function withTransferStore<T>(
   config: ServerConfig,
   direction: Direction,
   use: (store: TransferStore) => Promise<T>,
 ): Promise<T> {
   const { storage } = config
-  const useIfStopped = async (store: TransferStore) => {
-    await waitForLeasesToExpire(store)
-    return use(store)
-  }
-
   if (storage.kind === 'embedded') {
     const { withEmbeddedTransfer } = await import('../../backend/storage/embedded/transfer/transfer-store.ts')
-    return withEmbeddedTransfer(storage.dataDir, direction, useIfStopped)
+    return withEmbeddedTransfer(storage.dataDir, direction, use)
   }
   const { withCassandraTransfer } = await import('../../backend/storage/cassandra/transfer/transfer-store.ts')
-  return withCassandraTransfer(cassandraOptions(storage, config), direction, systemRuntime(), useIfStopped)
+  const options = { ...cassandraOptions(storage, config), skipSchemaUpgrade: direction === 'inspect' }
+  return withCassandraTransfer(options, direction, systemRuntime(), use)
 }
 
 /** A lease outlives its server, so only a renewal shows that a server is running. The leases' TTL limits the wait. */
@@ -62,8 +69,16 @@ export async function rejectRunningServers(
 }
 
 /** Yields the records that belong in an export. */
-export async function* readLiveRecords(store: TransferStore): AsyncGenerator<StoreRecord> {
+export async function* readLiveRecords(
+  store: TransferStore,
+  onUnreadable: (name: string) => void = () => {},
+): AsyncGenerator<StoreRecord> {
   for await (const record of store.read()) {
+    if (record.kind === 'unreadable') {
+      onUnreadable(record.name)
+      continue
+    }
+
     const isMarker = record.kind === 'cluster_values' && record.name === UNFINISHED_IMPORT
     if (!isMarker && recordExpiryMs(record) > Date.now()) yield record
   }

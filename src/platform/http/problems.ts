@@ -133,7 +133,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'Newer server required',
     detail:
-      'A newer version of Gamemesh wrote this match or ticket. Try another server, or upgrade this server.',
+      'A newer version of Gamemesh wrote this match or ticket, or it is damaged. Try another server, or upgrade this server.',
     retryAfterSeconds: 1,
   },
   no_region: {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { FLUSH_CALLS } from './support/flush-order.ts'
 import { RecordedServer } from './support/recorded-server.ts'
@@ -35,7 +36,7 @@ describe('a server whose disk fails', () => {
   }
 
   itNeeding('permission to mount')(
-    '[DSK-2] returns 503 for writes while the disk is full, keeps serving reads, and recovers when space is freed',
+    '[DSK-2] [HTTP-28] is not ready and rejects writes while the disk is full, keeps serving reads, and recovers when space is freed',
     async () => {
       const disk = await SmallDisk.mount(DISK_KIB)
       opened.push(() => disk.unmount())
@@ -47,6 +48,11 @@ describe('a server whose disk fails', () => {
       let starts = 0
       while (await server.start()) expect(++starts).toBeLessThan(MAX_STARTS_ON_FULL_DISK)
       for (let index = 0; index < 5; index++) await server.start()
+      expect(await server.readiness()).toBe(503)
+      await eventually('the metric for the alert has changed', async () =>
+        /^gamemesh_can_write\{.*\} 0$/m.test(await (await fetch(`${server.url}/metrics`)).text()),
+      )
+      expect(await server.readiness()).toBe(503)
       await server.expectConsistentHistory()
       expect((await fetch(`${server.url}/health`)).status).toBe(200)
 

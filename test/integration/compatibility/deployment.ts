@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { BackgroundProcess, ENTRY, type Env, type ServerProcess } from '../../support/server-process.ts'
+import { SHIFTED_CLOCK_FLAGS } from '../../support/shifted-clock.ts'
 
 /** Stands for the studio's server in a fixture's queue file. */
 const STUDIO_URL = 'http://studio.test'
-const NODE_FLAGS = ['--import', new URL('shift-clock.js', import.meta.url).href]
 
 export interface StudioRequest {
   readonly headers: IncomingHttpHeaders
@@ -38,7 +38,7 @@ export class Deployment implements AsyncDisposable {
   private constructor(settings: Env) {
     this.#cluster = new ProcessCluster(
       { ...settings, MATCH_QUEUES: 'queues.json' },
-      { nodeFlags: NODE_FLAGS },
+      { nodeFlags: SHIFTED_CLOCK_FLAGS },
     )
   }
 
@@ -81,7 +81,7 @@ export class Deployment implements AsyncDisposable {
     const command = new BackgroundProcess({
       name: `command-${this.#commandCount++}`,
       folder: this.#cluster.folder,
-      args: [...NODE_FLAGS, ENTRY, ...args],
+      args: [...SHIFTED_CLOCK_FLAGS, ENTRY, ...args],
       env: this.#cluster.environment(this.#clock()),
     })
     if ((await command.exited) === 0) return command.log()

@@ -51,6 +51,14 @@ describe('the export format', () => {
     expect(existsSync(cluster.dataDir)).toBe(false)
   })
 
+  it('[BAD-3] can have a row that an early build mistook for an entry', async () => {
+    const misread = { kind: 'match_values', partition: 'lobby', key: 'b', value: '{}', expiresAtMs: 8e12 }
+    const { status, stdout } = await importLines([{ gamemesh_export: 1 }, misread, TICKET])
+
+    expect(status).toBe(0)
+    expect(stdout).toMatch(/ {2}tickets: 1\nskipped these records.*\n {2}match values: 1\n/)
+  })
+
   it('[UPG-61] can gain kinds of records, and fields on every line', async () => {
     const guild = { kind: 'guilds', name: 'red' }
     const { status, stdout } = await importLines(

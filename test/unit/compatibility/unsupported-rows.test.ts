@@ -110,6 +110,16 @@ describe('a match that a newer version wrote', () => {
     expect(alice.take('move_applied')).toHaveLength(1)
   })
 
+  it('[BAD-4] releases its players when it expires', async () => {
+    const { send, advance, nowMs, change } = await startMatch()
+    await change({ status: 'paused', expiresAtMs: nowMs() + 10_000 })
+    const play = () => send(ALICE, 'PUT /game/players/alice/ticket', { queue: 'duel' })
+    expect((await play()).body).toMatchObject(UNSUPPORTED)
+
+    await advance(10_000)
+    expect((await play()).body).toMatchObject({ status: 'waiting', number: 2 })
+  })
+
   it('[UPG-2] is not accepted from another server', async () => {
     const { connect, advance, meshEvents, readRows } = await startMatch()
     const alice = await connect('alice')
@@ -146,6 +156,42 @@ it('[UPG-2] a ticket with an unknown status is neither revealed nor replaced', a
   expect((await send(OPERATOR, 'DELETE /api/users/alice')).body).toMatchObject(UNSUPPORTED)
   expect(await readRows()).toEqual(before)
   expect((await send(OPERATOR, 'GET /metrics')).text).toMatch(/gamemesh_discarded_total\{kind="ticket"/)
+})
+
+describe('a damaged row', () => {
+  async function damage(store: MatchStore, table: MatchTable, key: string): Promise<void> {
+    const { version = 0 } = (await store.read(table, key, 'serial', deadline)) ?? {}
+    await store.compareAndSet(table, key, version, { version: version + 1, data: '{"damag' }, deadline)
+  }
+
+  it("[BAD-1] does not block its pool, if it names the pool's waiting lobby", async () => {
+    const { playAlone, memory } = await asyncCluster()
+    const { ticket } = await playAlone('ann')
+    await damage(memory, 'match_values', `lobby ${ticket.request?.queue} `)
+
+    expect(seated((await playAlone('bob')).match)).toEqual(['bob'])
+  })
+
+  it.each([
+    ['is not JSON', damage],
+    ['makes the server throw', (store, table, key) => rewrite(store, table, key, { clock: null })],
+  ] satisfies [string, typeof damage][])(
+    '[BAD-1] delays no other deadline, if it is a match that %s',
+    async (_what, spoil) => {
+      const { lobby, memory, skipAndSweep } = await asyncCluster()
+      const damaged = await lobby('ann', 'bob')
+      await damaged.move('ann', { delayMs: 20_000 })
+      await spoil(memory, 'matches', damaged.matchId)
+
+      // These are enough to share its shard.
+      const others = []
+      for (let index = 0; index < 12; index++) others.push(await lobby(`host${index}`, `guest${index}`))
+      for (const [index, other] of others.entries()) await other.move(`host${index}`, { delayMs: 60_000 })
+      await skipAndSweep(30_000)
+      await skipAndSweep(30_000)
+      for (const other of others) expect(await other.row()).toMatchObject({ status: 'ended' })
+    },
+  )
 })
 
 describe('an asynchronous match that a newer version wrote', () => {

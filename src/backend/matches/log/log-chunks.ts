@@ -1,9 +1,12 @@
 // The older entries of a log, in the `match_log` table. A chunk is the tail of a committed row, and every write that starts
 // from that row stores the same chunk. An attempt that loses or crashes therefore cannot add an entry or leave a gap.
+import { recordName } from '../../../base/discards.ts'
+import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { LogEntry, Match, MatchLog } from '../match.ts'
-import type { MatchStore } from '../ports.ts'
+import type { Entry, MatchStore } from '../ports.ts'
+import type { RowReader } from '../versioned-rows.ts'
 import { type LogRange, MAX_TAIL_BYTES, readTail } from './match-log.ts'
 
 export const CHUNKS_PER_PAGE = 16
@@ -38,7 +41,7 @@ export async function storeTail(
 
 /** Returns the next page of the log above `after`, as of this row. */
 export async function readLogPage(
-  store: MatchStore,
+  { store, reportDiscard }: RowReader,
   match: Match,
   after: number,
   deadline: Deadline,
@@ -52,9 +55,15 @@ export async function readLogPage(
   const end = Math.min(first + CHUNKS_PER_PAGE, chunkEnds.length)
   const previousKey = first === 0 ? '' : chunkKey(first - 1)
   const chunks = await store.listEntries('match_log', match.matchId, previousKey, end - first, deadline)
+  const parseChunk = ({ key, value }: Entry): LogEntry[] => {
+    const chunk = tryParseJson(value)
+    if (Array.isArray(chunk)) return chunk
+    reportDiscard('record', { record: recordName('match_log', match.matchId, key) })
+    return []
+  }
   const entries = chunks
     .filter(({ key }) => key < chunkKey(end))
-    .flatMap(({ value }): LogEntry[] => JSON.parse(value))
+    .flatMap(parseChunk)
     .filter(({ stateVersion }) => stateVersion > after)
 
   if (end < chunkEnds.length) return { after, through: chunkEnds[end - 1] ?? after, entries }

@@ -1,3 +1,5 @@
+import { recordName, type ReportDiscard } from '../../../base/discards.ts'
+import { errorMessage, OperatingError } from '../../../base/errors.ts'
 import { between, jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../async/async-match.ts'
@@ -8,6 +10,7 @@ import {
   addToShard,
   BUCKET_MS,
   type DueReminder,
+  isReminderKey,
   parseReminder,
   reminderKey,
   reminderPartition,
@@ -22,7 +25,7 @@ const IDLE_SAVE_INTERVAL_MS = 60_000
 const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
-/** How long a reminder waits for a newer server, if this version cannot read its match. The match's TTL ends the retries. */
+/** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
 
 export interface ReminderHandler {
@@ -40,6 +43,7 @@ export interface ReminderSweepDeps {
   readonly store: MatchStore
   /** Returns whether this server sweeps the shard. If two servers sweep it, matches are only checked twice. */
   readonly isAssigned: (shard: string) => boolean
+  readonly reportDiscard: ReportDiscard
   readonly tasks: BackgroundTasks
   readonly runtime: Runtime
 }
@@ -84,7 +88,8 @@ export class ReminderSweep {
     )
     const nowMs = this.#nowMs()
     // A cursor in the future was saved by a server whose clock was wrong.
-    const isValid = saved !== undefined && parseReminder(saved.data).dueAtMs <= nowMs
+    const isValid =
+      saved !== undefined && isReminderKey(saved.data) && parseReminder(saved.data).dueAtMs <= nowMs
     const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
     let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
     while (isAssigned(shard) && !tasks.stopped.aborted) {
@@ -93,7 +98,8 @@ export class ReminderSweep {
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
-      const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - parseReminder(saved?.data ?? '').dueAtMs)
+      const savedAtMs = parseReminder(saved?.data ?? '').dueAtMs || 0
+      const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - savedAtMs)
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
         const [expected, row] = [saved?.version, { version: (saved?.version ?? 0) + 1, data: cursor }]
         const isSaved = await tasks.withTimeout('normal', (deadline) =>
@@ -108,21 +114,22 @@ export class ReminderSweep {
 
   /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
   async #readPage(shard: string, cursor: string, end: string): Promise<{ due: string[]; next: string }> {
-    const { handler, store, tasks } = this.#deps
+    const { handler, store, reportDiscard, tasks } = this.#deps
+    const partition = reminderPartition(shard, cursor)
     // With low priority, the reminders for results would wait behind the checks of timers.
     const entries = await tasks.withTimeout('normal', (deadline) =>
-      store.listEntries(
-        'match_reminders',
-        reminderPartition(shard, cursor),
-        cursor,
-        handler.pageSize,
-        deadline,
-      ),
+      store.listEntries('match_reminders', partition, cursor, handler.pageSize, deadline),
     )
-    const due = entries.map(({ key }) => key).filter((key) => key < end)
+    const keys = entries.map(({ key }) => key).filter((key) => key < end)
+    const due = keys.filter(isReminderKey)
+    for (const key of keys)
+      if (!isReminderKey(key))
+        reportDiscard('record', { record: recordName('match_reminders', partition, key) })
+
     const nextBucket = reminderKey((Math.floor(parseReminder(cursor).dueAtMs / BUCKET_MS) + 1) * BUCKET_MS)
     const limit = end < nextBucket ? end : nextBucket
-    return { due, next: due[handler.pageSize - 1] ?? (limit > cursor ? limit : cursor) }
+    const lastOfFullPage = keys.length === handler.pageSize ? due.at(-1) : undefined
+    return { due, next: lastOfFullPage ?? (limit > cursor ? limit : cursor) }
   }
 
   /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
@@ -136,13 +143,18 @@ export class ReminderSweep {
     return pending.size === 0
   }
 
-  /** A match that this version cannot read must neither block its shard nor lose its reminder. */
+  /** A match that is unreadable, or that triggers a bug, must neither block its shard nor lose its reminder. */
   async #check(shard: string, reminder: DueReminder): Promise<void> {
-    const { handler, store, tasks, runtime } = this.#deps
+    const { handler, store, reportDiscard, tasks, runtime } = this.#deps
     try {
       await handler.check(reminder)
     } catch (error) {
-      if (!(error instanceof UnsupportedRowError)) throw error
+      if (!(error instanceof OperatingError))
+        reportDiscard('match', {
+          record: recordName('matches', reminder.matchId),
+          error: errorMessage(error),
+        })
+      else if (!(error instanceof UnsupportedRowError)) throw error
 
       const dueAtMs = this.#nowMs() + jittered(runtime.random('reminders'), POSTPONE_MS, 0.5)
       await tasks.withTimeout('low', (deadline) =>

@@ -26,6 +26,10 @@ export function reminderKey(dueAtMs: number, matchId = '', version = 0): string 
   return version > 0 ? `${key} ${version}` : key
 }
 
+export function isReminderKey(key: string): boolean {
+  return /^\d{15} /.test(key)
+}
+
 export function parseReminder(key: string): DueReminder {
   const [dueAtMs, matchId = '', version = 0] = key.split(' ')
   return { dueAtMs: Number(dueAtMs), matchId, version: Number(version) }

@@ -28,6 +28,8 @@ const LEASE_TTL_MS = 20_000
 /** The TTL of the final lease renewal on shutdown. No shorter TTL works in every store. */
 const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
+/** One slow renewal must not take a server out of its load balancer. */
+const FAILED_RENEWALS_BEFORE_UNREADY = 2
 /** How often to advertise changes to this server's descriptor. */
 const ADVERTISE_INTERVAL_MS = 500
 /** The maximum time that a new server spends on peer discovery before it starts serving requests. */
@@ -97,6 +99,7 @@ export class ServerDiscovery {
   /** The leases from the last registry read. */
   #leases: readonly ServerLease[] | undefined
   #hasFailed = false
+  #failuresSinceRenewal = 0
   #failedJoins = 0
   #nextJoinAtMs = 0
   readonly #peersWithSubscribers = new Set<string>()
@@ -122,6 +125,12 @@ export class ServerDiscovery {
     const peers = this.members().filter(({ isSelf }) => !isSelf)
     if (peers.length > 0) return peers.some(({ status, descriptor }) => status === 'alive' && !descriptor)
     return this.#leases.some(({ name }) => name !== this.#mesh?.name)
+  }
+
+  /** False while the lease's renewals keep failing, or if none has succeeded since the first one failed. */
+  get canRenewLease(): boolean {
+    const hasRenewed = this.leaseRenewedAtMs > -Infinity
+    return this.#failuresSinceRenewal < (hasRenewed ? FAILED_RENEWALS_BEFORE_UNREADY : 1)
   }
 
   /**
@@ -267,6 +276,7 @@ export class ServerDiscovery {
           remedy: 'set MESH_ADDRESS to a port that no other program uses, or remove that variable',
         })
       this.#hasFailed = true
+      this.#failuresSinceRenewal += 1
     }
   }
 
@@ -281,6 +291,7 @@ export class ServerDiscovery {
     try {
       await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.renewLease(this.#buildLease(mesh), LEASE_TTL_MS))
       this.leaseRenewedAtMs = runtime.monotonicNowMs()
+      this.#failuresSinceRenewal = 0
       onRenewal?.(true)
     } catch (error) {
       onRenewal?.(false)

@@ -1,6 +1,6 @@
 import { assert, DeadlineExceededError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import {
   decideExit,
   decideKeepAlive,
@@ -117,13 +117,21 @@ class EmbeddedSessionStore implements OpenedStore {
     this.#events = events
     this.#environment = folder.environment
     this.clusterValues = new EmbeddedClusterValues(folder.environment)
-    this.serverRegistry = new EmbeddedServerRegistry(folder.environment, () => this.matches.deleteExpired())
-    this.#tables = new SessionTables(folder.environment)
+    const read = this.#read.bind(this)
+    const reportSkipped = (name: string) => events.recordSkipped?.(name)
+    this.serverRegistry = new EmbeddedServerRegistry(folder.environment, {
+      cleanUp: () => this.matches.deleteExpired(),
+      // A lease replaces its own row, which can succeed while the disk is full.
+      checkWrites: () =>
+        withDeadline(runtime, commitTimeoutMs, (deadline) => this.matches.probeAfterFailure(deadline)),
+      reportSkipped,
+    })
+    this.#tables = new SessionTables(folder.environment, reportSkipped)
     this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)
-    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, this.#read.bind(this))
-    this.matches = new EmbeddedMatchStore(folder.environment, this.#commits, this.#read.bind(this), runtime)
-    const markers = new PlayerRemovals(folder.environment)
-    this.#deleter = new SessionDeleter(this.#tables, markers, this.#commits, this.#read.bind(this), runtime)
+    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, read, reportSkipped)
+    this.matches = new EmbeddedMatchStore(folder.environment, this.#commits, read, reportSkipped, runtime)
+    const markers = new PlayerRemovals(folder.environment, reportSkipped)
+    this.#deleter = new SessionDeleter(this.#tables, markers, this.#commits, read, runtime)
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
   }
@@ -304,16 +312,13 @@ class EmbeddedSessionStore implements OpenedStore {
 
   wasDeleted: SessionDeleter['wasDeleted'] = (...args) => this.#deleter.wasDeleted(...args)
 
-  /** Tests a read and an empty transaction. If the last commit failed, also tests a write to disk. */
+  /** Tests a read and an empty transaction. After a failed commit, also tests a write to disk. */
   async check(deadline: Deadline): Promise<void> {
     this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
     this.#read('the readiness check', deadline, () => this.#ensureSameSettings())
     if (this.#commits.waitedMs() > this.#commitTimeoutMs) throw this.#stuckError()
-    const hasFailed = this.#commits.lastFailure !== undefined
     try {
-      await this.#commits.submit('the readiness check', deadline, () =>
-        hasFailed ? { write: () => this.#tables.probe() } : {},
-      )
+      await this.matches.check(deadline)
     } catch (error) {
       throw error instanceof DeadlineExceededError ? this.#stuckError(error) : error
     }

@@ -6,27 +6,15 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import type { Relocation, SessionSettings } from '../../sessions/session.ts'
 import { DATA_FILE } from './data-file.ts'
-
-/** A row of the server registry. */
-export interface ServerRow {
-  readonly entry: string
-  /** When the lease was renewed, in milliseconds since boot, or undefined if the row never expires. */
-  readonly renewedAtMs?: number
-  /** The lease's TTL, or undefined if the row never expires. */
-  readonly ttlMs?: number
-}
-
-/** A row or entry of the match store. An entry's version is 0. */
-export interface MatchRow {
-  readonly version: number
-  readonly data: string
-  readonly expiresAtMs: number
-}
+import { keyEncoder, type RawKey } from './keys.ts'
 
 /** A row's key is `[table, key]`, and an entry's key is `[table, partition, key]`. */
 export type MatchKey = [table: string, ...key: string[]]
 
-/** Renaming a table or a stored field requires a new `FORMAT`. The previous version ignores a table that you add. */
+/**
+ * Renaming a table or a stored field requires a new `FORMAT`. The previous version ignores a table that you add.
+ * A table that is scanned does not use the `json` encoding, with which one damaged value would end the scan.
+ */
 interface Tables {
   /** Holds the session settings. */
   readonly root: RootDatabase<SessionSettings, string>
@@ -43,9 +31,9 @@ interface Tables {
   /** Named values shared by all servers that use the folder. */
   readonly clusterValues: Database<string, string>
   /** The server registry, keyed by row name. */
-  readonly servers: Database<ServerRow, string>
+  readonly servers: Database<string, string | RawKey>
   /** Maps a player ID to the player's serialized record. */
-  readonly players: Database<string, string>
+  readonly players: Database<string, string | RawKey>
   /** Maps the hash of a player ID to its protected metadata, which exists independently of the player's score. */
   readonly protectedMetadata: Database<string, string>
   /** Maps the hash of a removed player's ID to the player's tombstone (`Removal`). */
@@ -53,10 +41,13 @@ interface Tables {
   /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
   readonly ranking: Database<Buffer, Buffer>
   /** Holds every table of the match store. */
-  readonly matchRows: Database<MatchRow, MatchKey>
+  readonly matchRows: Database<string, MatchKey | RawKey>
   /** Indexes `matchRows` by expiry time. The values are empty. */
-  readonly matchExpiry: Database<string, [expiresAtMs: number, ...key: MatchKey]>
+  readonly matchExpiry: Database<string, [expiresAtMs: number, ...key: MatchKey] | RawKey>
 }
+
+/** Is called with the name of each unreadable record that a scan skips. */
+export type ReportSkipped = (name: string) => void
 
 /** The file mode. Only the owner has access, because the files contain the cluster secret. */
 export const OWNER_ONLY = 0o600
@@ -236,6 +227,7 @@ function openTables(path: string): Tables {
 }
 
 function openDatabases(root: Tables['root']): Tables {
+  const strings = { encoding: 'string', keyEncoder } as const
   return {
     root,
     sessions: root.openDB<Buffer, Buffer>('sessions', { encoding: 'binary', keyEncoding: 'binary' }),
@@ -244,13 +236,13 @@ function openDatabases(root: Tables['root']): Tables {
     lastSeen: root.openDB<number, string>('last-seen', { encoding: 'json' }),
     relocations: root.openDB<Relocation, [string, number]>('relocations', { encoding: 'json' }),
     clusterValues: root.openDB<string, string>('cluster', { encoding: 'string' }),
-    servers: root.openDB<ServerRow, string>('servers', { encoding: 'json' }),
-    players: root.openDB<string, string>('players', { encoding: 'string' }),
+    servers: root.openDB('servers', strings),
+    players: root.openDB('players', strings),
     protectedMetadata: root.openDB<string, string>('protected-metadata', { encoding: 'string' }),
     playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
-    matchRows: root.openDB('match-rows', { encoding: 'json' }),
-    matchExpiry: root.openDB('match-expiry', { encoding: 'string' }),
+    matchRows: root.openDB('match-rows', strings),
+    matchExpiry: root.openDB('match-expiry', strings),
   }
 }
 
@@ -262,6 +254,16 @@ export function toReadError(error: unknown, path: string): unknown {
   return new StoreUnavailableError(`cannot read the data in ${path}: ${errorMessage(error)}`, {
     cause: error,
   })
+}
+
+/** Returns undefined if `decode` meets damaged data. An error of LMDB says nothing about the data, so it is rethrown. */
+export function tryDecode<T>(decode: () => T): T | undefined {
+  try {
+    return decode()
+  } catch (error) {
+    if (error instanceof OperatingError || isPlainError(error)) throw error
+    return undefined
+  }
 }
 
 function isPlainError(error: unknown): boolean {

@@ -48,7 +48,7 @@ export class GroupCommit {
   /** When the next batch was scheduled, or undefined if no batch is waiting to start. */
   #scheduledAtMs: number | undefined
   #inFlight = 0
-  #lastFailure: string | undefined
+  #failedCommits = 0
   #isClosed = false
   #onIdle: (() => void)[] = []
 
@@ -58,9 +58,8 @@ export class GroupCommit {
     this.#log = log
   }
 
-  /** The error message from the last commit, or undefined if that commit succeeded. */
-  get lastFailure(): string | undefined {
-    return this.#lastFailure
+  get failedCommits(): number {
+    return this.#failedCommits
   }
 
   /** Returns how long the next batch has been waiting for the write lock. */
@@ -148,18 +147,17 @@ export class GroupCommit {
   }
 
   #onBatchCommitted(batch: Batch): void {
-    this.#lastFailure = undefined
     for (const operation of batch.operations) operation.committed()
     this.#onBatchEnded()
   }
 
   #onBatchFailed(batch: Batch, error: unknown): void {
-    this.#lastFailure = errorMessage(error)
+    this.#failedCommits += 1
     // If the transaction never started, fail the operations that it would have run. If those operations stayed in the
     // queue, they could be retried indefinitely.
     if (!batch.started) this.#fillBatch(batch)
     this.#log.error('a commit to the data folder failed', {
-      error: this.#lastFailure,
+      error: errorMessage(error),
       writes: batch.operations.length,
     })
     for (const operation of batch.operations) operation.failed(error)

@@ -11,25 +11,41 @@ import {
   ROW_TTL_MS,
   type VersionedRow,
 } from '../../matches/ports.ts'
-import type { Environment, MatchKey, MatchRow } from './environment.ts'
+import type { Environment, MatchKey, ReportSkipped } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
+import { encodeKey, type RawKey } from './keys.ts'
+import { deleteExpiredRows, type MatchRow, matchRowName, parseMatchRow, putMatchRow } from './match-rows.ts'
 
 type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
 /** The maximum number of expired rows to delete per transaction, which keeps transactions short. */
 const MAX_EXPIRED_PER_WRITE = 100
 const SCAN_PAGE_SIZE = 1_000
-/** Sorts after the key of every entry. */
-const LAST_KEY = '\uffff'
+/** UTF-8 never uses this byte, so it sorts after every string. */
+const LAST_KEY = Buffer.from([0xff])
+/** Stands for a row whose value is damaged. Callers then treat it like any other row that they cannot parse. */
+const DAMAGED_ROW: MatchRow = { version: 0, data: 'damaged', expiresAtMs: Infinity }
+/** More than a match's row needs. A full disk can still have room for a small write. */
+const PROBE_ROW = { version: 0, data: ' '.repeat(64 * 1024) }
 
 /** Stores tickets, matches, heartbeats, reminders and logs in the data folder. Both `local` and `serial` reads see the latest commit. */
 export class EmbeddedMatchStore implements MatchStore, MatchScanner {
   readonly #environment: Environment
   readonly #commits: GroupCommit
   readonly #read: Read
+  readonly #reportSkipped: ReportSkipped
   readonly #runtime: Runtime
+  /** The number of commits that had failed before the last successful probe. */
+  #probedFailures = 0
 
-  constructor(environment: Environment, commits: GroupCommit, read: Read, runtime: Runtime) {
+  constructor(
+    environment: Environment,
+    commits: GroupCommit,
+    read: Read,
+    reportSkipped: ReportSkipped,
+    runtime: Runtime,
+  ) {
+    this.#reportSkipped = reportSkipped
     this.#environment = environment
     this.#commits = commits
     this.#read = read
@@ -57,13 +73,21 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
 
   deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean> {
     const key: MatchKey = ['tickets', userId]
-    return this.#writeIfVersion('the ticket deletion', key, expected, deadline, () => this.#remove(key))
+    return this.#writeIfVersion('the ticket deletion', key, expected, deadline, (stored) => {
+      this.#removeFromIndex(key, stored)
+      this.#environment.tables.matchRows.removeSync(key)
+    })
   }
 
   async putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline) {
     const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
-    const write = () => this.#putData([table, partition, key], value, ttlMs)
-    await this.#commits.submit(`the write to ${table}`, deadline, () => ({ write }))
+    await this.#overwrite(
+      `the write to ${table}`,
+      [table, partition, key],
+      { version: 0, data: value },
+      ttlMs,
+      deadline,
+    )
   }
 
   async listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
@@ -75,7 +99,8 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
     return this.#read(`the read from ${table}`, deadline, () => {
       const entries: Entry[] = []
       for (const { key, value } of this.#environment.tables.matchRows.getRange(range)) {
-        if (value.expiresAtMs > this.#expiryNowMs()) entries.push({ key: key[2] ?? '', value: value.data })
+        const row = this.#parseScanned(key, value)
+        if (row) entries.push({ key: row.key, value: row.data })
         if (entries.length === limit) break
       }
       return entries
@@ -85,7 +110,7 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
   /** Most match IDs sort by time, so a reverse scan begins with the matches that may still be running. */
   async scanMatches(cursor: string | undefined, deadline: Deadline) {
     const range = {
-      start: ['matches', cursor ?? LAST_KEY],
+      start: cursor === undefined ? ['matches', LAST_KEY] : Buffer.from(cursor, 'hex'),
       end: ['matches'],
       exclusiveStart: true,
       reverse: true,
@@ -95,23 +120,44 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
       Array.from(this.#environment.tables.matchRows.getRange(range)),
     )
     const rows = page
-      .filter(({ value }) => this.#unlessExpired(value))
-      .map(({ key: [, matchId = ''], value: { version, data } }) => ({ matchId, version, data }))
-    return { rows, next: page[SCAN_PAGE_SIZE - 1]?.key[1] }
+      .flatMap(({ key, value }) => this.#parseScanned(key, value) ?? [])
+      .map(({ key: matchId, version, data }) => ({ matchId, version, data }))
+    const last = page[SCAN_PAGE_SIZE - 1]
+    return { rows, next: last && encodeKey(last.key).toString('hex') }
   }
 
-  /** Waits for the write lock. After a failed commit, only a real write shows whether the disk has recovered. */
+  /** Waits for the write lock, and checks that the folder accepts new rows. */
   async check(deadline: Deadline): Promise<void> {
-    const write = () => this.#putData(['match_cursors', 'check'], '', ROW_TTL_MS)
-    const hasFailed = this.#commits.lastFailure !== undefined
-    await this.#commits.submit('the store check', deadline, () => (hasFailed ? { write } : {}))
+    await this.#commits.submit('the store check', deadline, () => ({}))
+    await this.probeAfterFailure(deadline)
+  }
+
+  /** After a failed commit, only a new row shows that the folder has recovered. The row expires at once. */
+  async probeAfterFailure(deadline: Deadline): Promise<void> {
+    const failures = this.#commits.failedCommits
+    if (failures === this.#probedFailures) return
+
+    const key: MatchKey = ['match_cursors', `probe ${this.#runtime.newId()}`]
+    await this.#overwrite('the test write', key, PROBE_ROW, 0, deadline)
+    this.#probedFailures = failures
   }
 
   /** Deletes the oldest expired rows and entries. Call it inside a write transaction. */
   deleteExpired(): void {
-    const range = { end: [this.#expiryNowMs()], limit: MAX_EXPIRED_PER_WRITE }
-    for (const [, ...key] of Array.from(this.#environment.tables.matchExpiry.getKeys(range)))
-      this.#remove(key)
+    deleteExpiredRows(this.#environment, this.#expiryNowMs(), MAX_EXPIRED_PER_WRITE)
+  }
+
+  async #overwrite(
+    operationName: string,
+    key: MatchKey,
+    row: VersionedRow,
+    ttlMs: number,
+    deadline: Deadline,
+  ): Promise<void> {
+    await this.#commits.submit(operationName, deadline, () => {
+      const stored = this.#get(key)
+      return { write: () => this.#put(key, stored, row, ttlMs) }
+    })
   }
 
   async #writeIfVersion(
@@ -129,20 +175,27 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
   }
 
   #get(key: MatchKey): MatchRow | undefined {
-    return this.#environment.tables.matchRows.get(key)
+    const json = this.#environment.tables.matchRows.get(key)
+    return json === undefined ? undefined : (parseMatchRow(json) ?? DAMAGED_ROW)
+  }
+
+  /** Returns the row with the last part of its key, or undefined if it is unreadable or has expired. */
+  #parseScanned(fullKey: MatchKey | RawKey, json: string): (MatchRow & { key: string }) | undefined {
+    const key = fullKey.at(-1)
+    const row = parseMatchRow(json)
+    if (row && typeof key === 'string') return this.#unlessExpired(row) && { ...row, key }
+
+    this.#reportSkipped(matchRowName(fullKey))
+    return undefined
   }
 
   #unlessExpired(row: MatchRow | undefined): MatchRow | undefined {
     return row && row.expiresAtMs > this.#expiryNowMs() ? row : undefined
   }
 
-  #putData(key: MatchKey, data: string, ttlMs: number): void {
-    this.#put(key, this.#get(key), { version: 0, data }, ttlMs)
-  }
-
   /** Only a new key makes the folder grow, so only a new key pays for deleting expired ones. */
   #put(key: MatchKey, stored: MatchRow | undefined, row: VersionedRow, ttlMs: number): void {
-    if (stored) this.#environment.tables.matchExpiry.removeSync([stored.expiresAtMs, ...key])
+    if (stored) this.#removeFromIndex(key, stored)
     else this.deleteExpired()
     putMatchRow(this.#environment, key, {
       ...this.#unlessExpired(stored),
@@ -151,21 +204,11 @@ export class EmbeddedMatchStore implements MatchStore, MatchScanner {
     })
   }
 
-  #remove(key: MatchKey): void {
-    const { matchRows, matchExpiry } = this.#environment.tables
-    const row = matchRows.get(key)
-    if (!row) return
-    matchExpiry.removeSync([row.expiresAtMs, ...key])
-    matchRows.removeSync(key)
+  #removeFromIndex(key: MatchKey, stored: MatchRow | undefined): void {
+    if (stored) this.#environment.tables.matchExpiry.removeSync([stored.expiresAtMs, ...key])
   }
 
   #expiryNowMs(): number {
     return this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs()
   }
-}
-
-/** Writes a row and its entry in the expiry index. Call it inside a write transaction. */
-export function putMatchRow({ tables }: Environment, key: MatchKey, row: MatchRow): void {
-  tables.matchRows.putSync(key, row)
-  tables.matchExpiry.putSync([row.expiresAtMs, ...key], '')
 }

@@ -1,3 +1,4 @@
+import { recordName } from '../../../base/discards.ts'
 import { msToNanos } from '../../../mesh/crdt/hlc.ts'
 import {
   hashId,
@@ -7,7 +8,7 @@ import {
   REMOVAL_TTL_SECONDS,
 } from '../../players/player-row.ts'
 import type { AcknowledgedSession } from '../../sessions/ports.ts'
-import type { Environment } from './environment.ts'
+import type { Environment, ReportSkipped } from './environment.ts'
 
 const TTL_NANOS = msToNanos(REMOVAL_TTL_SECONDS * 1_000)
 const PRUNE_INTERVAL_NANOS = msToNanos(10_000)
@@ -23,27 +24,18 @@ const erasureKey = (userId: string) => ERASURE_PREFIX + hashId(userId)
  */
 export class PlayerRemovals {
   readonly #environment: Environment
+  readonly #reportSkipped: ReportSkipped
   #pruneCursor = ''
   #prunedAtNanos = 0n
 
-  constructor(environment: Environment) {
+  constructor(environment: Environment, reportSkipped: ReportSkipped = () => {}) {
     this.#environment = environment
+    this.#reportSkipped = reportSkipped
   }
 
   /** Returns the player's row as of its last removal. */
   get(id: string): PlayerRow {
-    return this.#readRow(hashId(id))
-  }
-
-  /** Yields the tombstones of players, by the hash of the player's ID. */
-  *entries(): Generator<[string, Removal]> {
-    for (const key of this.#environment.tables.playerRemovals.getKeys())
-      if (key !== RETENTION_KEY && !key.startsWith(ERASURE_PREFIX)) yield [key, this.#readRow(key)]
-  }
-
-  #readRow(playerHash: string): PlayerRow {
-    const [timestamp = 0n, deletedAt = 0n, erasedThrough = 0n] = this.#read(playerHash)
-    return { timestamp, metadataStamp: timestamp, deletedAt, erasedThrough }
+    return toRemoval(this.#read(hashId(id)))
   }
 
   put(playerHash: string, { timestamp, deletedAt, erasedThrough }: Removal): void {
@@ -79,7 +71,31 @@ export class PlayerRemovals {
     this.#pruneCursor = page[PRUNE_PAGE_SIZE - 1] ?? ''
   }
 
+  /** A damaged tombstone counts as missing, so `prune` deletes it. */
   #read(key: string): bigint[] {
-    return this.#environment.tables.playerRemovals.get(key)?.split(' ').map(BigInt) ?? []
+    const value = this.#environment.tables.playerRemovals.get(key)
+    if (value === undefined) return []
+
+    const times = parseTombstone(value)
+    if (!times) this.#reportSkipped(recordName('erasures', key))
+    return times ?? []
   }
+}
+
+/** Returns undefined if the value is damaged. */
+export function parseTombstone(value: string): bigint[] | undefined {
+  return /^-?\d+( -?\d+)*$/.test(value) ? value.split(' ').map(BigInt) : undefined
+}
+
+/** The key of a player's tombstone is the hash of the player's ID. The other tombstones cover sessions. */
+export function isPlayerTombstone(key: string): boolean {
+  return key !== RETENTION_KEY && !key.startsWith(ERASURE_PREFIX)
+}
+
+export function toRemoval([
+  timestamp = 0n,
+  deletedAt = 0n,
+  erasedThrough = 0n,
+]: readonly bigint[]): PlayerRow {
+  return { timestamp, metadataStamp: timestamp, deletedAt, erasedThrough }
 }

@@ -1,3 +1,4 @@
+import { recordName } from '../../../base/discards.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
 import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import {
@@ -12,7 +13,7 @@ import {
   toState,
 } from '../../players/player-row.ts'
 import type { PlayerStore } from '../../players/player-store.ts'
-import type { Environment } from './environment.ts'
+import type { Environment, ReportSkipped } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { PlayerRemovals } from './player-removals.ts'
 
@@ -25,13 +26,15 @@ export class EmbeddedPlayerStore implements PlayerStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit
   readonly #read: Read
+  readonly #reportSkipped: ReportSkipped
   readonly #removals: PlayerRemovals
 
-  constructor(environment: Environment, commits: GroupCommit, read: Read) {
+  constructor(environment: Environment, commits: GroupCommit, read: Read, reportSkipped: ReportSkipped) {
     this.#environment = environment
     this.#commits = commits
     this.#read = read
-    this.#removals = new PlayerRemovals(environment)
+    this.#reportSkipped = reportSkipped
+    this.#removals = new PlayerRemovals(environment, reportSkipped)
   }
 
   async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerRow> {
@@ -71,6 +74,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
   #replace(id: string, old: PlayerRow, row: PlayerRow, nowNanos: bigint): void {
     const { players, ranking } = this.#environment.tables
     if (old.score !== undefined) ranking.removeSync(rankingKey(id, old.score, old.timestamp))
+    else if (players.doesExist(id)) removeFromRanking(this.#environment, id)
     if (row.score === undefined) players.removeSync(id)
     else putScore(this.#environment, id, { ...row, score: row.score })
     this.#removals.prune(nowNanos)
@@ -82,8 +86,12 @@ export class EmbeddedPlayerStore implements PlayerStore {
 
   async best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     return this.#read('the leaderboard query', deadline, () => {
-      const keys = this.#environment.tables.ranking.getKeys({ limit })
-      return leaderboard(this.#readStates([...keys].map(decodePlayerId)), limit)
+      const states = new Map<string, PlayerState>()
+      for (const key of this.#environment.tables.ranking.getKeys()) {
+        if (states.size >= limit) break
+        this.#addState(states, decodePlayerId(key))
+      }
+      return leaderboard(states, limit)
     })
   }
 
@@ -94,11 +102,12 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async writeProtectedMetadata(id: string, json: string | undefined, _nowNanos: bigint, deadline: Deadline) {
+    const key = hashId(id)
     await this.#commit('the protected metadata update', deadline, () => ({
       write: () => {
         const { protectedMetadata } = this.#environment.tables
-        if (json === undefined) protectedMetadata.removeSync(hashId(id))
-        else protectedMetadata.putSync(hashId(id), json)
+        if (json === undefined) protectedMetadata.removeSync(key)
+        else protectedMetadata.putSync(key, json)
       },
     }))
   }
@@ -110,16 +119,28 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   #readRow(id: string): PlayerRow {
-    return { ...this.#removals.get(id), ...parseScore(this.#environment.tables.players.get(id)) }
+    return { ...this.#removals.get(id), ...this.#readScore(id) }
+  }
+
+  /** A damaged score counts as missing, so the player's next score replaces it. */
+  #readScore(id: string): StoredScore | undefined {
+    const value = this.#environment.tables.players.get(id)
+    if (value === undefined) return undefined
+
+    const score = parseScore(value)
+    if (!score) this.#reportSkipped(recordName('scores', id))
+    return score
   }
 
   #readStates(ids: readonly string[]): Map<string, PlayerState> {
     const states = new Map<string, PlayerState>()
-    for (const id of ids) {
-      const state = toState({ ...NO_ROW, ...parseScore(this.#environment.tables.players.get(id)) })
-      if (state) states.set(id, state)
-    }
+    for (const id of ids) this.#addState(states, id)
     return states
+  }
+
+  #addState(states: Map<string, PlayerState>, id: string): void {
+    const state = toState({ ...NO_ROW, ...this.#readScore(id) })
+    if (state) states.set(id, state)
   }
 }
 
@@ -129,9 +150,18 @@ export function putScore({ tables }: Environment, id: string, row: StoredScore):
   tables.players.putSync(id, `${row.score} ${row.timestamp} ${row.metadataStamp} ${row.metadata ?? ''}`)
 }
 
-/** Parses a value of the `players` table. The metadata is not parsed, so even large metadata is cheap to read. */
-export function parseScore(text = ''): StoredScore | undefined {
-  const [, score, timestamp, metadataStamp, metadata] = /^(\S+) (\S+) (\S+) (.+)?$/s.exec(text) ?? []
+/** Scans the whole ranking, because a damaged score does not say where its entry is. Call it inside a write transaction. */
+export function removeFromRanking({ tables }: Environment, id: string): void {
+  const keys = Array.from(tables.ranking.getKeys().filter((key) => decodePlayerId(key) === id))
+  for (const key of keys) tables.ranking.removeSync(key)
+}
+
+/**
+ * Parses a value of the `players` table, or returns undefined if it is damaged. The metadata is not parsed, so even large
+ * metadata is cheap to read.
+ */
+export function parseScore(text: string): StoredScore | undefined {
+  const [, score, timestamp, metadataStamp, metadata] = /^(-?\d+) (\d+) (\d+) (.+)?$/s.exec(text) ?? []
   if (!score || !timestamp || !metadataStamp) return undefined
   return {
     score: BigInt(score),

@@ -1,4 +1,3 @@
-import { stringify as formatUuid } from 'uuid'
 import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { Session } from '../../sessions/session.ts'
@@ -31,8 +30,9 @@ export function idKey(sessionId: string): Buffer {
   return Buffer.from(sessionId.replaceAll('-', ''), 'hex')
 }
 
+/** Does not validate the ID, so that a damaged key cannot end a scan. */
 export function decodeId(key: Buffer, offset = 0): string {
-  return formatUuid(key, offset)
+  return key.toString('hex', offset, offset + ID_BYTES).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 export function ownerKey(owner: string): Buffer {

@@ -1,3 +1,5 @@
+import { recordName } from '../../../base/discards.ts'
+import { isObject, tryParseJson } from '../../../base/exact-json.ts'
 import {
   type RegistryContent,
   type RegistryRow,
@@ -7,7 +9,24 @@ import {
   type ServerRegistry,
   type ServerLease,
 } from '../../regions/discovery/server-registry.ts'
-import type { Environment, ServerRow } from './environment.ts'
+import type { Environment, ReportSkipped } from './environment.ts'
+
+interface ServerRow {
+  readonly entry: string
+  /** When the lease was renewed, in milliseconds since boot, or undefined if the row never expires. */
+  readonly renewedAtMs?: number
+  /** The lease's TTL, or undefined if the row never expires. */
+  readonly ttlMs?: number
+}
+
+/** What a running server adds to the registry. A command needs none of it. */
+interface RegistryHooks {
+  /** Runs in the same transaction as each lease renewal, so it needs no separate timer or disk flush. */
+  readonly cleanUp?: () => void
+  /** Runs after each renewal, which fails if this rejects. */
+  readonly checkWrites?: () => Promise<void>
+  readonly reportSkipped?: ReportSkipped
+}
 
 /**
  * Returns the time since boot. All processes on a machine share this clock, and it ignores wall-clock
@@ -20,12 +39,11 @@ function uptimeMs(): number {
 /** The server registry in the data folder, shared by the servers on one machine. */
 export class EmbeddedServerRegistry implements ServerRegistry {
   readonly #environment: Environment
-  readonly #cleanUp: () => void
+  readonly #hooks: RegistryHooks
 
-  /** `cleanUp` runs in the same transaction as each lease renewal, so it needs no separate timer or disk flush. */
-  constructor(environment: Environment, cleanUp: () => void = () => {}) {
+  constructor(environment: Environment, hooks: RegistryHooks = {}) {
     this.#environment = environment
-    this.#cleanUp = cleanUp
+    this.#hooks = hooks
   }
 
   async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
@@ -33,10 +51,11 @@ export class EmbeddedServerRegistry implements ServerRegistry {
     const last = toLastRenewalRow(server)
     await this.#environment.transact(() => {
       this.#removeExpired()
-      this.#cleanUp()
-      this.#environment.tables.servers.putSync(name, { entry, renewedAtMs: uptimeMs(), ttlMs })
-      if (last) this.#environment.tables.servers.putSync(last.name, { entry: last.entry })
+      this.#hooks.cleanUp?.()
+      this.#putRow(name, { entry, renewedAtMs: uptimeMs(), ttlMs })
+      if (last) this.#putRow(last.name, { entry: last.entry })
     })
+    await this.#hooks.checkWrites?.()
   }
 
   async read(): Promise<RegistryContent> {
@@ -45,9 +64,11 @@ export class EmbeddedServerRegistry implements ServerRegistry {
   }
 
   async put({ name, entry }: RegistryRow): Promise<void> {
-    await this.#environment.transact(() => {
-      this.#environment.tables.servers.putSync(name, { entry })
-    })
+    await this.#environment.transact(() => this.#putRow(name, { entry }))
+  }
+
+  #putRow(name: string, row: ServerRow): void {
+    this.#environment.tables.servers.putSync(name, JSON.stringify(row))
   }
 
   #removeExpired(): void {
@@ -56,8 +77,18 @@ export class EmbeddedServerRegistry implements ServerRegistry {
   }
 
   *#readRows(): Generator<RegistryRow & ServerRow> {
-    for (const { key: name, value } of this.#environment.tables.servers.getRange()) yield { name, ...value }
+    for (const { key: name, value } of this.#environment.tables.servers.getRange()) {
+      const row = parseServerRow(value)
+      if (row && typeof name === 'string') yield { name, ...row }
+      else this.#hooks.reportSkipped?.(recordName('region_states', name))
+    }
   }
+}
+
+/** Returns undefined if the value is damaged. */
+export function parseServerRow(json: string): ServerRow | undefined {
+  const row = tryParseJson(json)
+  return isObject(row) && typeof row['entry'] === 'string' ? { ...row, entry: row['entry'] } : undefined
 }
 
 /**

@@ -37,15 +37,21 @@ export class SessionDeleter {
     deadline: Deadline,
   ): Promise<RetentionStep> {
     const isDue = (session: Session) => hasEndedBefore(session, endedBeforeMs)
-    const scanned = this.#read('the retention sweep', deadline, () => this.#tables.scan(limit, after))
-    const dueIds = scanned.filter(isDue).map(({ sessionId }) => sessionId)
+    const findDue = (ids: readonly string[]) =>
+      ids.flatMap((id) => this.#tables.find(id)?.session ?? []).filter(isDue)
+    const scannedIds = this.#read('the retention sweep', deadline, () => [
+      ...this.#tables.ids({ limit, afterId: after }),
+    ])
+    const dueIds = this.#read('the retention sweep', deadline, () => findDue(scannedIds)).map(
+      ({ sessionId }) => sessionId,
+    )
     const deleted = await this.#delete(
       'the retention sweep',
       deadline,
-      () => dueIds.flatMap((id) => this.#tables.find(id)?.session ?? []).filter(isDue),
+      () => findDue(dueIds),
       () => this.#markers.markSessionsDeleted(endedBeforeMs),
     )
-    const next = scanned[limit - 1]?.sessionId
+    const next = scannedIds[limit - 1]
     return { deleted: deleted.length, ...(next !== undefined && { next }) }
   }
 

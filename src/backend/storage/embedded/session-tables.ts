@@ -1,3 +1,4 @@
+import { recordName } from '../../../base/discards.ts'
 import { assert } from '../../../base/errors.ts'
 import type { TrackedSession, StartCommand, StartState } from '../../sessions/decide.ts'
 import { SessionIdTakenError } from '../../sessions/errors.ts'
@@ -11,7 +12,7 @@ import {
   type Session,
 } from '../../sessions/session.ts'
 import type { SessionRecord } from '../transfer.ts'
-import type { Environment } from './environment.ts'
+import { type Environment, type ReportSkipped, tryDecode } from './environment.ts'
 import {
   encodeCount,
   decodeCount,
@@ -32,9 +33,6 @@ import {
 /** The maximum number of sessions to scan per page. The limit is needed because LMDB reads block the event loop. */
 const MAX_SCANNED_PER_PAGE = 2000
 
-/** The empty string is not a valid region name, so the probe cannot overwrite real data. */
-const PROBE_REGION = ''
-
 interface Bounds {
   readonly limit: number
   readonly after?: ListPosition | undefined
@@ -53,13 +51,26 @@ interface Page<T extends Session> {
  */
 export class SessionTables {
   readonly #environment: Environment
+  readonly #reportSkipped: ReportSkipped
   readonly #countDeltas = new Map<string, number>()
 
-  constructor(environment: Environment) {
+  constructor(environment: Environment, reportSkipped: ReportSkipped = () => {}) {
     this.#environment = environment
+    this.#reportSkipped = reportSkipped
   }
 
+  /** An unreadable session counts as missing, so its user can start another one. */
   find(sessionId: string): TrackedSession | undefined {
+    return this.#skipUnreadable(sessionId, () => this.#read(sessionId))
+  }
+
+  #skipUnreadable<T>(sessionId: string, decode: () => T): T | undefined {
+    const decoded = tryDecode(() => ({ value: decode() }))
+    if (!decoded) this.#reportSkipped(sessionName(sessionId))
+    return decoded?.value
+  }
+
+  #read(sessionId: string): TrackedSession | undefined {
     const stored = isSessionId(sessionId)
       ? this.#environment.tables.sessions.get(idKey(sessionId))
       : undefined
@@ -88,10 +99,14 @@ export class SessionTables {
     }
     const slot = this.#environment.tables.users.get(ownerKey(command.userId))
     if (!slot) return { requested, active: undefined }
+
     const { startedAtMs, name: sessionId } = decodePointer(slot)
-    const active = this.#readSession(command.userId, { startedAtMs, sessionId })
-    assert(active.status === 'active', 'the current session of a user must be active')
-    return { requested, active: this.#withActivity(active) }
+    const active = this.#skipUnreadable(sessionId, () => {
+      const session = this.#readSession(command.userId, { startedAtMs, sessionId })
+      assert(session.status === 'active', 'the current session of a user must be active')
+      return this.#withActivity(session)
+    })
+    return { requested, active }
   }
 
   isSlotTaken(userId: string): boolean {
@@ -112,7 +127,7 @@ export class SessionTables {
       const [entry] = regions.getRange({ ...(start && { start }), limit: 1 })
       if (!entry) return found
       const owner = decodeOwner(entry.key)
-      if (decodeCount(entry.value) > 0 && owner !== PROBE_REGION) found.push(owner)
+      if (decodeCount(entry.value) > 0) found.push(owner)
       start = listEndKey(owner)
     }
   }
@@ -173,11 +188,7 @@ export class SessionTables {
   }
 
   #readRelocations(sessionId: string) {
-    return this.#environment.tables.relocations.getRange({
-      start: [sessionId, Number.MAX_SAFE_INTEGER],
-      end: [sessionId, 0],
-      reverse: true,
-    })
+    return this.#environment.tables.relocations.getRange(relocationRange(sessionId))
   }
 
   end(session: EndedSession): void {
@@ -210,30 +221,37 @@ export class SessionTables {
       void relocations.remove([sessionId, kept])
   }
 
-  /** Returns up to `limit` sessions across all users, sorted by session ID. */
-  scan(limit: number, afterId?: string): Session[] {
+  /** Returns the IDs of all users' sessions in order. */
+  ids({ limit, afterId }: { limit?: number; afterId?: string | undefined } = {}): Iterable<string> {
     const after = afterId === undefined ? {} : { start: idKey(afterId), exclusiveStart: true }
-    const keys = this.#environment.tables.sessions.getKeys({ ...after, limit })
-    return Array.from(keys, (key) => decodeId(key)).flatMap((id) => this.find(id)?.session ?? [])
+    return this.#environment.tables.sessions
+      .getKeys({ ...after, ...(limit && { limit }) })
+      .map((key) => decodeId(key))
   }
 
-  *records(): Generator<SessionRecord> {
-    const { sessions, users } = this.#environment.tables
+  /** Returns undefined if the session is missing, and throws if it is unreadable. */
+  readRecord(sessionId: string): SessionRecord | undefined {
+    const tracked = this.#read(sessionId)
+    if (!tracked) return undefined
 
-    for (const { key, value } of sessions.getRange()) {
-      const sessionId = decodeId(key)
-      const { startedAtMs, name: userId } = decodePointer(value)
-      const session = this.#readSession(userId, { startedAtMs, sessionId })
-      const slot = users.get(ownerKey(userId))
-      const relocations = session.epoch > 0 ? [...this.#readRelocations(sessionId)] : []
-
-      yield {
-        kind: 'sessions',
-        ...this.#withActivity(session),
-        holdsSlot: slot !== undefined && decodePointer(slot).name === sessionId,
-        relocations: relocations.map(({ key: [, epoch], value: relocation }) => ({ ...relocation, epoch })),
-      }
+    const { userId, epoch: lastEpoch } = tracked.session
+    const slot = this.#environment.tables.users.get(ownerKey(userId))
+    const relocations = lastEpoch > 0 ? [...this.#readRelocations(sessionId)] : []
+    return {
+      kind: 'sessions',
+      ...tracked,
+      holdsSlot: slot !== undefined && decodePointer(slot).name === sessionId,
+      relocations: relocations.map(({ key: [, epoch], value: relocation }) => ({ ...relocation, epoch })),
     }
+  }
+
+  /** Throws if the copy of an active session in its region's list is unreadable. */
+  checkListed(session: Session): void {
+    if (session.status !== 'active') return
+
+    const row = this.#environment.tables.regions.get(listKey(session.region, session))
+    assert(row, "an active session must be in its region's list")
+    decodeSession(row, 'region', session.region, session)
   }
 
   /** Skips a session that already exists, so that its region does not count it twice. */
@@ -247,9 +265,25 @@ export class SessionTables {
       void this.#environment.tables.relocations.put([sessionId, epoch], relocation)
   }
 
-  /** Writes a dummy row to check that the disk accepts writes. */
-  probe(): void {
-    void this.#environment.tables.regions.put(ownerKey(PROBE_REGION), encodeCount(0))
+  /** Deletes a session whose rows cannot be decoded. It scans the lists, because the session's user and region are unknown. */
+  removeUnreadable(sessionId: string): void {
+    const { sessions, users, regions, lastSeen, relocations } = this.#environment.tables
+    const id = idKey(sessionId)
+    const isListKey = (key: Buffer) => key.subarray(-id.length).equals(id)
+    const isSlot = (value: Buffer) => value.subarray(-sessionId.length).toString() === sessionId
+
+    const userRows = users.getRange().filter(({ key, value }) => isListKey(key) || isSlot(value))
+    for (const { key } of Array.from(userRows)) void users.remove(key)
+
+    for (const key of Array.from(regions.getKeys().filter(isListKey))) {
+      void regions.remove(key)
+      this.#adjustCount(decodeOwner(key), -1)
+    }
+
+    for (const key of Array.from(relocations.getKeys(relocationRange(sessionId))))
+      void relocations.remove(key)
+    void lastSeen.remove(sessionId)
+    void sessions.remove(id)
   }
 
   /**
@@ -284,11 +318,22 @@ export class SessionTables {
         return { sessions, ...(last && { next: last }) }
       readCount += 1
       last = position
-      const found = select(this.#withActivity(decodeSession(row, ownerField, owner, position)))
+      const tracked = this.#skipUnreadable(position.sessionId, () =>
+        this.#withActivity(decodeSession(row, ownerField, owner, position)),
+      )
+      const found = tracked && select(tracked)
       if (found) sessions.push(found)
     }
     return { sessions }
   }
+}
+
+export function sessionName(sessionId: string): string {
+  return recordName('sessions', sessionId)
+}
+
+function relocationRange(sessionId: string) {
+  return { start: [sessionId, Number.MAX_SAFE_INTEGER], end: [sessionId, 0], reverse: true }
 }
 
 /** Yields the rows of a user's or region's list, newest first, starting after the cursor. */

@@ -82,7 +82,7 @@ export class RecordedServer {
 
   async expectWritesResume(): Promise<void> {
     await eventually('writes go on', async () => (await this.start()) || undefined)
-    expect(await this.readiness()).toBe(200)
+    await eventually('the server has renewed its lease', async () => (await this.readiness()) === 200)
     await this.starts(5)
     await this.retryAll()
     await this.expectConsistentHistory()

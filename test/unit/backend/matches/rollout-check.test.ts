@@ -187,16 +187,16 @@ describe('a changed queue', () => {
   it('[UPG-101] is not reported for matches that have ended or expired', async () => {
     const row = await storeMatch({})
     const rows = [edit(row, { status: 'ended', mode: undefined }), edit(row, { expiresAtMs: 0 })]
-    expect(await check(rows)).toMatchObject({ problems: [], unreadable: undefined })
+    expect(await check(rows)).toMatchObject({ problems: [] })
   })
 })
 
 describe('the scan', () => {
-  it('[UPG-101] reports the matches that it cannot read, and checks the others', async () => {
+  it('[UPG-101] skips the matches that it cannot read, and checks the others', async () => {
     const row = await storeMatch({ rules })
     const unknown = [edit(row, { mode: 'relay' }), edit(row, { status: 'paused' }), { ...row, data: '{' }]
-    const { unreadable, queues } = await check([...unknown, row], { rules })
-    expect(unreadable).toEqual({ exampleId: row.matchId, count: 3 })
+    const { problems, queues } = await check([...unknown, row], { rules })
+    expect(problems).toEqual([])
     expect(queues.get('duel')?.checkedCount).toBe(1)
   })
 

@@ -44,6 +44,7 @@ describe('metrics', () => {
       storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
+      canRenewLease: () => true,
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
       breakersOpen: () => new Map([['us', 1]]),

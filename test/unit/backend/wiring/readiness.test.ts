@@ -54,6 +54,18 @@ describe('readiness', () => {
     expect(loggedMessages()).toEqual(expected)
   })
 
+  it('[HTTP-28] a server that has never had a lease is not ready', async () => {
+    const server = newMain()
+    server.start()
+    await server.advance(0)
+
+    const response = await get(server.app, '/ready')
+    expect([response.status, response.body.checks]).toEqual([
+      503,
+      { server: 'cannot renew its lease', store: 'ok' },
+    ])
+  })
+
   it('[LOAD-4] a flood of probes causes one store check at a time', async () => {
     const { app, store, advance } = newServer()
     const checked = Promise.withResolvers<void>()

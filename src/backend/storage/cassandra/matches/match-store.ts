@@ -13,12 +13,14 @@ import {
   type VersionedRow,
 } from '../../../matches/ports.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { escapeKey, unescapeKey } from '../../keys.ts'
 import { Call, RetryBudget } from '../connection/call.ts'
 import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import type { Statement } from '../connection/statement.ts'
 import { scanPage } from '../connection/token-scan.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
+import { fromPartitionKey, toPartitionKey } from './keys.ts'
 
 const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
 /** More than the number of checks that can be in flight. */
@@ -56,7 +58,7 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
   }
 
   async read(table: MatchTable, key: string, level: MatchReadLevel, deadline: Deadline) {
-    const statement = { query: this.#cql[table].read, params: [key] }
+    const statement = { query: this.#cql[table].read, params: [toPartitionKey(key)] }
     const consistency = this.#deps.levels.read(level === 'local' ? 'plain' : 'serial')
     const [row] = await this.#runCall(`reading from ${table}`, deadline, (call) =>
       call.read(() => this.#execute(statement, consistency)),
@@ -64,7 +66,7 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
     return row && { version: Number(row['version']), data: String(row['data']) }
   }
 
-  compareAndSet(
+  async compareAndSet(
     table: MatchTable,
     key: string,
     expected: number | undefined,
@@ -76,31 +78,40 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
       toSeconds(ttlMs),
       BigInt(version),
       data,
-      key,
+      toPartitionKey(key),
       expected === undefined ? null : BigInt(expected),
     ]
     return this.#writeIf(table, { query: this.#cql[table].write, params }, deadline)
   }
 
-  deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean> {
-    const statement = { query: this.#cql.deleteTicket, params: [userId, BigInt(expected)] }
+  async deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean> {
+    const statement = { query: this.#cql.deleteTicket, params: [toPartitionKey(userId), BigInt(expected)] }
     return this.#writeIf('tickets', statement, deadline)
   }
 
-  putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline): Promise<void> {
+  async putEntry(
+    table: EntryTable,
+    partition: string,
+    entry: Entry & Expiring,
+    deadline: Deadline,
+  ): Promise<void> {
     const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
-    const statement = { query: this.#cql[table].write, params: [partition, key, value, toSeconds(ttlMs)] }
+    const params = [toPartitionKey(partition), escapeKey(key), value, toSeconds(ttlMs)]
+    const statement = { query: this.#cql[table].write, params }
     return this.#runCall(`writing to ${table}`, deadline, (call) =>
       call.write(async () => void (await this.#execute(statement, this.#deps.levels.global))),
     )
   }
 
   async listEntries(table: EntryTable, partition: string, after: string, limit: number, deadline: Deadline) {
-    const statement = { query: this.#cql[table].read, params: [partition, after, limit] }
+    const statement = {
+      query: this.#cql[table].read,
+      params: [toPartitionKey(partition), escapeKey(after), limit],
+    }
     const rows = await this.#runCall(`reading from ${table}`, deadline, (call) =>
       call.read(() => this.#execute(statement, this.#deps.levels.read('quorum'))),
     )
-    return rows.map((row) => ({ key: String(row['key']), value: String(row['value'] ?? '') }))
+    return rows.map((row) => ({ key: unescapeKey(row['key']), value: String(row['value'] ?? '') }))
   }
 
   async scanMatches(cursor: string | undefined, deadline: Deadline) {
@@ -119,7 +130,7 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
       })
     const page = await this.#runCall('scanning the matches', deadline, (call) => call.read(readPage))
     const rows = page.rows.map((row) => ({
-      matchId: String(row['match_id']),
+      matchId: fromPartitionKey(row['match_id']),
       version: Number(row['version']),
       data: String(row['data']),
     }))

@@ -76,6 +76,11 @@ export class BulkClient {
     )
   }
 
+  async delete(table: string, condition: string, params: readonly unknown[]): Promise<void> {
+    const query = `DELETE FROM ${this.keyspace}.${table} WHERE ${condition}`
+    await this.#retry(() => this.#client.execute(query, [...params], OPTIONS))
+  }
+
   async #retry<T>(send: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {

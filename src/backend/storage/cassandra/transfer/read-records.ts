@@ -1,15 +1,19 @@
 import type cassandra from 'cassandra-driver'
+import { recordName } from '../../../../base/discards.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../../matches/ports.ts'
 import type { ClusterValues } from '../../../regions/cluster-secret.ts'
-import { type StoreRecord, toRemovalRecord, toScoreRecord } from '../../transfer.ts'
+import { unescapeKey } from '../../keys.ts'
+import { hasReadableContent } from '../../record-content.ts'
+import { type MatchRecord, type ScannedRecord, toRemovalRecord, toScoreRecord } from '../../transfer.ts'
+import { fromPartitionKey, isPartitionKey } from '../matches/keys.ts'
 import { KEY_COLUMNS } from '../matches/match-store.ts'
 import { parseRow, PLAYER_COLUMNS, toNanos } from '../players/driver-tables.ts'
 import { readSettings } from '../schema/session-settings.ts'
 import type { BulkClient } from './bulk-client.ts'
 import { readSessions } from './read-sessions.ts'
 
-type Records = AsyncGenerator<StoreRecord>
+type Records = AsyncGenerator<ScannedRecord>
 
 /** A match's row includes its whole state. */
 const MATCH_PAGE_SIZE = 200
@@ -25,7 +29,12 @@ export async function* readRecords(
   yield* readCluster(bulk)
   yield* readSessions(bulk)
   yield* readPlayers(bulk)
-  yield* readMatchRows(bulk, runtime)
+  yield* readMatchRows(bulk, runtime, () => true)
+}
+
+/** The other tables have typed columns, so their rows are always readable. */
+export function inspectRecords(bulk: BulkClient, runtime: Runtime): Records {
+  return readMatchRows(bulk, runtime, hasReadableContent)
 }
 
 async function* readCluster(bulk: BulkClient): Records {
@@ -49,21 +58,37 @@ async function* readPlayers(bulk: BulkClient): Records {
     if (row['value']) yield { kind: 'protected_metadata', playerHash: row['player_hash'], json: row['value'] }
 }
 
-async function* readMatchRows(bulk: BulkClient, runtime: Runtime): Records {
+async function* readMatchRows(
+  bulk: BulkClient,
+  runtime: Runtime,
+  isReadable: (record: MatchRecord) => boolean,
+): Records {
   const expiryMs = (row: cassandra.types.Row) => runtime.wallNowMs() + row['ttl'] * 1_000
 
   for (const kind of Object.keys(KEY_COLUMNS) as MatchTable[]) {
-    const columns = `${KEY_COLUMNS[kind]} AS key, version, data, TTL(data) AS ttl`
-    for await (const row of bulk.scan(kind, KEY_COLUMNS[kind], columns, MATCH_PAGE_SIZE)) {
-      const { key, version, data } = row
-      yield { kind, key, version: Number(version), data, expiresAtMs: expiryMs(row) }
+    const keyColumn = KEY_COLUMNS[kind]
+    const columns = `${keyColumn} AS key, version, data, TTL(data) AS ttl`
+    for await (const row of bulk.scan(kind, keyColumn, columns, MATCH_PAGE_SIZE)) {
+      const { version, data } = row
+      const key = fromPartitionKey(row['key'])
+      const record = { kind, key, version: Number(version), data, expiresAtMs: expiryMs(row) }
+      const remove = () => bulk.delete(kind, `${keyColumn} = ? IF version = ?`, [row['key'], version])
+      const isIntact = isPartitionKey(row['key']) && typeof data === 'string'
+      yield isIntact && isReadable(record)
+        ? record
+        : { kind: 'unreadable', name: recordName(kind, key), remove }
     }
   }
 
   for (const kind of Object.keys(ENTRY_TTL_MS) as EntryTable[]) {
     for await (const row of bulk.scan(kind, 'bucket', 'bucket, key, value, TTL(value) AS ttl')) {
-      const { bucket: partition, key, value } = row
-      yield { kind, partition, key, value: value ?? '', expiresAtMs: expiryMs(row) }
+      const partition = fromPartitionKey(row['bucket'])
+      const key = unescapeKey(row['key'])
+      const record = { kind, partition, key, value: row['value'] ?? '', expiresAtMs: expiryMs(row) }
+      const remove = () => bulk.delete(kind, 'bucket = ? AND key = ?', [row['bucket'], row['key']])
+      yield isReadable(record)
+        ? record
+        : { kind: 'unreadable', name: recordName(kind, partition, key), remove }
     }
   }
 }

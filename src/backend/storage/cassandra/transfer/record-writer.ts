@@ -4,6 +4,7 @@ import { LONG_TTL_MS } from '../../../matches/async/async-match.ts'
 import { hashId } from '../../../players/player-row.ts'
 import type { ClusterValues } from '../../../regions/cluster-secret.ts'
 import type { SessionSettings } from '../../../sessions/session.ts'
+import { escapeKey } from '../../keys.ts'
 import {
   fromRemovalRecord,
   fromScoreRecord,
@@ -14,6 +15,7 @@ import {
 } from '../../transfer.ts'
 import { PARTITION } from '../cluster/server-registry.ts'
 import type { Statement } from '../connection/statement.ts'
+import { toPartitionKey } from '../matches/keys.ts'
 import { KEY_COLUMNS } from '../matches/match-store.ts'
 import type { CassandraOptions } from '../options.ts'
 import { toMicros } from '../players/driver-tables.ts'
@@ -101,12 +103,14 @@ export class RecordWriter {
       case 'match_cursors':
       case 'match_values': {
         const { kind, key, version, data } = record
-        return put(kind, { [KEY_COLUMNS[kind]]: key }, { version: BigInt(version), data })
+        return put(kind, { [KEY_COLUMNS[kind]]: toPartitionKey(key) }, { version: BigInt(version), data })
       }
       case 'match_heartbeats':
       case 'match_reminders':
-      case 'match_log':
-        return put(record.kind, { bucket: record.partition, key: record.key }, { value: record.value })
+      case 'match_log': {
+        const { kind, partition, key, value } = record
+        return put(kind, { bucket: toPartitionKey(partition), key: escapeKey(key) }, { value })
+      }
       default:
         return assertNever(record)
     }

@@ -10,7 +10,7 @@ import { KeyspaceVersion } from '../schema/keyspace-version.ts'
 import { SCHEMA_STEPS } from '../schema/schema-steps.ts'
 import { Schema } from '../schema/schema.ts'
 import { BulkClient } from './bulk-client.ts'
-import { readRecords } from './read-records.ts'
+import { inspectRecords, readRecords } from './read-records.ts'
 import { RecordWriter } from './record-writer.ts'
 
 /** Only an import creates the keyspace. */
@@ -27,7 +27,7 @@ export async function withCassandraTransfer<T>(
 
   try {
     const schema = new Schema(client, options, levels, runtime, silentLogger)
-    if (direction === 'export' && !(await schema.replication()))
+    if (direction !== 'import' && !(await schema.replication()))
       throw new CassandraStartError(`keyspace ${keyspace} does not exist; check CASSANDRA_KEYSPACE`)
 
     await (direction === 'import' ? schema.prepareImport() : schema.prepare())
@@ -39,6 +39,7 @@ export async function withCassandraTransfer<T>(
       clusterValues,
       serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
       read: () => readRecords(bulk, settings, runtime),
+      inspect: () => inspectRecords(bulk, runtime),
       write: (batches) => new RecordWriter(bulk, settings, options, runtime).write(batches),
       finishCreation: () => schema.recordAllSteps(),
       recordVersion: () => version.record(),

@@ -8,7 +8,7 @@ import { hasStore, IMPORT_MARK_FILE, readFolderVersion, recordFolderVersion } fr
 import { SETTINGS_KEY, withDataFolder } from '../data-folder.ts'
 import type { Environment } from '../environment.ts'
 import { EmbeddedServerRegistry } from '../server-registry.ts'
-import { readRecords } from './read-records.ts'
+import { inspectRecords, readRecords } from './read-records.ts'
 import { writeRecords } from './write-records.ts'
 
 /** Only an import creates the folder. */
@@ -17,7 +17,7 @@ export async function withEmbeddedTransfer<T>(
   direction: Direction,
   use: (store: TransferStore) => Promise<T>,
 ): Promise<T> {
-  if (direction === 'export' && !hasStore(dataDir))
+  if (direction !== 'import' && !hasStore(dataDir))
     throw new StoreUnavailableError(`there is no embedded store in ${dataDir}; check DATA_DIR`)
 
   const useStore = (environment: Environment) =>
@@ -25,6 +25,7 @@ export async function withEmbeddedTransfer<T>(
       clusterValues: new EmbeddedClusterValues(environment),
       serverRegistry: new EmbeddedServerRegistry(environment),
       read: () => readRecords(environment),
+      inspect: () => inspectRecords(environment),
       write: (batches) => writeRecords(environment, batches),
       finishCreation: () => rm(join(dataDir, IMPORT_MARK_FILE), { force: true }),
       recordVersion: async () => recordFolderVersion(environment.path),

@@ -3,7 +3,7 @@ import { StoreUnavailableError } from '../../../sessions/errors.ts'
 import { fromRemovalRecord, fromScoreRecord, type StoreRecord, UNFINISHED_IMPORT } from '../../transfer.ts'
 import { SETTINGS_KEY } from '../data-folder.ts'
 import type { Environment } from '../environment.ts'
-import { putMatchRow } from '../match-store.ts'
+import { putMatchRow } from '../match-rows.ts'
 import { PlayerRemovals } from '../player-removals.ts'
 import { putScore } from '../player-store.ts'
 import { SessionTables } from '../session-tables.ts'
@@ -39,7 +39,7 @@ function writeRecord(environment: Environment, sessions: SessionTables, record: 
     case 'cluster_values':
       return clusterValues.putSync(record.name, record.value)
     case 'region_states':
-      return servers.putSync(record.name, { entry: record.entry })
+      return servers.putSync(record.name, JSON.stringify({ entry: record.entry }))
     case 'sessions':
       return sessions.putRecord(record)
     case 'scores':

@@ -98,12 +98,12 @@ describe('group commit', () => {
     transactions[0]?.fail(new Error('No space left on device'))
     expect(await a.result).toBeInstanceOf(OutcomeUnknownError)
     expect(await b.result).toBeInstanceOf(OutcomeUnknownError)
-    expect(commits.lastFailure).toBe('No space left on device')
+    expect(commits.failedCommits).toBe(1)
     const { result } = submit('c')
     transactions[1]?.begin()
     transactions[1]?.flush()
     expect(await result).toBe('c')
-    expect(commits.lastFailure).toBeUndefined()
+    expect(commits.failedCommits).toBe(1)
   })
 
   it('[EMB-8] rejects all waiting operations if a transaction fails to begin', async () => {

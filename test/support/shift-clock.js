@@ -1,4 +1,4 @@
-// Preloaded into servers and commands. It shifts their wall clock, so that nothing in a fixture ever expires.
+// Preloaded into servers and commands, to shift their wall clock.
 const offsetMs = Number(process.env.CLOCK_OFFSET_MS)
 const { now } = Date
 

@@ -1,0 +1,58 @@
+// The layout of the `matchRows` table, and of its index `matchExpiry`. Call the write functions inside a transaction.
+import { recordName } from '../../../base/discards.ts'
+import { isObject, tryParseJson } from '../../../base/exact-json.ts'
+import type { Environment, MatchKey } from './environment.ts'
+import { encodeKey, type RawKey } from './keys.ts'
+
+/** A row or entry of the match store. An entry's version is 0. */
+export interface MatchRow {
+  readonly version: number
+  readonly data: string
+  readonly expiresAtMs: number
+}
+
+/** An index key has the expiry time and a separator, followed by the row's key. */
+const EXPIRY_PREFIX_BYTES = 10
+
+/** Returns undefined if the value is damaged. */
+export function parseMatchRow(json: string): MatchRow | undefined {
+  const row = tryParseJson(json)
+  return isMatchRow(row) ? row : undefined
+}
+
+function isMatchRow(row: unknown): row is MatchRow {
+  return (
+    isObject(row) &&
+    typeof row['version'] === 'number' &&
+    typeof row['data'] === 'string' &&
+    typeof row['expiresAtMs'] === 'number'
+  )
+}
+
+export function matchRowName(key: MatchKey | RawKey): string {
+  if (Array.isArray(key) && key.every((part) => typeof part === 'string')) return recordName(...key)
+
+  const bytes = encodeKey(key)
+  const separator = bytes.indexOf(0)
+  return recordName(bytes.toString('utf8', 0, separator), bytes.subarray(separator + 1))
+}
+
+export function putMatchRow({ tables }: Environment, key: MatchKey, row: MatchRow): void {
+  tables.matchRows.putSync(key, JSON.stringify(row))
+  tables.matchExpiry.putSync([row.expiresAtMs, ...key], '')
+}
+
+/** Works on the bytes of the keys, so that it also deletes the rows that are unreadable. */
+export function deleteExpiredRows({ tables }: Environment, nowMs: number, limit: number): void {
+  const { matchRows, matchExpiry } = tables
+
+  for (const indexKey of Array.from(matchExpiry.getKeys({ end: [nowMs], limit }), encodeKey)) {
+    const key = indexKey.subarray(EXPIRY_PREFIX_BYTES)
+    matchExpiry.removeSync(indexKey)
+    if (key.length === 0) continue
+
+    // If a damaged row is replaced, its old index entry stays behind.
+    const { expiresAtMs = 0 } = parseMatchRow(matchRows.get(key) ?? '') ?? {}
+    if (expiresAtMs <= nowMs) matchRows.removeSync(key)
+  }
+}

@@ -1,0 +1,63 @@
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { callApi } from '../../support/call-api.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
+import { SECRET_RULES } from '../../support/queues.ts'
+
+let keyspace: TestKeyspace
+
+beforeAll(async () => {
+  keyspace = await testKeyspace()
+})
+afterAll(() => keyspace.drop())
+
+const newCluster = () =>
+  new InProcessCluster({
+    STORAGE: 'cassandra',
+    CASSANDRA_HOSTS: testHosts().join(),
+    CASSANDRA_KEYSPACE: keyspace.name,
+    MATCH_QUEUES: { solo: { teams: 1, team_size: 1, rules: SECRET_RULES, async: true } },
+  })
+
+it('[BAD-2] [BAD-4] an operator finds an unreadable match in Cassandra, and releases its player by removing it', async () => {
+  await using cluster = newCluster()
+  const server = await cluster.addServer()
+  const play = (userId: string) =>
+    callApi(server, `PUT /game/players/${userId}/ticket`, { queue: 'solo', lobby: 'new' })
+  const { match_id: matchId } = (await play('ann')).body.match
+  await play('bob')
+
+  const update = 'UPDATE KS.matches USING TTL 3600 SET version = 100, data = ? WHERE match_id = ? IF EXISTS'
+  await keyspace.cql(update, ['{"status":"paused"}', matchId])
+  await keyspace.cql(
+    "INSERT INTO KS.match_log (bucket, key, value) VALUES ('a b', '0000', '[{') USING TTL 3600",
+  )
+  expect((await play('ann')).body).toMatchObject({ code: 'match_unsupported' })
+
+  expect((await cluster.run(['doctor'])).stdout).toMatch(/^error +found 2 unreadable records/m)
+  expect((await cluster.run(['records', 'list'])).stdout).toBe(`matches/${matchId}\nmatch_log/a%20b/0000\n`)
+  expect(await cluster.run(['records', 'remove', 'matches', 'match_log'])).toMatchObject({ status: 0 })
+  expect((await cluster.run(['doctor'])).stdout).toMatch(/^ok +every stored record is readable/m)
+
+  expect(await callApi(server, 'DELETE /game/players/ann/ticket')).toMatchObject({ status: 200 })
+  expect((await play('ann')).body).toMatchObject({ match: { status: 'running' } })
+  expect(await callApi(server, 'GET /game/players/bob/ticket')).toMatchObject({ body: { status: 'matched' } })
+})
+
+it('[HTTP-28] a server is not ready while Cassandra serves its reads but rejects its lease', async () => {
+  await using cluster = newCluster()
+  const server = await cluster.addServer()
+  const expectState = (state: string, canWrite: number) =>
+    eventually(`the server's state is "${state}"`, async () => {
+      expect((await callApi(server, 'GET /ready')).body.checks).toEqual({ server: state, store: 'ok' })
+      return (await callApi(server, 'GET /metrics')).text.includes(
+        `gamemesh_can_write{server_region="main"} ${canWrite}`,
+      )
+    })
+
+  await keyspace.cql('ALTER TABLE KS.servers DROP entry')
+  await expectState('cannot renew its lease', 0)
+  await keyspace.cql('ALTER TABLE KS.servers ADD entry text')
+  await expectState('ok', 1)
+})
