@@ -22,6 +22,11 @@ export class OpenMatches {
   readonly #deps: OpenMatchesDeps
   /** In the order in which they were opened. */
   readonly #byId = new Map<string, OpenMatch>()
+  /**
+   * The latest messages for matches that are not open. If the game closes and reopens a match between two watches,
+   * the server notices neither, and does not send these again.
+   */
+  readonly #missedById = new Map<string, MatchSnapshot>()
 
   constructor(deps: OpenMatchesDeps) {
     this.#deps = deps
@@ -50,18 +55,32 @@ export class OpenMatches {
 
   /** Opens the match, unless it is already open. */
   add(snapshot: MatchSnapshot): Match {
-    this.apply(snapshot)
+    this.#apply(snapshot)
     const known = this.#byId.get(snapshot.match_id)
     if (known) return known.match
 
     if (this.#byId.size >= MAX_OPEN_MATCHES) this.#closeOldestEnded()
     const { match } = this.#create(snapshot)
     if (match.isAsync) this.#deps.watchChanged()
-    return match
+
+    const missed = this.#missedById.get(match.id)
+    this.#missedById.delete(match.id)
+    return missed && missed.version > snapshot.version ? this.add(missed) : match
+  }
+
+  /** Handles a `match` message from the socket. */
+  receive(snapshot: MatchSnapshot): void {
+    const id = snapshot.match_id
+    if (this.#byId.has(id)) return this.#apply(snapshot)
+
+    this.#missedById.delete(id)
+    this.#missedById.set(id, snapshot)
+    const [oldestId = id] = this.#missedById.keys()
+    if (this.#missedById.size > MAX_OPEN_MATCHES) this.#missedById.delete(oldestId)
   }
 
   /** Ignores a match that is not open. `requestedAtMs` is the monotonic time of the HTTP request. */
-  apply(snapshot: MatchSnapshot, requestedAtMs?: number): void {
+  #apply(snapshot: MatchSnapshot, requestedAtMs?: number): void {
     const known = this.#byId.get(snapshot.match_id)
     if (!known) return
 
@@ -105,7 +124,7 @@ export class OpenMatches {
 
   async #refresh(matchId: string): Promise<void> {
     const requestedAtMs = performance.now()
-    this.apply(await this.#fetch(matchId), requestedAtMs)
+    this.#apply(await this.#fetch(matchId), requestedAtMs)
   }
 
   #fetch(matchId: string): Promise<MatchSnapshot> {

@@ -448,7 +448,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
       case 'ticket':
         return this.#tickets.applyTicketMessage(message as Message & Ticket)
       case 'match':
-        if (message.match.async) return this.#openMatches.apply(message.match)
+        if (message.match.async) return this.#openMatches.receive(message.match)
         return this.#tickets.applyMatchMessage(message.match)
       case 'match_summary':
         return this.#list.applySummary(message as Message & SummaryMessage)

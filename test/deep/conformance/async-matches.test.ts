@@ -181,6 +181,35 @@ scenario('[CLIENT-920] Asynchronous: a new process opens, closes and reopens a m
     await expect(player.call('open', { match_id: id })).rejects.toMatchObject({ code: 'match_not_found' })
 })
 
+scenario('[CLIENT-920] Asynchronous: a move overtakes the response to a reopen', async (context) => {
+  const { network, player, opponent } = await startPlayers(context)
+  const [other, match] = [await startDaily(player, opponent), await startDaily(player, opponent)]
+  const beforeMove = await fetch(
+    `${cluster.url}/game/matches/${match.id}?user_id=${encodeURIComponent(player.userId)}`,
+  ).then((response) => response.json())
+
+  // After a quick reopen, the server sends the move only once. Here, it arrives while the match is closed.
+  let move: Message | undefined
+  network.editMessages((message) => {
+    if (message['type'] !== 'match') return message
+    if (JSON.stringify(message).includes(other.id)) return move ? [move, message] : message
+    if (JSON.stringify(message).includes('"move')) move = message
+    return undefined
+  })
+  await match.move('overtakes')
+  await eventually('the server sends the move', () => move)
+  await player.call('close')
+  await player.call('list')
+  await other.move('seen')
+  await waitForMoves(player, other, 1)
+
+  network.editResponses((response) =>
+    response.path.includes(match.id) ? { status: 200, body: beforeMove } : response,
+  )
+  await player.call('open', { match_id: match.id })
+  await waitForMoves(player, match, 1)
+})
+
 scenario(
   '[CLIENT-922] Asynchronous: finds a lobby again instead of taking a second seat',
   async (context) => {

@@ -192,6 +192,29 @@ describe('open', () => {
     expect(await session.open(match.id)).not.toBe(match)
   })
 
+  it.each<[string, () => Promise<{ state: unknown }>]>([
+    ['open', () => session.open(matchId(1))],
+    ['joinLobby', () => session.joinLobby('K7Q2-9XMA')],
+  ])('[CLIENT-902] keeps a move that overtakes the response to %s after a close', async (_name, reopen) => {
+    const before = daily(1, { ...INVITED, state_version: 1, state: 'a' })
+    const match = await open(before)
+    await player.pass()
+    const overtake = (response: object) => (): Reply => {
+      player.receive('match', { match: { ...before, version: 2, state_version: 2, state: 'b' } })
+      return [200, response]
+    }
+    player.routes[`GET ${match.id}`] = overtake(before)
+    player.routes['PUT ticket'] = overtake(ticketFor(before))
+
+    match.close()
+    const reopened = await reopen()
+    await player.pass()
+
+    // The server never learned of the close, so it does not send the match again.
+    expect(player.watches.map(({ ids }) => ids)).not.toContainEqual([])
+    expect(reopened.state).toBe('b')
+  })
+
   it('[CLIENT-902] watches its matches again after a reconnect, and never polls them', async () => {
     const match = await open(daily(1))
     player.receive('ticket', ticketFor(daily(1)))

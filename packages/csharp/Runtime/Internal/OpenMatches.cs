@@ -13,6 +13,12 @@ namespace Gamemesh.Internal
         /// <summary>In the order in which they were opened.</summary>
         private readonly List<GameMatch> _matches = new();
 
+        /// <summary>
+        /// The latest messages for matches that are not open. If the game closes and reopens a
+        /// match between two watches, the server notices neither, and does not send these again.
+        /// </summary>
+        private readonly List<MatchSnapshot> _missed = new();
+
         public event Action? Changed;
 
         public IReadOnlyList<string> Ids => _matches.ConvertAll(match => match.Id);
@@ -35,6 +41,23 @@ namespace Gamemesh.Internal
 
             _matches.Add(match);
             Changed?.Invoke();
+        }
+
+        public void KeepMissed(MatchSnapshot snapshot)
+        {
+            _missed.RemoveAll(known => known.Id == snapshot.Id);
+            _missed.Add(snapshot);
+            if (_missed.Count > MaxMatches)
+            {
+                _missed.RemoveAt(0);
+            }
+        }
+
+        public MatchSnapshot? TakeMissed(string id)
+        {
+            var missed = _missed.Find(known => known.Id == id);
+            _missed.RemoveAll(known => known.Id == id);
+            return missed;
         }
 
         public void Remove(GameMatch match)

@@ -212,6 +212,10 @@ namespace Gamemesh.Internal
                 {
                     Follow(match, ticketVersion: null, requestedAtMs: null);
                 }
+                else
+                {
+                    Opened.KeepMissed(match);
+                }
 
                 return;
             }
@@ -290,7 +294,11 @@ namespace Gamemesh.Internal
 
             match = CreateMatch(snapshot, ticketVersion);
             Opened.Add(match);
-            return match;
+
+            var missed = Opened.TakeMissed(snapshot.Id);
+            return missed != null && missed.Version > snapshot.Version
+                ? Follow(missed, ticketVersion: null, requestedAtMs: null)
+                : match;
         }
 
         private async Task<GameMatch> FindMatchAsync(
