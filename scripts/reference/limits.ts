@@ -38,6 +38,7 @@ import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches
 import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
 import { MAX_ENDED_MATCHES } from '../../src/backend/matchmaking/match-list.ts'
 import { MAX_OFFERS_PER_QUEUE } from '../../src/backend/matchmaking/matchmaker.ts'
+import { LOAD_CPU_MS, LOAD_TIMEOUT_MS } from '../../src/backend/rules-vm/vm-rules.ts'
 import * as cooldown from '../../src/backend/matchmaking/player-history.ts'
 import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../../src/backend/matchmaking/queue.ts'
 import {
@@ -254,6 +255,11 @@ const SUBJECTS: readonly Subject[] = [
     rows: [
       ['State, view or result', bytes(match.MAX_STATE_BYTES), problem('rules_failed')],
       ['`summary`', bytes(MAX_SUMMARY_BYTES), problem('rules_failed')],
+      [
+        "Time for the module's top-level code",
+        `${time(LOAD_CPU_MS)} of CPU time, within ${time(LOAD_TIMEOUT_MS)}`,
+        'The server does not start.',
+      ],
       [
         'Time for one call',
         time(budget.TIMEOUT_MS),

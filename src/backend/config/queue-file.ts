@@ -47,15 +47,22 @@ export function readQueueFile(path: string): QueueFile {
   const entries = Object.entries(content)
   const queues = new Map<string, Queue>()
   const errors: string[] = []
+  const modules = new Map<string, Queue['rules']>()
   if (entries.length > MAX_QUEUES)
     errors.push(`too many queues (${entries.length}); the maximum is ${MAX_QUEUES}`)
   for (const [name, settings] of entries) {
     const report = (message: string) => errors.push(`queue ${quote(name)}: ${message}`)
+    // A module that fails is loaded and reported only for its first queue.
+    const loadOnce = (rulesPath: string) => {
+      const file = resolve(dirname(path), rulesPath)
+      if (!modules.has(file)) modules.set(file, loadRules(file, report))
+      return modules.get(file)
+    }
     if (!QUEUE_NAME.test(name))
       report(
         'the name must have 1 to 32 characters from a-z, 0-9, "_" and "-", and start with a letter or digit',
       )
-    if (isObject(settings)) queues.set(name, parseQueue(name, settings, dirname(path), report))
+    if (isObject(settings)) queues.set(name, parseQueue(name, settings, loadOnce, report))
     else report('the settings must be an object such as {"teams": 2, "team_size": 1}')
   }
   devHooks.onQueueFile?.(path, queues)
@@ -66,7 +73,7 @@ export function readQueueFile(path: string): QueueFile {
 function parseQueue(
   name: string,
   settings: Record<string, unknown>,
-  folder: string,
+  loadModule: (path: string) => Queue['rules'],
   report: (message: string) => void,
 ): Queue {
   function read<Key extends FieldName>(key: Key, field = QUEUE_FIELDS[key]): FieldValues[Key] {
@@ -101,7 +108,7 @@ function parseQueue(
     allowsLobbies: read('lobbies') ?? ticketsBy === 'player',
     backfill: read('backfill'),
     backfillsPrivate: read('backfill_private'),
-    rules: rulesPath === undefined ? undefined : loadRules(resolve(folder, rulesPath), report),
+    rules: rulesPath === undefined ? undefined : loadModule(rulesPath),
     allocator: read('allocator'),
     allocatorTimeoutMs: toMs(read('allocator_timeout_seconds')),
     allocationWaitMs: toMs(read('allocation_wait_seconds')),

@@ -51,10 +51,14 @@ export class RulesWorker {
     return true
   }
 
-  /** The worker must be idle. Returns undefined if it has not responded within `waitMs`. */
-  request(request: WorkerRequest, waitMs: number): WorkerResponse | undefined {
+  /**
+   * The worker must be idle. Returns undefined if it has not responded within `waitMs`. That wait repeats while
+   * `shouldWaitAgain` returns true.
+   */
+  request(request: WorkerRequest, waitMs: number, shouldWaitAgain = () => false): WorkerResponse | undefined {
     this.#channel.send(request)
-    const response = this.#channel.receive(waitMs)
+    let response = this.#channel.receive(waitMs)
+    while (!response && shouldWaitAgain()) response = this.#channel.receive(waitMs)
     if (!response)
       this.#stopTimer = setTimeout(() => this.waitUntilIdle(0) || this.stop(), STOP_AFTER_MS).unref()
     return response

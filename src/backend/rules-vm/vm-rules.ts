@@ -13,9 +13,11 @@ import type { WorkerResponse } from './messages.ts'
 import { RulesConsole } from './rules-console.ts'
 import { RulesWorker } from './rules-worker.ts'
 
-/** Generous, so that a server also starts on a busy machine. */
-const LOAD_TIMEOUT_MS = 5_000
-const START_TIMEOUT_MS = 30_000
+/** Loading is limited by CPU time, because elapsed time depends on how busy the machine is. */
+export const LOAD_CPU_MS = 5_000
+/** Ends the wait for a worker that uses no CPU time, for example because it has crashed. */
+export const LOAD_TIMEOUT_MS = 60_000
+const LOAD_POLL_MS = 100
 /** The worker enforces the time limit, so it is this late only if it is starved, or in a built-in that V8 cannot interrupt. */
 const RESPONSE_GRACE_MS = 250
 const SHARED_INSTANCE = 0
@@ -49,10 +51,10 @@ export class VmRules implements RulesModule {
     this.#mapStack = createStackMapper(bundle)
     this.#worker = new RulesWorker(bundle.code)
 
-    const { result = INTERRUPTED } = this.#load(SHARED_INSTANCE)
+    const { result = INTERRUPTED, cpuMs } = this.#load(SHARED_INSTANCE)
     if (!('json' in result)) {
       this.#worker.stop()
-      throw this.#toLoadError(result)
+      throw this.#toLoadError(result, cpuMs)
     }
     this.exportNames = JSON.parse(result.json)
   }
@@ -107,13 +109,21 @@ export class VmRules implements RulesModule {
 
   /** Runs the module's top-level code. The wait also covers the start of a new worker. */
   #load(instance: number): WorkerResponse {
-    const response = this.#worker.request({ instance, timeoutMs: LOAD_TIMEOUT_MS }, START_TIMEOUT_MS)
-    return response ?? { cpuMs: 0, isLoaded: false }
+    const readCpuMs = startCpuTimer()
+    const deadlineMs = performance.now() + LOAD_TIMEOUT_MS
+    const hasTimeLeft = () => readCpuMs() < LOAD_CPU_MS && performance.now() < deadlineMs
+
+    const response = this.#worker.request({ instance, timeoutMs: LOAD_TIMEOUT_MS }, LOAD_POLL_MS, hasTimeLeft)
+    return response ?? { cpuMs: readCpuMs(), isLoaded: false }
   }
 
-  #toLoadError(result: Exclude<CallResult, Returned>): Error {
+  #toLoadError(result: Exclude<CallResult, Returned>, cpuMs: number): Error {
     if ('isInterrupted' in result)
-      return new Error(`its top-level code ran for more than ${LOAD_TIMEOUT_MS} ms`)
+      return new Error(
+        cpuMs >= LOAD_CPU_MS
+          ? `its top-level code used more than ${LOAD_CPU_MS / 1_000} seconds of CPU time; check for an endless loop, or compute large tables in advance`
+          : `it did not load within ${LOAD_TIMEOUT_MS / 1_000} seconds; check that the machine has free CPU time and memory`,
+      )
 
     const [frame] = this.#mapStack(result.stack ?? '').split('\n')
     return new Error(frame ? `${result.failure}, ${frame}` : result.failure)

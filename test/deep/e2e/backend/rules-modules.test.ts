@@ -1,7 +1,10 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { readQueueFile } from '../../../../src/backend/config/queue-file.ts'
 import { queueDigest } from '../../../../src/backend/matchmaking/queue-digests.ts'
@@ -11,6 +14,7 @@ import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
+import { itNeeding } from '../../../support/needs.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
 import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
 
@@ -24,6 +28,7 @@ it('[RULES-6] a server does not start if a rules module cannot be loaded, and na
     missing: [undefined, 'no such file'],
     syntax: [`${VIEW}export const reduce = (`, '(syntax.mjs:2)'],
     throws: [`${VIEW}throw new Error('no deck')`, 'no deck, at throws.mjs:2'],
+    loops: [`${VIEW}for (;;);`, 'its top-level code used more than 5 seconds of CPU time'],
     incomplete: [VIEW, 'synchronous function named reduce'],
     async: [`${VIEW}export async function reduce() {}`, 'synchronous function named reduce'],
     awaits: [`${VIEW}await 1`, 'rules cannot use top-level await (awaits.mjs:2)'],
@@ -45,6 +50,32 @@ it('[RULES-6] a server does not start if a rules module cannot be loaded, and na
       reason,
     )
 })
+
+itNeeding('POSIX signals')(
+  '[RULES-6] a module loads although the process gets no CPU for longer than the limit',
+  async () => {
+    const code = `for (let n = 0; n < 2e7; n++) Math.random()
+    var gamemeshRules = { reduce() {}, view() {} }`
+    // The first load shows how long one takes, so that the pause falls within the second one's top-level code.
+    const program = `
+    import { writeSync } from 'node:fs'
+    import { compileRules } from '${import.meta.resolve('../../../../src/backend/rules-vm/vm-rules.ts')}'
+    const startMs = performance.now()
+    compileRules(${JSON.stringify({ code })})
+    writeSync(1, String(performance.now() - startMs))
+    compileRules(${JSON.stringify({ code })})`
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', program])
+    const finished = Promise.all([once(child, 'exit'), text(child.stderr)])
+
+    const [loadMs] = await Promise.race([once(child.stdout, 'data'), finished])
+    await sleep(0.6 * Number(loadMs))
+    child.kill('SIGSTOP')
+    await sleep(5_500)
+    child.kill('SIGCONT')
+
+    expect(await finished).toEqual([[0, null], ''])
+  },
+)
 
 it('[RULES-6, UPG-93] two servers each run their own version of a module, and doctor reports it', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))

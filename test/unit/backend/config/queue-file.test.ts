@@ -154,6 +154,13 @@ describe('the MATCH_QUEUES file', () => {
     ])
   })
 
+  it('[RULES-6] reports a rules module once, however many queues use it', () => {
+    const queues = { duel: { ...DUEL, rules: './missing.js' }, blitz: { ...DUEL, rules: 'missing.js' } }
+    expect(errorsFor(environmentWith(queues))).toEqual([
+      expect.stringContaining('missing.js cannot be loaded'),
+    ])
+  })
+
   it('[MATCH-962] needs rules for an async queue, and rejects the settings of live matches there', () => {
     const live = { backfill: true, backfill_private: true, away_seconds: 10, max_minutes: 60 }
     expect(errorsFor(environmentWith({ daily: { ...DUEL, async: true, ...live } }))).toEqual([
