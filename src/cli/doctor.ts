@@ -11,7 +11,8 @@ import { cassandraOptions, type ServerConfig } from '../backend/config/server-co
 import { openStore } from '../backend/startup/open-store.ts'
 import { hasStore } from '../backend/storage/embedded/data-file.ts'
 import type { OpenedStore } from '../backend/storage/opened-store.ts'
-import { rejectUnfinishedImport } from '../backend/storage/transfer.ts'
+import { rejectUnfinishedImport, UNUSED_IMPORT } from '../backend/storage/transfer.ts'
+import { canRunSideBySide } from '../backend/storage/writer-version.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
 import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
@@ -46,6 +47,11 @@ const ok = (message: string): Finding => ({ severity: 'ok', message })
 const failure = (message: string, remedy: string): Finding => ({ severity: 'error', message, remedy })
 
 const NO_SERVER = failure('no server is running with this store', 'start one with the same configuration')
+const NO_SERVER_YET: Finding = {
+  ...NO_SERVER,
+  severity: 'note',
+  message: 'no server has started since the import',
+}
 /** Only a note, because the servers can get their queue file from `server.ts`, which a command does not read. */
 const NO_QUEUE_FILE: Finding = {
   severity: 'note',
@@ -121,7 +127,8 @@ async function* checkDeployment(
   yield* checkSessionLimits(config)
   const registry = withoutRemovedRegions(await store.serverRegistry.read())
   if (config.role === 'regional') yield await checkMain(config.mainServerUrl)
-  if (registry.servers.length === 0) yield NO_SERVER
+  if (registry.servers.length === 0)
+    yield (await store.clusterValues.read(UNUSED_IMPORT)) ? NO_SERVER_YET : NO_SERVER
   else yield* findUnavailableRegions(registry, regionsWithSessions)
   for (const region of registry.drainedRegions)
     if (!registry.removedRegions.includes(region))
@@ -243,13 +250,7 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
         'synchronize both clocks with NTP',
       ),
     )
-  if (serverInfo.version !== version())
-    findings.push({
-      // This is expected before and during an upgrade.
-      severity: 'warn',
-      message: `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
-      remedy: 'only consecutive minor versions can run side by side; see docs/operate/upgrading.md',
-    })
+  if (serverInfo.version !== version()) findings.push(describeOtherVersion(server, serverInfo.version))
   if (!(await canConnect(meshAddress)))
     findings.push(
       failure(
@@ -258,6 +259,21 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
       ),
     )
   return findings
+}
+
+/** Another version is expected before and during an upgrade. */
+function describeOtherVersion(server: string, other: string): Finding {
+  const message = `${server} runs version ${other}`
+  if (canRunSideBySide(version(), other))
+    return {
+      severity: 'note',
+      message: `${message}, which can run beside this command's version ${version()}`,
+    }
+  return {
+    severity: 'warn',
+    message: `${message}, but this command is version ${version()}`,
+    remedy: 'only consecutive minor versions can run side by side; see docs/operate/upgrading.md',
+  }
 }
 
 interface ServerInfo {

@@ -17,7 +17,7 @@ import { openStore } from './open-store.ts'
 import { openValue } from '../regions/cluster-secret.ts'
 import type { StoreEvents } from '../sessions/ports.ts'
 import { readGeneration } from '../storage/generation.ts'
-import { rejectUnfinishedImport } from '../storage/transfer.ts'
+import { markImportAsUsed, rejectUnfinishedImport } from '../storage/transfer.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
 import { createMetrics } from '../telemetry/metrics.ts'
 import type { Tracing } from '../telemetry/tracing.ts'
@@ -52,6 +52,7 @@ export async function openServices(
   const store = await openStore(config, runtime, storeEvents, log)
   lifecycle.opened('session store', () => store.close())
   await rejectUnfinishedImport(store.clusterValues)
+  await markImportAsUsed(store.clusterValues)
   await store.recordVersion()
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())

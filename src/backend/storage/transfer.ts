@@ -172,6 +172,14 @@ export function recordExpiryMs(record: StoreRecord): number {
 /** This cluster value holds the checksum of the file whose import has begun, until that import is complete. */
 export const UNFINISHED_IMPORT = 'unfinished_import'
 
+/** This cluster value exists from the end of an import until the first server opens the store. It is never exported. */
+export const UNUSED_IMPORT = 'unused_import'
+
+export async function markImportAsUsed(values: ClusterValues): Promise<void> {
+  const marker = await values.read(UNUSED_IMPORT)
+  if (marker !== undefined) await values.replace(UNUSED_IMPORT, marker, undefined)
+}
+
 export const UNFINISHED_IMPORT_MESSAGE =
   'an import into this store is not complete; wait for it, or run "gamemesh import" again with the same file if it was interrupted'
 

@@ -41,6 +41,13 @@ export function isLaterVersion(version: string, other: string | undefined): bool
   return prerelease === undefined || sortsAfter(prerelease, otherPrerelease)
 }
 
+/** True for the same or consecutive minor versions of one major version. */
+export function canRunSideBySide(version: string, other: string): boolean {
+  const [major, minor] = version.split('.')
+  const [otherMajor, otherMinor] = other.split('.')
+  return major === otherMajor && Math.abs(Number(minor) - Number(otherMinor)) <= 1
+}
+
 function sortsAfter(a: string, b: string): boolean {
   return a.localeCompare(b, 'en', { numeric: true }) > 0
 }

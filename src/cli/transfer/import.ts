@@ -1,7 +1,12 @@
 import { statSync } from 'node:fs'
 import { access, constants } from 'node:fs/promises'
 import { describeSettings } from '../../backend/sessions/session.ts'
-import { recordExpiryMs, type TransferStore, UNFINISHED_IMPORT } from '../../backend/storage/transfer.ts'
+import {
+  recordExpiryMs,
+  type TransferStore,
+  UNFINISHED_IMPORT,
+  UNUSED_IMPORT,
+} from '../../backend/storage/transfer.ts'
 import { findStore } from '../find-cluster.ts'
 import { type Command, runCommand } from '../flags.ts'
 import { CommandError, EXIT_OK } from '../terminal.ts'
@@ -72,6 +77,7 @@ async function importFile(store: TransferStore, file: VerifiedFile): Promise<Cou
 
   // A server may have been starting when the store was claimed.
   await rejectRunningServers(store)
+  await store.clusterValues.replace(UNUSED_IMPORT, undefined, file.sha256)
   await store.clusterValues.replace(UNFINISHED_IMPORT, file.sha256, undefined)
   return stored
 }

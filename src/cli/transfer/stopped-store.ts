@@ -7,6 +7,7 @@ import {
   type StoreRecord,
   type TransferStore,
   UNFINISHED_IMPORT,
+  UNUSED_IMPORT,
 } from '../../backend/storage/transfer.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { CommandError, printNotice } from '../terminal.ts'
@@ -79,7 +80,8 @@ export async function* readLiveRecords(
       continue
     }
 
-    const isMarker = record.kind === 'cluster_values' && record.name === UNFINISHED_IMPORT
+    const isMarker =
+      record.kind === 'cluster_values' && [UNFINISHED_IMPORT, UNUSED_IMPORT].includes(record.name)
     if (!isMarker && recordExpiryMs(record) > Date.now()) yield record
   }
 }

@@ -12,8 +12,10 @@ import { withFolderValues } from '../../../../src/backend/storage/embedded/data-
 import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { version } from '../../../../src/platform/version.ts'
 import { callCli } from '../../../support/cli.ts'
 import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { regionServer } from '../../../support/region-server.ts'
 
@@ -136,4 +138,56 @@ it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response 
   expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])
   // Another version is no error, because doctor also runs before an upgrade.
   expect(stdout).toMatch(/^warn +eu at \S+ runs version 0,/m)
+})
+
+it('[CLI-21] doctor warns about a server only if its version is more than one minor version away', async () => {
+  const [major = 0, minor = 0] = version().split('.').map(Number)
+  const versions = {
+    patch: `${major}.${minor}.99`,
+    previous: `${major}.${Math.max(0, minor - 1)}.98`,
+    next: `${major}.${minor + 1}.0-rc.1`,
+    later: `${major}.${minor + 2}.0`,
+    major: `${major + 2}.${minor}.0`,
+  }
+  await using own = new InProcessCluster()
+  await own.addServer()
+  using standIns = new DisposableStack()
+  for (const [region, number] of Object.entries(versions)) {
+    const document = JSON.stringify({ info: { version: number } })
+    standIns.use(await addStandIn(own, region, (_request, response) => response.end(document)))
+  }
+
+  const { stdout } = await own.run(['doctor'])
+  const lines = stdout.matchAll(/^(\w+) +(\w+) at \S+ runs version/gm)
+  expect(Object.fromEntries(lines.map(([, severity, region]) => [region, severity]))).toEqual({
+    patch: 'note',
+    previous: 'note',
+    next: 'note',
+    later: 'warn',
+    major: 'warn',
+  })
+})
+
+it('[CLI-21] doctor passes after an import, but fails once servers have run there and stopped', async () => {
+  await using own = new InProcessCluster()
+  const runServer = async (DATA_DIR: string) => {
+    const readRegistry = () =>
+      withFolderValues(DATA_DIR, silentLogger, (_values, registry) => registry.read())
+    const server = await own.addServer({ DATA_DIR })
+    await server.close()
+    await eventually('its lease is gone', async () => (await readRegistry()).servers.length === 0)
+  }
+  await runServer(own.dataDir)
+  await own.run(['export', 'file'])
+  const DATA_DIR = join(own.folder, 'new')
+  await own.run(['import', 'file'], { DATA_DIR })
+
+  const imported = await own.run(['doctor'], { DATA_DIR })
+  expect(imported.status).toBe(0)
+  expect(imported.stdout).toMatch(/^note +no server has started since the import/m)
+
+  await runServer(DATA_DIR)
+  const stopped = await own.run(['doctor'], { DATA_DIR })
+  expect(stopped.stdout).toMatch(/^error +no server is running/m)
+  expect(stopped.status).toBe(1)
 })
