@@ -85,6 +85,8 @@ export class NodeCore {
       spaces: () => this.runner.engine,
       command: (command) => this.runner.offer(command),
       onChanges: (changes) => this.#reportChanges(changes),
+      onUnreadable: (from, key) =>
+        this.listeners.emit({ kind: 'ignored', from, reason: 'unreadable_value', key }),
     })
   }
 

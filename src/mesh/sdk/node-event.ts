@@ -68,6 +68,13 @@ export type NodeEvent =
   /** The node restarted its engine with a new generation and is republishing its keys. */
   | { readonly kind: 'reborn'; readonly generation: number }
   | { readonly kind: 'closed'; readonly reason: string }
+  /** The member named `from` has written a value that its type cannot decode. */
+  | {
+      readonly kind: 'ignored'
+      readonly from: string
+      readonly reason: 'unreadable_value'
+      readonly key: string
+    }
   | Extract<MeshEvent, { readonly kind: 'fault' | 'ignored' | 'overload' | 'stalled' | 'round' }>
 
 export type EventOf<K extends NodeEvent['kind']> = NodeEvent & { readonly kind: K }

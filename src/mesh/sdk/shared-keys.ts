@@ -13,6 +13,7 @@ import {
 } from '../shared/shared-values.ts'
 import { type ValueType, ValueTypes } from '../shared/value-types.ts'
 import type { Entry } from '../wire/messages.ts'
+import { RESERVED_PREFIX } from './node-event.ts'
 
 const DEFAULT_MAX_UNWRITTEN = 50_000
 /**
@@ -39,6 +40,7 @@ export interface SharedKeysOptions {
   /** The maximum number of writes that can wait for the engine to accept them. */
   readonly maxUnwritten?: number
   readonly onChanges: (changes: readonly SharedChange[]) => void
+  readonly onUnreadable?: (owner: string, key: string) => void
 }
 
 /**
@@ -68,7 +70,12 @@ export class SharedKeys {
     const { self, types, clock = new HybridClock(), maxUnwritten = DEFAULT_MAX_UNWRITTEN } = options
     this.#options = options
     this.#maxUnwritten = maxUnwritten
-    this.#values = new SharedValues({ self, types: new ValueTypes(types), clock })
+    this.#values = new SharedValues({
+      self,
+      types: new ValueTypes(types),
+      clock,
+      onUnreadable: options.onUnreadable,
+    })
     this.#live = new Set([self])
   }
 
@@ -175,7 +182,8 @@ export class SharedKeys {
   }
 
   #entry(owner: string, entry: Entry): void {
-    if (owner === this.#options.self) return
+    // A reserved key must not become a shared key, because adopting it would overwrite this node's metadata.
+    if (owner === this.#options.self || entry.key.startsWith(RESERVED_PREFIX)) return
     this.#report(this.#values.apply(owner, entry, this.#wallNanos()))
     if (this.#live.has(owner) || this.#late.has(owner)) return
     this.#late.add(owner)

@@ -29,6 +29,8 @@ interface SharedValuesOptions {
   readonly types: ValueTypes
   readonly clock: HybridClock
   readonly markerGraceNanos?: bigint
+  /** Called for an entry that has a known type, but cannot be decoded. */
+  readonly onUnreadable?: ((owner: string, key: string) => void) | undefined
 }
 
 /** A write to this node's own key space. */
@@ -72,16 +74,24 @@ export class SharedValues {
   readonly #types: ValueTypes
   readonly #clock: HybridClock
   readonly #markerGraceNanos: bigint
+  readonly #onUnreadable: SharedValuesOptions['onUnreadable']
   readonly #cells = new Map<string, Cell>()
   readonly #early = new EarlyEntries()
   /** Keys that have orphans, tombstones or redundant entries. */
   readonly #keysToMaintain = new Set<string>()
 
-  constructor({ self, types, clock, markerGraceNanos = DEFAULT_MARKER_GRACE_NANOS }: SharedValuesOptions) {
+  constructor({
+    self,
+    types,
+    clock,
+    markerGraceNanos = DEFAULT_MARKER_GRACE_NANOS,
+    onUnreadable,
+  }: SharedValuesOptions) {
     this.#self = self
     this.#types = types
     this.#clock = clock
     this.#markerGraceNanos = markerGraceNanos
+    this.#onUnreadable = onUnreadable
   }
 
   /** Returns undefined if the key does not exist or has a different type. */
@@ -122,6 +132,7 @@ export class SharedValues {
     this.#early.delete(owner, entry.key)
     const type = entry.kind === 'value' ? this.#types.byId(entry.type) : undefined
     const contribution = type && decodeContribution(type, entry.bytes)
+    if (type && !contribution) this.#onUnreadable?.(owner, entry.key)
     if (contribution && !this.#clock.observe(contribution.stamp, wallNanos)) {
       this.#early.add(owner, entry, contribution.stamp)
       return this.#setContribution(owner, entry.key, undefined)

@@ -57,6 +57,19 @@ describe("a departed owner's value that the designated adopter never received", 
   })
 })
 
+describe("a peer's shared value under a reserved key", () => {
+  it("[MESH-61] is not adopted, which would overwrite this node's metadata", () => {
+    const writer = createKeys('gone')
+    writer.keys.change('@meta', gCounter, (current = GCounter.empty) => current.increment('gone'))
+
+    const { keys, localEntries } = createKeys('a')
+    for (const entry of writer.localEntries.values()) keys.handle({ kind: 'entry', owner: 'gone', entry })
+    keys.memberDeparted('gone')
+    keys.maintain()
+    expect([keys.keys(), localEntries.size]).toEqual([[], 0])
+  })
+})
+
 const NAMES = Array.from({ length: 20 }, (_, index) => `node-${index}`)
 
 describe('the adopter of a departed member', () => {
