@@ -12,10 +12,10 @@ import { PeerClient } from './peer-client.ts'
 import { lockFolder, PlayerJournal } from './player-journal.ts'
 import { createGossiperApp, listenForPlayers } from './app.ts'
 import { type GossiperAppDeps, wallNanos } from './router.ts'
-import { type PlayerForm, lastWriterForm, siblingsForm } from './player-form.ts'
+import { type PlayerForm, lastWriterForm, readState, siblingsForm } from './player-form.ts'
 import type { GossiperEvents } from './events.ts'
 import { type Board, PlayerBoard } from './player-board.ts'
-import { createGossiperMetrics } from './metrics.ts'
+import { createGossiperMetrics, type GossiperMetrics } from './metrics.ts'
 import type { GossiperConfig } from './config.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import { meshGauges, openGossiperMesh } from './delta-mesh.ts'
@@ -38,8 +38,16 @@ export interface OpenedGossiper {
   renew(tls: TlsIdentity): void
 }
 
+const FORMS: Record<GossiperConfig['conflicts'], PlayerForm<unknown>> = {
+  lww: lastWriterForm,
+  siblings: siblingsForm,
+}
+
 /** How long in-flight requests have to finish during shutdown. */
 const CLOSE_GRACE_MS = 2_000
+/** Further skipped records are only counted, so that a peer cannot flood the log. */
+const MAX_LOGGED_SKIPS = 100
+const MAX_SKIP_DETAIL_LENGTH = 500
 
 /** Starts the gossiper's components in order. `lifecycle` closes them in reverse order. */
 export async function openGossiper(deps: GossiperDeps): Promise<OpenedGossiper> {
@@ -50,7 +58,7 @@ export async function openGossiper(deps: GossiperDeps): Promise<OpenedGossiper> 
     const lock = lockFolder(config.dataDir)
     lifecycle.opened('data folder', () => lock.release())
   }
-  const { board, saved } = await openBoard(deps)
+  const { board, saved } = await openBoard(deps, createSkipReporter(metrics, log))
   const client = new PeerClient({
     ...(tls && { tls }),
     ...(config.token !== undefined && { token: config.token }),
@@ -128,37 +136,52 @@ interface OpenedBoard {
   readonly saved: () => Promise<void>
 }
 
-function openBoard(deps: GossiperDeps): Promise<OpenedBoard> {
-  return deps.config.conflicts === 'siblings'
-    ? openBoardWithForm(siblingsForm, deps)
-    : openBoardWithForm(lastWriterForm, deps)
+/** Counts every skipped record. A peer repeats its records in each exchange, so each one is logged only once. */
+function createSkipReporter(metrics: GossiperMetrics, log: Logger): (detail: string) => void {
+  const logged = new Set<string>()
+  return (fullDetail) => {
+    metrics.recordSkipped()
+    const detail = fullDetail.slice(0, MAX_SKIP_DETAIL_LENGTH)
+    if (logged.has(detail) || logged.size >= MAX_LOGGED_SKIPS) return
+    logged.add(detail)
+    log.warn('skipped a record', { detail })
+  }
 }
 
 /** Restores the saved players from the journal, and writes all later changes to the journal. */
-async function openBoardWithForm<V>(
-  form: PlayerForm<V>,
-  { config, runtime, log, lifecycle }: GossiperDeps,
+async function openBoard(
+  { config, runtime, lifecycle }: GossiperDeps,
+  onSkipped: (detail: string) => void,
 ): Promise<OpenedBoard> {
-  const { id, dataDir, maxDriftMs } = config
+  const { id, dataDir, maxDriftMs, conflicts } = config
   const generation = await new Generations(dataDir, () => runtime.wallNowMs()).next()
   let journal: PlayerJournal | undefined
   const board = new PlayerBoard({
     actor: `${id}:${generation}`,
-    form,
+    form: FORMS[conflicts],
     clock: new HybridClock(msToNanos(maxDriftMs)),
     onChanged: (player) => journal?.changed(player),
+    onSkipped,
   })
   if (dataDir === undefined) return { board, saved: () => Promise.resolve() }
   const saved = await PlayerJournal.open(dataDir, board)
-  for (const line of saved.lines) {
-    const outcome = board.restore(line, wallNanos(runtime))
-    if (!outcome.ok) throw new Error(`cannot load ${dataDir} with the current flags: ${outcome.detail}`)
-  }
-  if (saved.damaged > 0)
-    log.warn('skipped corrupt lines in the journal', { lines: saved.damaged, data_dir: dataDir })
-  journal = saved.journal
   lifecycle.opened('journal', () => saved.journal.close())
+  checkJournalForm(saved.lines, config)
+
+  for (const number of saved.damagedLines) onSkipped(`line ${number} of the journal has a wrong checksum`)
+  for (const line of saved.lines) {
+    if (!board.restore(line, wallNanos(runtime)).ok) onSkipped(`the journal has an unreadable line: ${line}`)
+  }
+  journal = saved.journal
   return { board, saved: () => saved.journal.saved() }
+}
+
+/** With the wrong `--conflicts`, every line would be skipped, and the next compaction would delete all players. */
+function checkJournalForm(lines: readonly string[], { conflicts, dataDir }: GossiperConfig): void {
+  const isReadableWith = (form: PlayerForm<unknown>) => lines.some((line) => readState(line, form).ok)
+  const other = conflicts === 'lww' ? 'siblings' : 'lww'
+  if (!isReadableWith(FORMS[conflicts]) && isReadableWith(FORMS[other]))
+    throw new Error(`${dataDir} was written with --conflicts=${other}; use that flag or another --data-dir`)
 }
 
 export interface TraceDeps {

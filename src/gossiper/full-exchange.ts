@@ -105,7 +105,7 @@ export class FullExchange {
     }
   }
 
-  /** Merges the peer's state. Returns a failure reason if the response is unusable. */
+  /** Merges the peer's state. Returns a failure reason if any part of the response is invalid. */
   #mergeResponse(peer: string, response: PeerResponse): string | undefined {
     const { board, runtime, events, log } = this.#deps
     if (response.status !== 200 || response.contentType !== JSON_TYPE) {
@@ -121,14 +121,14 @@ export class FullExchange {
     }
     this.#rejectingPeers.delete(peer)
     if (!isUtf8(response.body)) return 'bad_response'
-    const outcome = board.merge(UTF8_DECODER.decode(response.body), wallNanos(runtime))
+    const outcome = board.mergeResponse(UTF8_DECODER.decode(response.body), wallNanos(runtime))
     if (!outcome.ok) {
       log.debug("could not merge a peer's response", { peer, detail: outcome.detail })
       return 'bad_response'
     }
     if (outcome.agesNanos.length > 0) events.merged(outcome.agesNanos)
     if (outcome.leftOut > 0) events.leftOut(outcome.leftOut)
-    return undefined
+    return outcome.invalid > 0 ? 'bad_response' : undefined
   }
 
   #failed(peer: string, reason: string, detail: string, seconds: number): void {

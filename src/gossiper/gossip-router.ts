@@ -60,7 +60,7 @@ function checkPeer(deps: GossiperAppDeps): RequestHandler {
   }
 }
 
-const MERGE_ERRORS = { json: 'invalid_json', player: 'invalid_request', full: 'too_many_players' } as const
+const MERGE_ERRORS = { json: 'invalid_json', player: 'invalid_request' } as const
 
 function exchangeState(received: Uint8Array, { board, runtime, events }: GossiperAppDeps): GossipResponse {
   const outcome = board.merge(decodeUtf8(received), wallNanos(runtime))

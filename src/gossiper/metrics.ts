@@ -15,6 +15,7 @@ export interface ObservedGossiper {
 }
 
 export interface GossiperMetrics extends GossiperEvents {
+  recordSkipped(): void
   observe(observed: ObservedGossiper): void
   text(): Promise<{ readonly contentType: string; readonly text: string }>
 }
@@ -59,6 +60,10 @@ export function createGossiperMetrics(node: string): GossiperMetrics {
     'left_out_total',
     'Players from peers that were skipped because their timestamps are too far in the future.',
   )
+  const skipped = counter(
+    'skipped_records_total',
+    'Players from peers and lines of the journal that were skipped because they are invalid or exceed a limit.',
+  )
   const convergedPeers = new Map<string, number>()
   gauges(
     'converged',
@@ -81,6 +86,7 @@ export function createGossiperMetrics(node: string): GossiperMetrics {
       for (const age of agesNanos) ages.observe(Math.max(0, Number(age) / NANOS_PER_SECOND))
     },
     leftOut: (players) => leftOut.inc(players),
+    recordSkipped: () => skipped.inc(),
     observe({ players, waiting, phi, members }) {
       gauge('players', 'Players stored on this node.', players)
       gauge(

@@ -5,7 +5,7 @@ import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { ValueType } from '../mesh/shared/value-types.ts'
 import { MAX_VALUE_BYTES } from '../mesh/wire/limits.ts'
 import { playerIdError, type PlayerState, type PlayerUpdate } from '../backend/players/player.ts'
-import { type PlayerForm, readState } from './player-form.ts'
+import { describePlayer, type PlayerForm, readState } from './player-form.ts'
 
 /** The maximum number of players that fit in one full-state exchange. */
 export const MAX_PLAYERS = 200_000
@@ -25,6 +25,8 @@ export interface BoardOptions<V> {
   readonly maxPlayers?: number
   /** Called whenever a player is added or changed. */
   readonly onChanged?: (id: string) => void
+  /** Called for each record from a peer or the journal that cannot be stored. `detail` names the player and the reason. */
+  readonly onSkipped?: (detail: string) => void
 }
 
 export type UpdateOutcome =
@@ -41,14 +43,16 @@ export type MergeOutcome =
        * delivers them again.
        */
       readonly leftOut: number
+      /** The number of players that were skipped because they are invalid. */
+      readonly invalid: number
     }
-  | { readonly ok: false; readonly code: 'json' | 'player' | 'full'; readonly detail: string }
+  | { readonly ok: false; readonly code: 'json' | 'player'; readonly detail: string }
 
 /** A player board, regardless of its conflict resolution strategy. */
 export type Board = Pick<PlayerBoard<unknown>, keyof PlayerBoard<unknown>>
 
 /** The subset of the mesh node API that the board uses. */
-export type PlayerMesh = Pick<GossipNode, 'get' | 'update' | 'watch'>
+export type PlayerMesh = Pick<GossipNode, 'get' | 'update' | 'watch' | 'on'>
 
 /**
  * Stores all players by ID. Peers and the journal supply player states as JSON, and the mesh supplies them as shared
@@ -61,18 +65,28 @@ export class PlayerBoard<V> {
   readonly clock: HybridClock
   readonly #maxPlayers: number
   readonly #onChanged: (id: string) => void
+  readonly #onSkipped: (detail: string) => void
   readonly #players = new Map<string, V>()
   #mesh: PlayerMesh | undefined
   #order: readonly string[] | undefined
   #text: string | undefined
   #bytes: Uint8Array | undefined
 
-  constructor({ actor, form, clock, maxPlayers = MAX_PLAYERS, onChanged = () => {} }: BoardOptions<V>) {
+  constructor(options: BoardOptions<V>) {
+    const {
+      actor,
+      form,
+      clock,
+      maxPlayers = MAX_PLAYERS,
+      onChanged = () => {},
+      onSkipped = () => {},
+    } = options
     this.#form = form
     this.#actor = actor
     this.clock = clock
     this.#maxPlayers = maxPlayers
     this.#onChanged = onChanged
+    this.#onSkipped = onSkipped
   }
 
   /** The mesh value type that represents a player. */
@@ -129,28 +143,33 @@ export class PlayerBoard<V> {
    */
   update(id: string, { score, metadata }: PlayerUpdate, wallNanos: bigint): UpdateOutcome {
     const known = this.state(id)
-    if (!known && this.size >= this.#maxPlayers) return this.#tooMany(1)
     const kept = metadata === 'keep' ? known?.metadata : metadata.text
     const now = this.clock.now(wallNanos)
     const timestamp = known && known.timestamp >= now ? known.timestamp + 1n : now
     const state = { score, timestamp, ...(kept !== undefined && { metadata: kept }) }
     const value = this.#form.write(this.#players.get(id), this.#actor, state)
-    if (!this.#fits(value)) return tooLarge(id)
+    const error = this.#storageError(id, value) ?? this.#sizeError(value)
+    if (error !== undefined) return { ok: false, code: 'full', detail: describePlayer(id, error) }
     this.#write(id, value)
     return { ok: true }
   }
 
-  /** Merges another node's players atomically. If any player is invalid, nothing is merged. */
+  /**
+   * Merges the players of a request. If any player is invalid, nothing is merged, so that the sender gets an error. A
+   * valid player that does not fit is only skipped, because two correct nodes could otherwise never exchange again.
+   */
   merge(text: string, wallNanos: bigint): MergeOutcome {
-    return text === this.#text ? NO_CHANGES : this.#merge(text, wallNanos, false)
+    return this.#merge(text, wallNanos, 'request')
   }
 
-  /**
-   * Merges players from this node's journal. The clock drift check is skipped, because these players passed the check
-   * when they were first stored.
-   */
+  /** Merges the players of a peer's response, and skips the invalid ones. */
+  mergeResponse(text: string, wallNanos: bigint): MergeOutcome {
+    return this.#merge(text, wallNanos, 'response')
+  }
+
+  /** Merges players from this node's journal. Their timestamps and sizes were accepted when they were first stored. */
   restore(text: string, wallNanos: bigint): MergeOutcome {
-    return this.#merge(text, wallNanos, true)
+    return this.#merge(text, wallNanos, 'journal')
   }
 
   /**
@@ -162,59 +181,89 @@ export class PlayerBoard<V> {
     for (const [id, value] of this.#players) this.#publish(id, value)
     const onChange = ({ key }: { readonly key: string }) => {
       const value = mesh.get(key, this.#form.type)
-      const id = key.slice(PREFIX.length)
-      // Skip invalid IDs, because one invalid ID would make peers and the journal reject the whole state.
-      if (value === undefined || playerIdError(id) !== undefined) return
-      const timestamp = this.#receive(id, value)
+      const timestamp = value === undefined ? undefined : this.#receive(key.slice(PREFIX.length), value)
       if (timestamp !== undefined) onMerged(wallNanos() - timestamp)
     }
     mesh.watch(PREFIX, onChange, { initial: true })
+    mesh.on('ignored', (event) => {
+      if (event.reason === 'unreadable_value' && event.key.startsWith(PREFIX))
+        this.#skip(event.key.slice(PREFIX.length), `from ${event.from} cannot be decoded`)
+    })
   }
 
-  /** Merges a value from the mesh. Returns its timestamp if the write is new to this node. */
+  /**
+   * Merges a value from the mesh. Returns its timestamp if the write is new to this node. The size limit does not apply,
+   * because the mesh already has all the siblings, and the next update must know them to replace them.
+   */
   #receive(id: string, value: V): bigint | undefined {
-    const known = this.#players.get(id)
-    if (known === undefined ? this.size >= this.#maxPlayers : this.#form.isKnown(known, value))
-      return undefined
-    const merged = known === undefined ? value : this.#form.type.merge(known, value)
+    const merged = this.#mergeIfNew(id, value)
+    if (merged === undefined) return undefined
+
+    const error = this.#storageError(id, merged)
+    if (error !== undefined) return this.#skip(id, error)
     this.#put(id, merged)
     return this.#form.winner(merged).timestamp
   }
 
-  #merge(text: string, wallNanos: bigint, trusted: boolean): MergeOutcome {
-    const read = readState(text, this.#form)
-    if (!read.ok) return { ok: false, code: read.code, detail: read.detail }
-    const { fresh, added, leftOut } = this.#newPlayers(read.players, wallNanos, trusted)
-    if (this.size + added > this.#maxPlayers) return this.#tooMany(added)
-    const large = fresh.find(([, value]) => !this.#fits(value))
-    if (large) return tooLarge(large[0])
-    const agesNanos = fresh.map(([id, value]) => {
-      const { timestamp } = this.#form.winner(value)
-      this.clock.observe(timestamp, wallNanos)
-      this.#write(id, value)
-      return wallNanos - timestamp
-    })
-    return { ok: true, agesNanos, leftOut }
-  }
+  #merge(text: string, wallNanos: bigint, source: 'request' | 'response' | 'journal'): MergeOutcome {
+    if (text === this.#text) return NO_CHANGES
 
-  /**
-   * Returns the players that are new or have changed. Each incoming state is merged with the player's current state.
-   */
-  #newPlayers(players: ReadonlyMap<string, V>, wallNanos: bigint, trusted: boolean) {
-    const fresh: Array<readonly [string, V]> = []
-    let added = 0
+    let invalid = 0
+    const skipInvalid = (detail: string) => {
+      invalid++
+      this.#onSkipped(detail)
+    }
+    const read = readState(text, this.#form, source === 'request' ? undefined : skipInvalid)
+    if (!read.ok) return read
+
+    const isFromPeer = source !== 'journal'
+    const agesNanos: bigint[] = []
     let leftOut = 0
-    for (const [id, value] of players) {
-      const known = this.#players.get(id)
-      if (known !== undefined && this.#form.isKnown(known, value)) continue
-      if (!trusted && !this.clock.accepts(this.#form.winner(value).timestamp, wallNanos)) {
+    for (const [id, value] of read.players) {
+      const merged = this.#mergeIfNew(id, value)
+      if (merged === undefined) continue
+      if (isFromPeer && !this.clock.accepts(this.#form.winner(value).timestamp, wallNanos)) {
         leftOut++
         continue
       }
-      if (known === undefined) added++
-      fresh.push([id, known === undefined ? value : this.#form.type.merge(known, value)])
+      const error = this.#storageError(id, merged) ?? (isFromPeer ? this.#sizeError(merged) : undefined)
+      if (error !== undefined) {
+        this.#skip(id, error)
+        continue
+      }
+
+      const { timestamp } = this.#form.winner(merged)
+      this.clock.observe(timestamp, wallNanos)
+      this.#write(id, merged)
+      agesNanos.push(wallNanos - timestamp)
     }
-    return { fresh, added, leftOut }
+    return { ok: true, agesNanos, leftOut, invalid }
+  }
+
+  /** Returns undefined if the player's current state already includes the value. */
+  #mergeIfNew(id: string, value: V): V | undefined {
+    const known = this.#players.get(id)
+    if (known === undefined) return value
+    return this.#form.isKnown(known, value) ? undefined : this.#form.type.merge(known, value)
+  }
+
+  /** Every write passes this check, so the board holds only players that peers and the journal can read back. */
+  #storageError(id: string, value: V): string | undefined {
+    const { type } = this.#form
+    if (!this.#players.has(id) && this.size >= this.#maxPlayers)
+      return `cannot be added: a node stores at most ${this.#maxPlayers} players`
+    // Two valid values can have an invalid merge, for example if each claims to replace the other.
+    if (type.decode(type.encode(value)) === undefined) return 'would have an invalid state'
+    return playerIdError(id)
+  }
+
+  #sizeError(value: V): string | undefined {
+    const fits = this.#form.type.encode(value).length <= MAX_PLAYER_BYTES
+    return fits ? undefined : `would exceed the limit of ${MAX_PLAYER_BYTES} bytes`
+  }
+
+  #skip(id: string, reason: string): undefined {
+    this.#onSkipped(describePlayer(id, reason))
   }
 
   #write(id: string, value: V): void {
@@ -231,24 +280,14 @@ export class PlayerBoard<V> {
   }
 
   #publish(id: string, value: V): void {
+    // The journal can hold more siblings than the mesh can carry. The player's next update replaces them.
+    if (!this.#mesh || this.#sizeError(value) !== undefined) return
     try {
-      this.#mesh?.update(PREFIX + id, this.#form.type, () => value)
+      this.#mesh.update(PREFIX + id, this.#form.type, () => value)
     } catch (error) {
       // During shutdown, the mesh node closes before the HTTP server, so an update can arrive after the node has
       // closed.
       if (!(error instanceof NodeClosedError)) throw error
-    }
-  }
-
-  #fits(value: V): boolean {
-    return this.#form.type.encode(value).length <= MAX_PLAYER_BYTES
-  }
-
-  #tooMany(added: number): Rejected {
-    return {
-      ok: false,
-      code: 'full',
-      detail: `cannot add ${added} more: a node stores at most ${this.#maxPlayers} players`,
     }
   }
 
@@ -257,18 +296,4 @@ export class PlayerBoard<V> {
   }
 }
 
-interface Rejected {
-  readonly ok: false
-  readonly code: 'full'
-  readonly detail: string
-}
-
-function tooLarge(id: string): Rejected {
-  return {
-    ok: false,
-    code: 'full',
-    detail: `player ${JSON.stringify(id)} would exceed the limit of ${MAX_PLAYER_BYTES} bytes`,
-  }
-}
-
-const NO_CHANGES: MergeOutcome = { ok: true, agesNanos: [], leftOut: 0 }
+const NO_CHANGES: MergeOutcome = { ok: true, agesNanos: [], leftOut: 0, invalid: 0 }

@@ -122,7 +122,12 @@ export type ReadState<V> =
   /** The code is `json` if the input is not valid JSON. */
   | { readonly ok: false; readonly code: 'json' | 'player'; readonly detail: string }
 
-const MAX_QUOTED_ID_LENGTH = 40
+const MAX_QUOTED_ID_LENGTH = 200
+
+/** Names a player in an error. `problem` completes the sentence. */
+export function describePlayer(id: string, problem: string): string {
+  return `player ${JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))} ${problem}`
+}
 
 /** A state is parsed in parts of about this length, because parsed JSON can use 200 times as much memory as its source. */
 const PART_LENGTH = 16 * 1024
@@ -130,8 +135,12 @@ const PART_LENGTH = 16 * 1024
 const MAX_PART_LENGTH = 256 * 1024
 const NOT_A_MAP = 'the body must be a JSON object that maps player IDs to players'
 
-/** Parses a JSON map of players by ID. Fails if any player is invalid. */
-export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
+/** Parses a JSON map of players by ID. An invalid player is passed to `onInvalid`, and is an error without it. */
+export function readState<V>(
+  text: string,
+  form: PlayerForm<V>,
+  onInvalid?: (detail: string) => void,
+): ReadState<V> {
   const players = new Map<string, V>()
   const parts = splitObject(text.trimEnd())
   for (const part of parts) {
@@ -149,11 +158,9 @@ export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
     for (const [id, value] of Object.entries(map)) {
       const idError = playerIdError(id)
       const player = idError === undefined ? readPlayer(value, form) : { ok: false as const, detail: idError }
-      if (!player.ok) {
-        const quotedId = JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))
-        return { ok: false, code: 'player', detail: `player ${quotedId} ${player.detail}` }
-      }
-      players.set(id, player.value)
+      if (player.ok) players.set(id, player.value)
+      else if (onInvalid) onInvalid(describePlayer(id, player.detail))
+      else return { ok: false, code: 'player', detail: describePlayer(id, player.detail) }
     }
   }
   return { ok: true, players }

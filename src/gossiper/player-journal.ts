@@ -14,7 +14,8 @@ export interface JournalSource {
 export interface SavedPlayers {
   readonly journal: PlayerJournal
   readonly lines: readonly string[]
-  readonly damaged: number
+  /** The numbers of the lines whose checksum is wrong, counted from 1. */
+  readonly damagedLines: readonly number[]
 }
 
 const FILE = 'players.journal'
@@ -24,7 +25,8 @@ const FILE = 'players.journal'
  */
 const MIN_LINES_TO_COMPACT = 10_000
 const LINES_PER_PLAYER = 4
-const LINE = /^(?<sum>[0-9a-f]{8}) (?<text>.*)$/
+/** Without the `s` flag, a dot would not match U+2028 and U+2029, which JSON does not escape. */
+const LINE = /^(?<sum>[0-9a-f]{8}) (?<text>.*)$/s
 const FILE_MODE = 0o600
 
 interface Waiter {
@@ -62,10 +64,17 @@ export class PlayerJournal {
     const path = join(folder, FILE)
     const file = await open(path, 'a+', FILE_MODE)
     const text = await readFile(path, 'utf8')
-    const all = text.split('\n').filter((line) => line !== '')
-    const lines = all.flatMap((line) => verifyLine(line) ?? [])
-    const journal = new PlayerJournal(path, source, file, all.length, text !== '' && !text.endsWith('\n'))
-    return { journal, lines, damaged: all.length - lines.length }
+    const lines: string[] = []
+    const damagedLines: number[] = []
+    for (const [index, line] of text.split('\n').entries()) {
+      const verified = verifyLine(line)
+      if (verified !== undefined) lines.push(verified)
+      else if (line !== '') damagedLines.push(index + 1)
+    }
+
+    const isTorn = text !== '' && !text.endsWith('\n')
+    const journal = new PlayerJournal(path, source, file, lines.length + damagedLines.length, isTorn)
+    return { journal, lines, damagedLines }
   }
 
   /** Queues the player for the next batch. */

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import type { Request, RequestHandler, Router } from 'express'
 import { parseBigIntJson } from '../base/exact-json.ts'
 import type { Logger } from '../base/logger-port.ts'
@@ -63,6 +64,7 @@ export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
     .route('/update')
     .head(methodNotAllowed)
     .get(allow('operator'), rejectCrossSite, async (req, res) => {
+      checkUtf8(req.url)
       const { playerId, ...change } = parseUpdate(req.query)
       const outcome = board.update(playerId, change, wallNanos(deps.runtime))
       if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
@@ -126,8 +128,17 @@ export function wallNanos(runtime: Runtime): bigint {
 }
 
 const INTEGER = /^-?\d{1,19}$/
+const PERCENT_ESCAPES = /(?:%[\da-f]{2})+/gi
 const DEFAULT_LIMIT = 100
 const MAX_LIMIT = 1000
+
+/** The query parser replaces invalid bytes with U+FFFD, which would give different players the same ID. */
+function checkUtf8(url: string): void {
+  for (const [escapes] of url.matchAll(PERCENT_ESCAPES)) {
+    if (!isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex')))
+      throw invalid('the parameters must be percent-encoded UTF-8')
+  }
+}
 
 function parseUpdate(query: Query): PlayerUpdate & { readonly playerId: string } {
   const playerId = queryParam(query, 'playerId')

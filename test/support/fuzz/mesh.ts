@@ -228,7 +228,7 @@ export const mesh: Suite<Mesh> = {
         ),
       )
       const ids = Object.keys(JSON.parse((await delta('GET /state')).body))
-      // Peers and the journal reject a whole state if one ID is invalid.
+      // A peer rejects a whole request if one ID is invalid.
       assert.deepEqual(ids.filter(playerIdError), [])
       return ids.includes(id)
     },

@@ -18,12 +18,13 @@ interface Gossiper<V> {
   readonly node: GossipNode
   readonly board: PlayerBoard<V>
   readonly update: (id: string, score: bigint) => void
+  readonly skipped: readonly string[]
   /** While `isCut` is true, this node's outgoing frames are dropped. */
   readonly link: { isCut: boolean }
 }
 
 /** Creates gossipers that are connected by a mesh and run on virtual time. */
-function createMesh<V>(form: PlayerForm<V>) {
+function createMesh<V>(defaultForm: PlayerForm<V>) {
   const scheduler = new Scheduler()
   const hub = new MemoryHub((run) => void scheduler.after(1, run))
   const timers = {
@@ -31,11 +32,13 @@ function createMesh<V>(form: PlayerForm<V>) {
     arm: (ms: number, fire: () => void) => scheduler.after(ms, fire),
   }
   const play = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
-  const add = async (name: string, skewMs = 0): Promise<Gossiper<V>> => {
+  const add = async (name: string, skewMs = 0, form = defaultForm): Promise<Gossiper<V>> => {
     const wallMs = () => NOON_MS + scheduler.nowMs + skewMs
     const wallNanos = () => msToNanos(wallMs())
     const clock = new HybridClock(msToNanos(60_000))
-    const board = new PlayerBoard({ actor: `${name}:${wallMs()}`, form, clock })
+    const skipped: string[] = []
+    const onSkipped = (why: string) => skipped.push(why)
+    const board = new PlayerBoard({ actor: `${name}:${wallMs()}`, form, clock, onSkipped })
     const link = { isCut: false }
     const transport = hub.transport(`${name}:1`)
     const send = transport.send.bind(transport)
@@ -45,7 +48,7 @@ function createMesh<V>(form: PlayerForm<V>) {
     board.connect(node, wallNanos, () => {})
     node.join(['a:1'], { keepTrying: true }).catch(() => {})
     const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
-    return { node, board, update, link }
+    return { node, board, update, link, skipped }
   }
   return { add, play }
 }
@@ -74,9 +77,41 @@ describe('player boards on a mesh', () => {
   it('[GSP-2] ignore a player with an invalid ID, which would make the whole state unreadable', async () => {
     const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b')]
-    for (const id of ['', 'line\nbreak', 'x']) a.update(id, 1n)
+    for (const id of ['', 'line\nbreak', 'x'])
+      a.node.update(`player/${id}`, lastWriterForm.type, () => ({ score: 1n, timestamp: 1n }))
     await play(SETTLE_MS)
     expect([...b.board.ids()]).toEqual(['x'])
+    expect(b.skipped).toEqual([expect.stringContaining('""'), expect.stringContaining('"line\\nbreak"')])
+  })
+
+  it('[GSP-18] skip and name a player that they cannot decode', async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const otherEncoding = {
+      ...lastWriterForm.type,
+      decode: () => ({ score: 1n, timestamp: 1n }),
+      encode: () => Uint8Array.of(1),
+    }
+    const [a, b] = [await add('a'), await add('b', 0, { ...lastWriterForm, type: otherEncoding })]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    expect([a.board.size, a.skipped]).toEqual([0, [expect.stringContaining('"x"')]])
+  })
+
+  it('[GSP-18] stay readable after two writes that each claim to replace the other', async () => {
+    const { add, play } = createMesh(siblingsForm)
+    const [a, b] = [await add('a'), await add('b')]
+    const state = { score: 1n, timestamp: 1n }
+    const forge = ({ node }: Gossiper<unknown>, first: string, second: string) =>
+      node.update('player/x', siblingsForm.type, () =>
+        siblingsForm.write(siblingsForm.write(undefined, first, state), second, state),
+      )
+    forge(a, 'p', 'q')
+    forge(b, 'q', 'p')
+    await play(SETTLE_MS)
+    expect(JSON.parse(a.board.text()).x.score).toBe(1)
+    a.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')?.score).toBe(2n)
   })
 
   it('share existing writes with a joining node, and converge on one entry owned by the last writer', async () => {

@@ -154,6 +154,13 @@ describe('full-state gossip', () => {
     expect(warnings).toHaveLength(3)
   })
 
+  it("[GSP-18] merges the valid players of a peer's response", async () => {
+    const body = '{"a":{"score":1,"timestamp":-1},"\\u0000":{},"b":{"score":1,"timestamp":1}}'
+    const { exchange, board, failures } = loop({ post: async () => createResponse(body) })
+    await exchange.round()
+    expect([board.text(), failures]).toEqual(['{"b":{"score":1,"timestamp":1}}', ['bad_response']])
+  })
+
   it.each(['nonsense', '{"a":{"score":1,"timestamp":-1}}', '\u00ff'])(
     '[GSP-16] keeps its state unchanged when a peer responds with %s',
     async (body) => {

@@ -108,17 +108,16 @@ describe('a player board', () => {
     expect(board.text()).toBe(before)
   })
 
-  it('[GSP-2] limits the number of players', () => {
-    const board = boardOf(lastWriterForm, 'node1', { maxPlayers: 2 })
+  it('[GSP-2, GSP-18] limits the number of players, and keeps merging those that it has', () => {
+    const skipped: string[] = []
+    const board = boardOf(lastWriterForm, 'node1', { maxPlayers: 2, onSkipped: (why) => skipped.push(why) })
     board.update('a', keep(1n), NOON)
     board.update('b', keep(1n), NOON)
     expect(board.update('c', keep(1n), NOON)).toMatchObject({ ok: false, code: 'full' })
     expect(board.update('a', keep(2n), NOON)).toMatchObject({ ok: true })
-    expect(board.merge('{"a":{"score":3,"timestamp":3},"c":{"score":1,"timestamp":1}}', NOON)).toMatchObject({
-      ok: false,
-      code: 'full',
-    })
-    expect(board.size).toBe(2)
+    board.merge(`{"c":{"score":1,"timestamp":1},"a":{"score":3,"timestamp":${NOON + SECOND}}}`, NOON)
+    expect([board.size, board.state('a')?.score]).toEqual([2, 3n])
+    expect(skipped).toEqual([expect.stringMatching(/"c".*at most 2 players/)])
   })
 
   it('serializes equal states identically, with players sorted by ID', () => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { parseBigIntJson } from '../../../src/base/exact-json.ts'
 import { lastWriterForm, readState, siblingsForm } from '../../../src/gossiper/player-form.ts'
+import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import { anyState, boardOf, keep, NOON, plainBoard, SECOND } from '../backend/players/samples.ts'
 
 const read = (text: string) => readState(text, lastWriterForm)
@@ -136,15 +137,30 @@ describe('a player board with vector clocks', () => {
   })
 
   it("[PLY-7, GSP-2] keeps each player within the mesh's value size limit", () => {
-    const board = causal('node1')
+    const skipped: string[] = []
+    const board = boardOf(siblingsForm, 'node1', { onSkipped: (why) => skipped.push(why) })
     const name = 'x'.repeat(4000)
-    const outcomes = Array.from({ length: 12 }, (_, index) => {
+    for (let index = 0; index < 12; index++) {
       const other = causal(`other${index}`)
       other.update('a', { score: BigInt(index), metadata: { text: `{"n":"${name}"}` } }, NOON)
-      return board.merge(other.text(), NOON)
-    })
-    expect(outcomes.some((outcome) => !outcome.ok && outcome.code === 'full')).toBe(true)
+      board.merge(other.text(), NOON)
+    }
+    expect(atob(JSON.parse(board.text()).a.context).length).toBeLessThan(MAX_VALUE_BYTES)
+    expect(skipped).toContainEqual(expect.stringContaining('"a" would exceed the limit'))
     expect(board.update('a', keep(1n), NOON)).toMatchObject({ ok: true })
+  })
+
+  it('[GSP-18] skips a write that claims to replace the one that has replaced it', () => {
+    const write = (first: string, second: string) => {
+      const state = { score: 1n, timestamp: 1n }
+      return siblingsForm.toJson(
+        siblingsForm.write(siblingsForm.write(undefined, first, state), second, state),
+      )
+    }
+    const board = causal('node1')
+    board.merge(`{"a":${write('x', 'y')}}`, NOON)
+    board.merge(`{"a":${write('y', 'x')},"b":${write('x', 'y')}}`, NOON)
+    expect(board.text()).toBe(`{"a":${write('x', 'y')},"b":${write('x', 'y')}}`)
   })
 })
 

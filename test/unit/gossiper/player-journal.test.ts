@@ -81,7 +81,7 @@ describe("a gossiper's journal", () => {
     const whole = await readFile(file(), 'utf8')
     await appendFile(file(), whole.slice(0, -4))
     const second = await PlayerJournal.open(folder, source(players))
-    expect(second).toMatchObject({ lines: ['{"a":1}'], damaged: 1 })
+    expect(second).toMatchObject({ lines: ['{"a":1}'], damagedLines: [2] })
     second.journal.changed('a')
     await second.journal.close()
     const third = await PlayerJournal.open(folder, source(players))
@@ -91,8 +91,8 @@ describe("a gossiper's journal", () => {
 
   it('[GSP-8] skips a line with a bad checksum', async () => {
     await writeFile(file(), '00000000 {"a":1}\nnonsense\n')
-    const { journal, lines, damaged } = await PlayerJournal.open(folder, source(new Map()))
-    expect({ lines, damaged }).toEqual({ lines: [], damaged: 2 })
+    const { journal, lines, damagedLines } = await PlayerJournal.open(folder, source(new Map()))
+    expect({ lines, damagedLines }).toEqual({ lines: [], damagedLines: [1, 2] })
     await journal.close()
   })
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { HybridClock } from '../../../../src/mesh/crdt/hlc.ts'
 import { lastWriterForm, type PlayerForm } from '../../../../src/gossiper/player-form.ts'
-import { PlayerBoard } from '../../../../src/gossiper/player-board.ts'
+import { type BoardOptions, PlayerBoard } from '../../../../src/gossiper/player-board.ts'
 import { MAX_SCORE, MIN_SCORE, type PlayerState } from '../../../../src/backend/players/player.ts'
 
 /** A wall-clock time in nanoseconds. */
@@ -24,7 +24,7 @@ export const anyState: fc.Arbitrary<PlayerState> = fc
 export function boardOf<V>(
   form: PlayerForm<V>,
   self = 'node1',
-  options: { readonly maxPlayers?: number; readonly onChanged?: (id: string) => void } = {},
+  options: Pick<BoardOptions<V>, 'maxPlayers' | 'onChanged' | 'onSkipped'> = {},
 ): PlayerBoard<V> {
   return new PlayerBoard({ actor: `${self}:1`, form, clock: new HybridClock(60n * SECOND), ...options })
 }
