@@ -12,6 +12,7 @@ import {
 import { markerKey } from '../../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
 import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
+import { UNUSED_IMPORT } from '../../../../src/backend/storage/transfer.ts'
 import { msToNanos } from '../../../../src/mesh/crdt/hlc.ts'
 import {
   runtime,
@@ -86,6 +87,9 @@ async function withStore(place: Place, use: (store: OpenedStore) => Promise<void
   }
 }
 
+/** The first server removes the import's marker. */
+const isData = (row: string) => !row.includes(UNUSED_IMPORT)
+
 async function dumpKeyspace(keyspace: TestKeyspace) {
   const tables = new Map<string, Record<string, unknown>[]>()
 
@@ -97,7 +101,7 @@ async function dumpKeyspace(keyspace: TestKeyspace) {
     const live = rows.filter((row) => table !== 'protected_metadata' || !row.includes('"value": ""'))
     tables.set(
       table,
-      live.map((row) => JSON.parse(row, keep)),
+      live.filter(isData).map((row) => JSON.parse(row, keep)),
     )
   }
   return tables
@@ -113,7 +117,7 @@ async function dumpFolder(name: string) {
 
   for (const [table, rows] of await readEmbeddedRows(join(folder, name))) {
     // Only a running server's audit reads the markers of erased sessions.
-    const kept = rows.filter((row) => !row.startsWith('erased '))
+    const kept = rows.filter((row) => !row.startsWith('erased ')).filter(isData)
     tables.set(table, kept.map(table === 'match-expiry' ? () => 'entry' : normalize))
   }
   return tables
