@@ -1,6 +1,7 @@
 import { OverloadedError } from '../../../base/errors.ts'
 import { jittered } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime } from '../../../base/runtime-port.ts'
+import { MIN_UPTIME_MS } from '../../regions/outages/outages.ts'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { MatchStore } from '../ports.ts'
 import { readRow, tryWriteRow, type Versioned } from '../versioned-rows.ts'
@@ -24,12 +25,16 @@ export interface DowntimeDeps {
   readonly runtime: Runtime
 }
 
-/** The total time for which no server could use the store. The clocks of asynchronous matches leave it out. */
+/**
+ * The total time for which no server could use the store and stay up. The clocks of asynchronous matches leave it out.
+ * The total changes only after a gap that has made every server's copy stale, so no two servers act on different totals.
+ */
 export class Downtime {
   readonly #deps: DowntimeDeps
   #row: DowntimeRow | undefined
   #renewal: Promise<void> | undefined
   #renewedAtMs = -Infinity
+  #servingSinceMs = Infinity
 
   constructor(deps: DowntimeDeps) {
     this.#deps = deps
@@ -42,6 +47,7 @@ export class Downtime {
 
   start(): void {
     const { tasks, runtime } = this.#deps
+    this.#servingSinceMs = runtime.monotonicNowMs()
     const intervalMs = () => jittered(runtime.random('downtime'), RENEW_INTERVAL_MS, 0.25)
     void every(runtime, tasks.stopped, () => this.renew(), intervalMs)
   }
@@ -72,7 +78,8 @@ export class Downtime {
     const read = () => readRow<DowntimeRow>(store, 'match_values', DOWNTIME_KEY, 'serial', deadline)
     const previous = await read()
 
-    const next = renewed(previous, runtime.wallNowMs())
+    const uptimeMs = runtime.monotonicNowMs() - this.#servingSinceMs
+    const next = renewed(previous, runtime.wallNowMs(), uptimeMs)
     const write = { table: 'match_values', key: DOWNTIME_KEY, previous, next, ttlMs: LONG_TTL_MS } as const
     this.#row = next === previous ? next : ((await tryWriteRow(store, write, deadline)) ?? (await read()))
   }
@@ -83,11 +90,13 @@ export function staleDowntime(): OverloadedError {
 }
 
 /** A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected. */
-function renewed(row: DowntimeRow | undefined, nowMs: number): DowntimeRow {
+function renewed(row: DowntimeRow | undefined, nowMs: number, uptimeMs: number): DowntimeRow {
   if (!row) return { version: 0, aliveAtMs: nowMs, downMs: 0 }
 
   const gapMs = nowMs - row.aliveAtMs
   if (Math.abs(gapMs) > MAX_GAP_MS) return { ...row, aliveAtMs: nowMs, downMs: row.downMs + gapMs }
+  // The starts of a crash loop would otherwise cut one long gap into short ones that do not count.
+  if (uptimeMs < MIN_UPTIME_MS) return row
   // However many servers there are, the row gets only a few writes per interval.
   return gapMs < RENEW_INTERVAL_MS / 2 ? row : { ...row, aliveAtMs: nowMs }
 }

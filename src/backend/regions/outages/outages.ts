@@ -2,6 +2,8 @@
 export const MIN_OUTAGE_MS = 3_000
 /** Match clocks stay paused for this long after a recovery, so that players can reconnect. */
 export const GRACE_MS = 5_000
+/** A server that stops sooner after its start may be in a crash loop, so the time for which it ran is not uptime. */
+export const MIN_UPTIME_MS = 30_000
 /** Every server reads every other server's outages with the registry, so the list is short. */
 export const MAX_OUTAGES = 8
 /** The lease of a healthy server is never older than this. */
@@ -45,7 +47,13 @@ export function inheritOutages(
     return peer.outages.filter(({ endMs }) => isPlausible(endMs))
 
   if (!lastRenewal || !isPlausible(lastRenewal.renewedAt)) return [{ startMs: 0, endMs: nowMs }]
-  return addOutage(lastRenewal.outages, { startMs: Math.min(lastRenewal.renewedAt, nowMs), endMs: nowMs })
+
+  const { renewedAt, outages } = lastRenewal
+  const last = outages.at(-1)
+  // A crash loop is one outage. The outage that begins at 0 precedes the cluster's first start, so it is no crash.
+  if (last && last.startMs > 0 && renewedAt - last.endMs < MIN_UPTIME_MS)
+    return [...outages.slice(0, -1), { startMs: last.startMs, endMs: nowMs }]
+  return addOutage(outages, { startMs: Math.min(renewedAt, nowMs), endMs: nowMs })
 }
 
 /** Returns true if the peer's lease shows that the peer kept working through the outage. */
