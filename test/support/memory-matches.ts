@@ -89,6 +89,7 @@ export const NO_PEERS: MatchmakingCluster['discovery'] = {
   peerName: () => undefined,
   peerRunIds: [],
   members: () => [],
+  leases: [],
   isPartitioned: async () => false,
   canPeerUseStore: async () => false,
   send: async () => false,

@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
-import type { Queues } from './queue.ts'
+import type { ServerLease } from '../regions/discovery/server-registry.ts'
+import type { Queue, Queues } from './queue.ts'
 
 /** Every descriptor has a digest for each queue, so a digest is short. */
 const DIGEST_LENGTH = 8
@@ -42,4 +43,19 @@ export function createQueueComparer(queues: Queues, log: Logger): (peer: MeshMem
       })
     loggedByPeer.set(server, different)
   }
+}
+
+/**
+ * Returns true if a server may have another definition of the queue. It reads the leases and not the mesh, in which a
+ * server that has just started is still alone.
+ */
+export function isQueueSplit(queue: Queue | undefined, leases: readonly ServerLease[] | undefined): boolean {
+  if (!queue) return false
+  if (!leases) return true
+
+  const { name, digest } = queue
+  return leases.some(
+    ({ descriptor: { queueDigests = {} } }) =>
+      Object.hasOwn(queueDigests, name) && queueDigests[name] !== digest,
+  )
 }

@@ -84,6 +84,7 @@ export interface MatchesCluster {
 export interface MatchmakingHooks extends MatchListener, Players {
   /** Returns true if this server sweeps the shard of reminders. */
   readonly isAssigned: (shard: string) => boolean
+  readonly isQueueSplit: (queue: string) => boolean
 }
 
 /** Builds the match runtime. `localMatches` is its center, so its callbacks refer to services that come later. */
@@ -103,7 +104,8 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
   })
   const downtime = new Downtime({ store, tasks, runtime })
   const clock = new MatchClock(outageMonitor, peers, runtime, downtime)
-  const rules: RulesEngine = new RulesEngine({ queues, clock, metrics, runtime, log })
+  const { isQueueSplit } = matchmaking
+  const rules: RulesEngine = new RulesEngine({ queues, clock, isQueueSplit, metrics, runtime, log })
 
   const notifyWatchers = (userId: string, matchId: string, version: number): void => {
     watchers.changed(userId, matchId, version)

@@ -5,7 +5,7 @@ import { MatchStarter } from '../matchmaking/match-starter.ts'
 import { Matchmaker } from '../matchmaking/matchmaker.ts'
 import { OfferSender, parseOffers, queueOf, selectMatcher } from '../matchmaking/offers.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
-import { createQueueComparer } from '../matchmaking/queue-digests.ts'
+import { createQueueComparer, isQueueSplit } from '../matchmaking/queue-digests.ts'
 import { QueueMonitor } from '../matchmaking/queue-monitor.ts'
 import { mergeReports, type QueueOverview } from '../matchmaking/queue-report.ts'
 import type { Queues } from '../matchmaking/queue.ts'
@@ -29,7 +29,8 @@ export type MatchmakingDeps = MatchmakingPorts &
 
 /** The parts of the cluster feature that matchmaking needs. */
 export interface MatchmakingCluster extends MatchesCluster {
-  readonly discovery: MatchesCluster['discovery'] & Pick<ServerDiscovery, 'members' | 'queryQueues'>
+  readonly discovery: MatchesCluster['discovery'] &
+    Pick<ServerDiscovery, 'members' | 'leases' | 'queryQueues'>
 }
 
 export type MatchmakingFeature = ReturnType<typeof composeMatchmaking>
@@ -58,6 +59,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     seatChanged: (userId, position): void => followedTickets.changed(userId, position),
     offerSeats: (offer, isWithdrawn): void => offers.add({ offer, isWithdrawn }),
     isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
+    isQueueSplit: (name) => isQueueSplit(queues.get(name), discovery.leases),
   })
   const { localMatches, rows, rules, gameServers, failedStarts, tasks, regions } = matches
 

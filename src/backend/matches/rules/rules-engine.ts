@@ -20,7 +20,7 @@ import { PlayerViews } from './player-views.ts'
 import { QueueRules } from './queue-rules.ts'
 import { callerOf, reduce } from './reduce.ts'
 import type { RulesEvent } from './rules.ts'
-import { matchAtFailure, failTimer } from './timer-failure.ts'
+import { failTimer, matchAtFailure, MAX_FAILURE_MS } from './timer-failure.ts'
 
 const TIMER_WARNING_INTERVAL_MS = 10 * 60_000
 const TIMER: RulesEvent = { type: 'timer' }
@@ -29,6 +29,8 @@ const NO_RULES = `the queue has no rules in this server's MATCH_QUEUES file`
 export interface RulesEngineDeps {
   readonly queues: MatchConfigs
   readonly clock: MatchClock
+  /** Returns true if another server may have different rules for the queue. */
+  readonly isQueueSplit?: (queue: string) => boolean
   readonly metrics?: Pick<MatchMetrics, 'rulesFailed'> | undefined
   readonly runtime: Pick<Runtime, 'monotonicNowMs'>
   readonly log: Logger
@@ -46,6 +48,7 @@ export class RulesEngine {
   readonly #rulesByQueue = new Map<string, QueueRules>()
   readonly #queues: MatchConfigs
   readonly #clock: MatchClock
+  readonly #isQueueSplit: (queue: string) => boolean
   readonly #runtime: Pick<Runtime, 'monotonicNowMs'>
   readonly #log: Logger
   readonly #failures: FailureLog
@@ -53,9 +56,10 @@ export class RulesEngine {
   readonly #timerWarnedAtMs = new Map<string, number>()
   #views: PlayerViews
 
-  constructor({ queues, clock, metrics, runtime, log }: RulesEngineDeps) {
+  constructor({ queues, clock, isQueueSplit = () => false, metrics, runtime, log }: RulesEngineDeps) {
     this.#queues = queues
     this.#clock = clock
+    this.#isQueueSplit = isQueueSplit
     this.#runtime = runtime
     this.#log = log
     this.#failures = new FailureLog({ log, metrics, runtime })
@@ -76,7 +80,7 @@ export class RulesEngine {
     }
   }
 
-  /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail. */
+  /** Throws `illegal_move` if the rules return an error, and `rules_failed` if they fail or await a rollback. */
   apply(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
     if (!this.#clock.ensureCurrent(match))
       throw new RulesThrottledError('The server is recovering from an outage. Try again.')
@@ -87,6 +91,12 @@ export class RulesEngine {
       this.isTimerDue(match, nowMs)
     )
       throw new RulesThrottledError()
+    // The rules never get a rejected `leave` again, so it cannot wait.
+    if (event.type !== 'leave' && this.#awaitsRollback(match, nowMs))
+      throw new MatchRejectedError(
+        'rules_failed',
+        'The rules of this game failed, and the match is paused until every server has the same rules.',
+      )
 
     return this.#send(match, event, nowMs)
   }
@@ -140,12 +150,15 @@ export class RulesEngine {
   fireTimer(match: Match, nowMs: number): Match {
     if (!isRunningWithRules(match) || !this.isTimerDue(match, nowMs)) return match
 
+    const awaitsRollback = this.#awaitsRollback(match, nowMs)
     try {
-      const afterBack = this.#sendPendingBack(match, nowMs)
+      const afterBack = awaitsRollback ? undefined : this.#sendPendingBack(match, nowMs)
       if (afterBack) return this.fireTimer(afterBack, nowMs)
 
+      // A retry runs even if it cannot resume the match, so that broken rules keep raising the alert.
       const next = unlessFailed(() => this.#sendTimer(match, nowMs))
-      return next ?? failTimer(match, matchTimeMs(this.#clock.settle(match, nowMs)), nowMs)
+      if (next && !awaitsRollback) return next
+      return failTimer(match, matchTimeMs(this.#clock.settle(match, nowMs)), nowMs)
     } catch (error) {
       if (error instanceof RulesThrottledError) return match
       throw error
@@ -185,6 +198,15 @@ export class RulesEngine {
   #canFireTimer(match: RulesMatch): boolean {
     const budget = this.#rulesByQueue.get(match.queue)?.budget
     return budget !== undefined && !budget.isOverloaded && !budget.isSuspended(callerOf(match, TIMER))
+  }
+
+  /**
+   * Rules that work on this server do not show that the players can move, because theirs may still have the broken ones.
+   * The wait is over before a failed retry can end the match.
+   */
+  #awaitsRollback({ queue, timerFailure }: RulesMatch, nowMs: number): boolean {
+    if (!timerFailure) return false
+    return nowMs - timerFailure.sinceMs < MAX_FAILURE_MS && this.#isQueueSplit(queue)
   }
 
   /** A retry only tests the rules. Its outcome is dropped, because the players get back the time since the last event. */

@@ -163,6 +163,11 @@ export class ServerDiscovery {
     return this.#mesh?.members() ?? []
   }
 
+  /** The leases from the last read of the registry, or undefined before the first read. */
+  get leases(): readonly ServerLease[] | undefined {
+    return this.#leases
+  }
+
   /** The runs of the other servers that are alive in the mesh. */
   get peerRunIds(): readonly string[] {
     return [...this.#peerNames.keys()]

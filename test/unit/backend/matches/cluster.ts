@@ -128,6 +128,7 @@ export function createCluster(
             return self === 'main' ? ['regional'] : faults.isMainAlive ? ['main'] : []
           },
           members: () => [member('main', self), member('regional', self)],
+          leases: [],
           isPartitioned: async () => false,
           canPeerUseStore: async () => faults.canPeerUseStore,
           async send(name, topic, json) {
