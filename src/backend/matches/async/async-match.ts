@@ -14,7 +14,7 @@ export const MAX_DURATION_MS = 365 * DAY_MS
 /** The most that pauses add to `MAX_DURATION_MS`. A match whose timer keeps failing could otherwise outlive its log. */
 const MAX_EXTENSION_MS = 60 * DAY_MS
 
-/** How long the store keeps a match after its last write, and a reminder after its due time. */
+/** How long the store keeps a match after its last write, and a reminder after its due time, unless its handler shortens that. */
 export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
 /** For rows that must outlive the longest match although they are not rewritten with it, such as tickets and log chunks. */
 export const LONG_TTL_MS = 460 * DAY_MS

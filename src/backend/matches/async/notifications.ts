@@ -18,6 +18,8 @@ import { fence, fenceMissing } from './deadlines.ts'
 import { staleDowntime } from './downtime.ts'
 
 const PAGE_SIZE = 100
+/** Almost every move stores a reminder, so a handled one stays only as long as a sweep may return to it after a clock jump. */
+const HANDLED_TTL_MS = 3_600_000
 
 export interface NotificationsDeps {
   readonly queues: MatchConfigs
@@ -32,11 +34,12 @@ export interface NotificationsDeps {
   readonly log: Logger
 }
 
-/** Sends `match.turn` for the turns that are still open, and retries `match.ended`. A delivered turn costs no write. */
+/** Sends `match.turn` for the turns that are still open, and retries `match.ended`. A delivery does not change the match. */
 export class Notifications implements ReminderHandler {
   readonly topics: readonly string[]
   readonly lagMs = SWEEP_LAG_MS
   readonly pageSize = PAGE_SIZE
+  readonly handledTtlMs = HANDLED_TTL_MS
   readonly #deps: NotificationsDeps
 
   constructor(deps: NotificationsDeps) {

@@ -34,6 +34,8 @@ export interface ReminderHandler {
   readonly lagMs: number
   /** How many of a shard's reminders are checked at a time. */
   readonly pageSize: number
+  /** If set, a reminder is rewritten with this TTL after its check. */
+  readonly handledTtlMs?: number
   /** Does the work that is due, and stores another reminder if any remains. Safe to repeat. */
   check(reminder: DueReminder): Promise<void>
 }
@@ -148,6 +150,7 @@ export class ReminderSweep {
     const { handler, store, reportDiscard, tasks, runtime } = this.#deps
     try {
       await handler.check(reminder)
+      await this.#shortenTtl(shard, reminder)
     } catch (error) {
       if (!(error instanceof OperatingError))
         reportDiscard('match', {
@@ -161,6 +164,17 @@ export class ReminderSweep {
         addToShard(store, shard, { ...reminder, dueAtMs }, deadline),
       )
     }
+  }
+
+  /** Never rejects, because a repeated check would repeat its webhook. If the store revives the earlier write, it is behind the cursor. */
+  async #shortenTtl(shard: string, reminder: DueReminder): Promise<void> {
+    const { handler, store, tasks } = this.#deps
+    const { handledTtlMs } = handler
+    if (handledTtlMs === undefined) return
+
+    await tasks.run(() =>
+      tasks.withTimeout('low', (deadline) => addToShard(store, shard, reminder, deadline, handledTtlMs)),
+    )
   }
 
   /** Resolves to false if the server is stopping. */

@@ -153,7 +153,7 @@ describe('a deadline in an asynchronous match', () => {
       await match.move(userId, { delayMs: HOUR_MS })
       await advance(10_000 + SWEPT_MS)
       await skipAndSweep(50 * MINUTE_MS)
-      expect(forMatches(statements).length).toBeLessThanOrEqual(8)
+      expect(forMatches(statements).length).toBeLessThanOrEqual(9)
     }
     expect(events('match.turn')).toHaveLength(5)
   })
@@ -273,7 +273,8 @@ describe('the lifetime of an asynchronous match', () => {
       bob: new Set([460]),
       matches: new Set([60]),
       match_values: new Set([60]),
-      match_reminders: new Set([60, 63]),
+      // A notification's reminder is rewritten with a short TTL once it has been handled.
+      match_reminders: new Set([0, 60, 63]),
       match_log: new Set([460]),
       match_cursors: new Set([460]),
       downtime: new Set([460]),

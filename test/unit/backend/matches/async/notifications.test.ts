@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { type MatchEvent, routeMatchEvents } from '../../../../../src/backend/hooks.ts'
+import { ENTRY_TTL_MS } from '../../../../../src/backend/matches/ports.ts'
 import { within } from '../../../../../src/base/runtime-port.ts'
 import { testQueues } from '../../../../support/memory-matches.ts'
 import {
@@ -27,8 +28,63 @@ async function notifiedMatch(...args: Parameters<typeof asyncCluster>) {
   return { ...cluster, match, turns: () => cluster.events('match.turn') }
 }
 
+describe('the reminder for a notification', () => {
+  /** Makes the store's entries expire, and returns a function that counts those that are left. */
+  function expireEntries({ faults, memory, runtime }: Awaited<ReturnType<typeof asyncCluster>>) {
+    const expiresAtMs = new Map<string, number>()
+    const isStored = (id: string) => (expiresAtMs.get(id) ?? Infinity) > runtime.wallNowMs()
+
+    faults.store.putEntry = (table, partition, entry, deadline) => {
+      expiresAtMs.set(`${partition} ${entry.key}`, runtime.wallNowMs() + (entry.ttlMs ?? ENTRY_TTL_MS[table]))
+      return memory.putEntry(table, partition, entry, deadline)
+    }
+    faults.store.listEntries = async (table, partition, ...args) =>
+      (await memory.listEntries(table, partition, ...args)).filter(({ key }) =>
+        isStored(`${partition} ${key}`),
+      )
+    return () => [...expiresAtMs.keys()].filter((id) => id.includes('notifications') && isStored(id)).length
+  }
+
+  it('[MATCH-964] expires an hour after it was handled', async () => {
+    const cluster = await notifiedMatch()
+    const countReminders = expireEntries(cluster)
+    for (const userId of ['ann', 'bob', 'ann']) await cluster.match.move(userId)
+    await cluster.advance(NOTIFIED_MS)
+    expect(countReminders()).toBe(3)
+
+    await cluster.skip(HOUR_MS)
+    expect(countReminders()).toBe(0)
+  })
+
+  it.each([
+    ['it was handled', 0],
+    ['its retry', NOTIFIED_MS],
+  ])('[MATCH-964] survives an outage of eight weeks before %s', async (_when, failingMs) => {
+    const cluster = await notifiedMatch()
+    const { match, faults, advance, freeze, deliveries, turns } = cluster
+    expireEntries(cluster)
+    faults.receive = reject
+    await match.move('ann')
+    await advance(failingMs)
+
+    await freeze(56 * DAY_MS)
+    faults.receive = async () => {}
+    deliveries.length = 0
+    await advance(NOTIFIED_MS)
+    expect(turns()).toMatchObject([{ data: { user_ids: ['bob'] } }])
+  })
+
+  it('is not handled again if its expiry cannot be shortened', async () => {
+    const { match, faults, advance, turns } = await notifiedMatch()
+    await match.move('ann')
+    faults.store.putEntry = unavailable
+    await advance(MINUTE_MS)
+    expect(turns()).toHaveLength(1)
+  })
+})
+
 describe('match.turn', () => {
-  it('[MATCH-959] is sent once after 10 to 30 s, even to a player who is online, and writes nothing', async () => {
+  it('[MATCH-959] is sent once after 10 to 30 s, even to a player who is online, and does not write the match', async () => {
     const { match, connect, runtime, advance, skipAndSweep, turns } = await notifiedMatch()
     connect('bob').watch([match.matchId])
     const movedAtMs = runtime.wallNowMs()
