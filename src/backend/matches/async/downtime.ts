@@ -79,7 +79,9 @@ export class Downtime {
     const previous = await read()
 
     const uptimeMs = runtime.monotonicNowMs() - this.#servingSinceMs
-    const next = renewed(previous, runtime.wallNowMs(), uptimeMs)
+    // Losing the total would take time from every match, so a server restores a damaged row from its copy.
+    const known = isIntact(previous) ? previous : this.#row && { ...this.#row, version: 0 }
+    const next = renewed(known, runtime.wallNowMs(), uptimeMs)
     const write = { table: 'match_values', key: DOWNTIME_KEY, previous, next, ttlMs: LONG_TTL_MS } as const
     this.#row = next === previous ? next : ((await tryWriteRow(store, write, deadline)) ?? (await read()))
   }
@@ -87,6 +89,10 @@ export class Downtime {
 
 export function staleDowntime(): OverloadedError {
   return new OverloadedError("this server's copy of the cluster's downtime is out of date")
+}
+
+function isIntact(row: DowntimeRow | undefined): boolean {
+  return Number.isFinite(row?.aliveAtMs) && Number.isFinite(row?.downMs)
 }
 
 /** A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected. */

@@ -319,6 +319,27 @@ describe('the cluster’s downtime', () => {
     expect(await match.row()).toMatchObject(TIMED_OUT)
   })
 
+  it('[BAD-1] is restored by a running server if its row is damaged', async () => {
+    const { match, memory, context, freeze, advance } = await sleepingMatch()
+    await freeze(DAY_MS)
+    await advance(SWEPT_MS)
+    await match.move('ann', { delayMs: HOUR_MS })
+
+    const { deadline } = context()
+    const { version = 0 } = (await memory.read('match_values', 'downtime', 'serial', deadline)) ?? {}
+    await memory.compareAndSet(
+      'match_values',
+      'downtime',
+      version,
+      { version: version + 1, data: '{' },
+      deadline,
+    )
+    await advance(2 * MINUTE_MS)
+    await freeze(2 * HOUR_MS)
+    await advance(SWEPT_MS)
+    expect(await match.move('bob')).toMatchObject(RUNNING)
+  })
+
   it('[MATCH-958] postpones the expiry, and does not affect a match that starts later', async () => {
     const { match, lobby, freeze, advance, skipAndSweep, history } = await sleepingMatch()
     await match.move('ann', { delayMs: null })
