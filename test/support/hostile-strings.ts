@@ -34,3 +34,24 @@ export const hostileString: fc.Arbitrary<string> = fc.oneof(
       }),
   },
 )
+
+/** A decoder that takes NUL for the end of a string reads the next byte as a type or a length. */
+const nulAndControl = fc.nat({ max: 0x1f }).map((code) => String.fromCodePoint(0, code))
+
+/** Generates strings for a field with a limit, which are often as long as the field allows. Some have only letters. */
+export function hostileStringUpTo(maxLength: number): fc.Arbitrary<string> {
+  const total = fc.oneof(
+    length.map((boundary) => Math.min(boundary, maxLength)),
+    fc.integer({ min: maxLength - 1, max: maxLength }),
+    fc.nat({ max: maxLength }),
+  )
+  // A repeated multibyte character reaches the limits that count bytes.
+  const filler = fc.oneof({ weight: 4, arbitrary: fc.constantFrom('a', 'b', 'c') }, character)
+  const insertions = fc.array(fc.tuple(fc.oneof(character, nulAndControl), fc.nat()), { maxLength: 4 })
+
+  return fc.tuple(total, filler, insertions).map(([units, fill, hostileParts]) => {
+    const parts = Array.from({ length: units }, () => fill)
+    for (const [part, position] of hostileParts) parts.splice(position % (units + 1), 0, part)
+    return parts.join('').slice(0, units)
+  })
+}

@@ -1,11 +1,11 @@
-import { randomInt } from 'node:crypto'
+import { fuzzAftermath } from '../../support/fuzz/aftermath/aftermath.ts'
 import { backend } from '../../support/fuzz/backend.ts'
-import { fuzz } from '../../support/fuzz/harness.ts'
+import { campaignSeed, fuzz } from '../../support/fuzz/harness.ts'
 import { matches } from '../../support/fuzz/matches.ts'
 import { mesh } from '../../support/fuzz/mesh.ts'
 import { peers } from '../../support/fuzz/peers.ts'
 
-const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
+const seed = campaignSeed()
 const campaign = {
   title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
   isExhaustive: false,
@@ -19,3 +19,8 @@ fuzz(backend, campaign)
 fuzz(peers, campaign)
 fuzz(matches, campaign)
 fuzz(mesh, campaign)
+fuzzAftermath({
+  title: `[FUZZ-2] after hostile strings (FUZZ_SEED=${seed}), the embedded store`,
+  seed,
+  rounds: 50,
+})

@@ -19,6 +19,7 @@ import { BatchResponseParser, NDJSON_TYPE } from '../../../src/backend/schemas/s
 import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../ports.ts'
+import { createEmbedded, expectRoundTrip, exportFrom } from './aftermath/transfer.ts'
 import type { Suite, Target } from './harness.ts'
 import { toJson, toLines, toParameter, toParameters, toQuery } from './mutations.ts'
 import { Processes, type Send } from './processes.ts'
@@ -34,9 +35,16 @@ import {
 const PLAYER_KEY = 'the secret of the login service 01'
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 
+/** Whatever the servers have accepted must survive an export and an import. */
+async function checkTransfer(folder: string): Promise<void> {
+  await using cleanup = new AsyncDisposableStack()
+  const file = await exportFrom({ env: { STORAGE: 'embedded', DATA_DIR: join(folder, 'data') } }, cleanup)
+  await expectRoundTrip(file, createEmbedded(cleanup))
+}
+
 /** A protected cluster of main and eu. Requests use an operator token unless they specify another token. */
 async function startBackend() {
-  const processes = new Processes()
+  const processes = new Processes(checkTransfer)
   const port = await freePorts(2)
   const common = {
     STORAGE: 'embedded',

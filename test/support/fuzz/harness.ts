@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { randomInt } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { applyEdit, type Edit, everyEdit, randomEdits } from './mutations.ts'
@@ -36,6 +37,11 @@ export interface Campaign {
    * something other than validation, such as a rate limit, is deciding the outcome.
    */
   readonly minShare: number
+}
+
+/** Returns a new seed, unless FUZZ_SEED names one. */
+export function campaignSeed(): number {
+  return Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
 }
 
 /** The valid sample is repeated to show that hostile inputs have not broken or throttled anything. */

@@ -23,7 +23,13 @@ export class Processes implements Servers {
   readonly folder = mkdtempSync(join(tmpdir(), 'gamemesh-fuzz-'))
   readonly #agent = new Agent()
   readonly #running: { process: Running; checked: { stdout: number; stderr: number } }[] = []
+  readonly #checkFolder: (folder: string) => Promise<void>
   #exited = false
+
+  /** `checkFolder` runs after the servers have stopped. */
+  constructor(checkFolder = async (_folder: string) => {}) {
+    this.#checkFolder = checkFolder
+  }
 
   /** Resolves when the server responds on `port`. Every request carries `headers`. */
   async start(port: number, args: readonly string[], environment = {}, headers = {}): Promise<Send> {
@@ -54,7 +60,7 @@ export class Processes implements Servers {
     await this.#agent.destroy()
     for (const { process } of this.#running) process.signal('SIGTERM')
     const finished = await Promise.all(this.#running.map(({ process }) => process.finished))
-    rmSync(this.folder, { recursive: true })
+    await this.#checkFolder(this.folder).finally(() => rmSync(this.folder, { recursive: true }))
     const output = this.#checkOutput()
     for (const { status } of finished) assert.equal(status, 0, `a server exited with ${status}:\n${output}`)
   }
