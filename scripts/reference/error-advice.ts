@@ -117,8 +117,8 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Play the match in `ticket.match`, or leave it with `POST /game/matches/{match_id}/leave`.',
   ],
   too_many_matches: [
-    'The player has reached the [limit](limits.md#asynchronous-matches) on open asynchronous matches and lobbies.',
-    "Finish or leave one. If a client's `open` throws this code, `close` another match first.",
+    'The player has reached the [limit](limits.md#asynchronous-matches) on open asynchronous matches and lobbies, or on the public ones in which they have not moved yet.',
+    "Finish or leave one, or make a first move, as `detail` says. If a client's `open` throws this code, `close` another match first.",
   ],
   version_conflict: [
     'Someone changed the state after the `state_version` that you sent, or the member has made a newer change in the lobby. Nothing was applied.',
@@ -199,7 +199,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Retry after `Retry-After`, and send the changes to a ticket or match one at a time. The clients retry for you.',
   ],
   cooldown: [
-    'The player left a match early, or was [matched too often](limits.md#matchmaking).',
+    'The player left a match early, [gave up a public seat before moving](../build/async-matches.md#idle-and-leaving-players), or was [matched too often](limits.md#matchmaking).',
     "Show the wait, which is in `Retry-After` or the client's `retryAfterMs`. Then create the ticket again.",
   ],
   too_many_uploads: [

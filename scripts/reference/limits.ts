@@ -314,6 +314,16 @@ const SUBJECTS: readonly Subject[] = [
         count(asyncMatch.MAX_OPEN_SEATS),
         problem('too_many_matches'),
       ],
+      [
+        'Public matches and lobbies in which one player has not moved yet',
+        count(asyncMatch.MAX_UNPLAYED_SEATS),
+        `${problem('too_many_matches')}, except for tickets from your backend`,
+      ],
+      [
+        'Time for which such a seat counts if the player gives it up',
+        `${time(asyncMatch.GIVEN_UP_SEAT_MS)} from when it was taken`,
+        `${problem('cooldown')}, except for tickets from your backend`,
+      ],
       ['A lobby or a rematch offer', time(asyncMatch.ASYNC_LOBBY_MS), 'It expires.'],
       [
         "Time since a player's last move or departure",

@@ -180,6 +180,7 @@ export function closeIfEmpty(match: Match, nowMs: number): Match {
 
 /** A member is excused if they joined late, if someone else has already left, or if the match has lost its game server. */
 function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): boolean {
+  // `async/public-seats.ts` decides this for an asynchronous match.
   if (match.isAsync) return false
   if (!hasStarted(match)) return true
   if (match.status !== 'running') return false

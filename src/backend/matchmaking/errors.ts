@@ -14,8 +14,8 @@ export class TicketRejectedError extends MatchRejectedError {
 export class CooldownError extends MatchRejectedError {
   override readonly retryAfterSeconds: number
 
-  constructor(seconds: number) {
-    super('cooldown', `The player left a match early or was matched too often. Try again in ${seconds} s.`)
+  constructor(seconds: number, reason = 'The player left a match early or was matched too often.') {
+    super('cooldown', `${reason} Try again in ${seconds} s.`)
     this.retryAfterSeconds = seconds
   }
 }

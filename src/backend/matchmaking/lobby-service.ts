@@ -79,9 +79,15 @@ export class LobbyService {
 
   /** Returns true if the request would seat its player in this match. */
   isTarget(match: Match, request: TicketRequest): boolean {
-    const { lobby, rematchOf } = request
-    if (lobby === undefined) return isWaitingLobby(match, request)
-    return rematchOf === undefined ? match.lobby?.code === lobby : match.matchId === rematchId(rematchOf)
+    return request.lobby === undefined
+      ? isWaitingLobby(match, request)
+      : match.matchId === this.targetId(request)
+  }
+
+  /** Returns the ID of the match that the request names with a code or as a rematch. */
+  targetId({ lobby, rematchOf }: TicketRequest): string | undefined {
+    if (rematchOf !== undefined) return rematchId(rematchOf)
+    return lobby === undefined || lobby === 'new' ? undefined : this.#matchId(lobby)
   }
 
   /** Returns the ticket with a claim on its lobby. Throws if the lobby has no seat for the player. */

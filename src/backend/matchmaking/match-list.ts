@@ -22,8 +22,6 @@ export interface ListedMatches {
   readonly unsupportedIds: readonly string[]
 }
 
-export const NO_MATCHES: ListedMatches = { matches: [], unsupportedIds: [] }
-
 /** Returns the IDs of the matches in which the player can have a seat, open or ended. */
 export function listedMatchIds(ticket: Ticket): string[] {
   return [...new Set([...possiblyOpenIds(ticket), ...(ticket.history?.endedMatchIds ?? [])])]
@@ -38,10 +36,11 @@ export async function readList(deps: MatchListDeps, ticket: Ticket, deadline: De
     deadline,
     possiblyOpenIds(ticket),
   )
-  return sortMatches(deps, ticket.userId, matches)
+  const listed = matches.filter((match) => isListed(match, ticket.userId))
+  return sortMatches(deps, ticket.userId, listed)
 }
 
-/** Reads the matches in parallel, and omits those that do not belong in the player's list. */
+/** Reads the matches in parallel, and omits those that no longer exist. */
 export async function readMatches(
   { localMatches, runtime }: MatchListDeps,
   userId: string,
@@ -69,7 +68,7 @@ export async function readMatches(
     ),
   )
   return {
-    matches: rows.filter((row) => typeof row === 'object').filter((row) => isListed(row, userId)),
+    matches: rows.filter((row) => typeof row === 'object'),
     unsupportedIds: rows.filter((row) => typeof row === 'string'),
   }
 }
@@ -116,7 +115,8 @@ export function makeRoomForSeat(
       `A player can have ${MAX_OPEN_SEATS} open matches and lobbies. Finish or leave one first.`,
     )
 
-  const endedIds = endedMatches(userId, matches).map(({ matchId }) => matchId)
+  const listed = matches.filter((match) => isListed(match, userId))
+  const endedIds = endedMatches(userId, listed).map(({ matchId }) => matchId)
   return withEnded({ ...history, openMatchIds }, endedIds)
 }
 

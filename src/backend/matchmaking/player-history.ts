@@ -1,3 +1,6 @@
+import { GIVEN_UP_SEAT_MS, MAX_UNPLAYED_SEATS } from '../matches/async/async-match.ts'
+import { hasUnplayedSeat } from '../matches/async/public-seats.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
 import {
   hasStarted,
   type LobbyMatch,
@@ -6,7 +9,7 @@ import {
   rejectionReason,
   startTimeMs,
 } from '../matches/match.ts'
-import { updateMember } from '../matches/roster.ts'
+import { findMember, updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
 import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
@@ -39,7 +42,59 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
-  return recordSeat(charged, match, member.userId)
+  return recordSeat(addGivenUpSeats(charged, [match], member.userId), match, member.userId)
+}
+
+/** Penalizes the seats that the player gave up in these matches. Pass each match once, when its seat leaves the open list. */
+export function addGivenUpSeats(
+  history: PlayerHistory,
+  matches: readonly Match[],
+  userId: string,
+): PlayerHistory {
+  const seats = matches.flatMap((match) => {
+    const member = findMember(match, userId)
+    return member?.gaveUpAtMs === undefined ? [] : { takenAtMs: member.joinedAtMs, atMs: member.gaveUpAtMs }
+  })
+
+  let next = history
+  for (const { takenAtMs, atMs } of seats.sort((a, b) => a.atMs - b.atMs)) {
+    const timesMs = [takenAtMs, ...(next.givenUpSeatTimesMs ?? [])].sort((a, b) => b - a)
+    next = {
+      ...next,
+      penalty: nextPenalty(next, atMs),
+      givenUpSeatTimesMs: timesMs.slice(0, MAX_UNPLAYED_SEATS),
+    }
+  }
+  return next
+}
+
+/**
+ * Throws unless the player can take another public seat. A seat that was given up still counts, because the penalty
+ * lasts minutes, and a stranger may come only once an hour.
+ */
+export function checkUnplayedSeats(
+  history: PlayerHistory,
+  matches: readonly Match[],
+  userId: string,
+  nowMs: number,
+): void {
+  const freeCount = MAX_UNPLAYED_SEATS - matches.filter((match) => hasUnplayedSeat(match, userId)).length
+  if (freeCount <= 0)
+    throw new MatchRejectedError(
+      'too_many_matches',
+      `A player can have ${MAX_UNPLAYED_SEATS} public matches and lobbies in which they have not moved yet. Move in one first, or wait for your turn.`,
+    )
+
+  // A seat from the distant future was recorded by a server whose clock was wrong.
+  const takenAtMs = history.givenUpSeatTimesMs?.filter((atMs) => atMs < nowMs + GIVEN_UP_SEAT_MS)[
+    freeCount - 1
+  ]
+  const waitSeconds = takenAtMs === undefined ? 0 : Math.ceil((takenAtMs + GIVEN_UP_SEAT_MS - nowMs) / 1_000)
+  if (waitSeconds > 0)
+    throw new CooldownError(
+      waitSeconds,
+      `The player gave up a public match without moving, and it still counts toward the limit of ${MAX_UNPLAYED_SEATS} such matches.`,
+    )
 }
 
 /** A rejected join counts as a match, so that a player cannot repeat it in a loop. */
@@ -55,6 +110,11 @@ function hasPlayed(match: Match, member: Member): boolean {
 function countMatch(refilledAtMs: number, matchedAtMs: number): number {
   const debtMs = waitMs(refilledAtMs, matchedAtMs) + MATCH_INTERVAL_MS
   return matchedAtMs + Math.min(debtMs, MATCH_BURST * MATCH_INTERVAL_MS)
+}
+
+export function checkCooldown(history: PlayerHistory | undefined, nowMs: number): void {
+  const waitSeconds = Math.ceil(cooldownMs(history, nowMs) / 1_000)
+  if (waitSeconds > 0) throw new CooldownError(waitSeconds)
 }
 
 /** Returns how long the player must wait before creating a ticket. */

@@ -1,8 +1,16 @@
 import { createHash } from 'node:crypto'
+import { hasAsyncOpponents } from '../matches/async/public-seats.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { rejectionReason } from '../matches/match.ts'
-import { CooldownError, TicketRejectedError } from './errors.ts'
-import { addMatch, addRejectedJoin, cooldownMs } from './player-history.ts'
+import { TicketRejectedError } from './errors.ts'
+import { type ListedMatches, makeRoomForSeat } from './match-list.ts'
+import {
+  addGivenUpSeats,
+  addMatch,
+  addRejectedJoin,
+  checkCooldown,
+  checkUnplayedSeats,
+} from './player-history.ts'
 import type { Queue } from './queue.ts'
 import {
   claimedMember,
@@ -57,8 +65,7 @@ export function createTicket(
 ): Offer {
   const ticket = nextTicket(current, command, nowMs)
   const { isFromBackend } = command
-  const waitSeconds = isFromBackend ? 0 : Math.ceil(cooldownMs(ticket.history, nowMs) / 1_000)
-  if (waitSeconds > 0) throw new CooldownError(waitSeconds)
+  if (!isFromBackend) checkCooldown(ticket.history, nowMs)
   return {
     ...ticket,
     request,
@@ -67,6 +74,20 @@ export function createTicket(
     isLongLived: ticket.isLongLived ?? request.isAsync,
     expiresAtMs: nowMs + queue.timeoutMs,
   }
+}
+
+/** Updates a new asynchronous ticket with the rows of its open list, and throws if the player cannot take another seat. */
+export function admitAsyncTicket(ticket: Offer, open: ListedMatches, queue: Queue, nowMs: number): Offer {
+  const { userId, request, isFromBackend } = ticket
+  if (!ticket.history) return ticket
+
+  const history = makeRoomForSeat(addGivenUpSeats(ticket.history, open.matches, userId), userId, open)
+  if (!isFromBackend) {
+    if (request.lobby === undefined && hasAsyncOpponents(queue))
+      checkUnplayedSeats(history, open.matches, userId, nowMs)
+    checkCooldown(history, nowMs)
+  }
+  return { ...ticket, history }
 }
 
 /**

@@ -1,5 +1,7 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
+import { MAX_UNPLAYED_SEATS } from '../matches/async/async-match.ts'
+import { hasUnplayedSeat } from '../matches/async/public-seats.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { ABANDONED_AFTER_MS, type GameServers } from '../matches/hosting/game-servers.ts'
 import { voidMissingMatch } from '../matches/life-cycle.ts'
@@ -15,14 +17,13 @@ import {
   type ListedMatches,
   listedMatchIds,
   type MatchListDeps,
-  makeRoomForSeat,
-  NO_MATCHES,
   readList,
   readMatches,
 } from './match-list.ts'
 import { addMatch } from './player-history.ts'
 import type { Queue, Queues } from './queue.ts'
 import {
+  admitAsyncTicket,
   cancelTicket,
   closeTicket,
   createTicket,
@@ -37,6 +38,7 @@ import type { TicketRows } from './ticket-rows.ts'
 import {
   claimStatus,
   isClaimable,
+  type Offer,
   seatState,
   type Ticket,
   type TicketRequest,
@@ -58,12 +60,14 @@ export type TicketGuard = (
   context: RequestContext,
 ) => Promise<TicketRequest>
 
+type ReadOpenMatches = (matchIds: readonly string[]) => Promise<ListedMatches>
+
 export interface TicketServiceDeps extends MatchListDeps {
   readonly queues: Queues
   readonly rows: MatchRows
   readonly ticketRows: TicketRows
   readonly gameServers: Pick<GameServers, 'recover'>
-  readonly lobbies: Pick<LobbyService, 'claim' | 'seat' | 'isTarget'>
+  readonly lobbies: Pick<LobbyService, 'claim' | 'seat' | 'isTarget' | 'targetId'>
   readonly rules: Pick<RulesEngine, 'leave'>
   readonly guardTicket?: TicketGuard | undefined
   /** Returns the region of the player's active session, if there is one. */
@@ -86,7 +90,7 @@ export class TicketService {
    * that the request leads to, this returns that seat's ticket and writes nothing.
    */
   async create(command: CreateTicket, context: RequestContext, charge?: () => void): Promise<TicketState> {
-    const { queues, rows, ticketRows, guardTicket, findRegion, runIdIfConnected, lobbies, leases, runtime } =
+    const { queues, rows, ticketRows, guardTicket, findRegion, runIdIfConnected, lobbies, leases } =
       this.#deps
     const { deadline } = context
     const queue = queues.get(command.request.queue)
@@ -96,6 +100,7 @@ export class TicketService {
     let request = (await guardTicket?.(command.userId, command.request, context)) ?? command.request
     let needsRegion = Object.keys(request.latenciesMs).length === 0
     const lock = ticketLock(command.userId, command.isFromBackend)
+    const readOpen = this.#openMatchReader(command.userId, deadline)
     let isExistingSeat = false
     try {
       let state = await rows.change(lock, deadline, async (attempt) => {
@@ -107,17 +112,12 @@ export class TicketService {
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
 
-        const open =
-          queue.isAsync && current ? await this.#readOpen(attempt, current, request, deadline) : NO_MATCHES
-        const seat = this.#findSeat(open.matches, command.userId, request)
-        if (seat) {
+        const created = await this.#decide(attempt, current, command, request, queue, readOpen)
+        if ('status' in created) {
           isExistingSeat = true
-          return seat
+          return created
         }
 
-        let created = createTicket(current, command, request, queue, runtime.wallNowMs())
-        if (queue.isAsync && created.history)
-          created = { ...created, history: makeRoomForSeat(created.history, command.userId, open) }
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
@@ -135,20 +135,64 @@ export class TicketService {
     }
   }
 
-  /** A rejected request runs twice, so only a match whose seat the request would return gets a serial read. */
-  async #readOpen(
+  /**
+   * Returns the ticket to write, or the seat that the player already has. Reading all open matches is expensive, so every
+   * check that can do without them comes first.
+   */
+  async #decide(
     attempt: Attempt,
-    current: TicketState,
+    current: TicketState | undefined,
+    command: CreateTicket,
     request: TicketRequest,
-    deadline: Deadline,
+    queue: Queue,
+    readOpen: ReadOpenMatches,
+  ): Promise<Offer | TicketState> {
+    const { lobbies, runtime } = this.#deps
+    const { userId } = command
+    const create = () => createTicket(current, command, request, queue, runtime.wallNowMs())
+    if (!queue.isAsync || !current) return create()
+
+    const openIds = addMatch(current)?.openMatchIds ?? []
+    const targetId = lobbies.targetId(request)
+    const likely = targetId && openIds.includes(targetId) ? await attempt.readMatch(targetId) : current.match
+    const likelySeat = likely && this.#findSeat([likely], userId, request)
+    if (likelySeat) return likelySeat
+
+    const created = create()
+    const open = await this.#confirm(attempt, await readOpen(openIds), userId, request)
+    return (
+      this.#findSeat(open.matches, userId, request) ??
+      admitAsyncTicket(created, open, queue, runtime.wallNowMs())
+    )
+  }
+
+  /** A rejected request runs twice, and its second attempt reuses the rows of the first. */
+  #openMatchReader(userId: string, deadline: Deadline): ReadOpenMatches {
+    let last: { readonly key: string; readonly open: ListedMatches } | undefined
+    return async (matchIds) => {
+      const key = matchIds.join()
+      if (last?.key !== key) last = { key, open: await readMatches(this.#deps, userId, matchIds, deadline) }
+      return last.open
+    }
+  }
+
+  /** In a serial attempt, reads again the few matches whose stale rows would return a seat, or count one as unplayed. */
+  async #confirm(
+    attempt: Attempt,
+    open: ListedMatches,
+    userId: string,
+    request: TicketRequest,
   ): Promise<ListedMatches> {
-    const matchIds = addMatch(current)?.openMatchIds ?? []
-    const open = await readMatches(this.#deps, current.ticket.userId, matchIds, deadline)
-    const confirm = async (match: Match) =>
-      (this.#deps.lobbies.isTarget(match, request) && (await attempt.readMatch(match.matchId))) || match
-    return attempt.level === 'serial'
-      ? { ...open, matches: await Promise.all(open.matches.map(confirm)) }
-      : open
+    if (attempt.level !== 'serial') return open
+
+    const unplayed = open.matches
+      .filter((match) => hasUnplayedSeat(match, userId))
+      .slice(0, MAX_UNPLAYED_SEATS)
+    const confirm = async (match: Match) => {
+      const isDecisive = unplayed.includes(match) || this.#deps.lobbies.isTarget(match, request)
+      return (isDecisive && (await attempt.readMatch(match.matchId))) || match
+    }
+    return { ...open, matches: await Promise.all(open.matches.map(confirm)) }
   }
 
   #findSeat(matches: readonly Match[], userId: string, request: TicketRequest): TicketState | undefined {

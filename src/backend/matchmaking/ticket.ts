@@ -63,6 +63,8 @@ export interface PlayerHistory {
   readonly openMatchIds?: readonly string[]
   /** Most recent first. */
   readonly endedMatchIds?: readonly string[]
+  /** When the player took the latest public seats that they gave up without playing, most recent first. */
+  readonly givenUpSeatTimesMs?: readonly number[]
   /** When the player can again be matched several times in a row. */
   readonly refilledAtMs: number
   readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined

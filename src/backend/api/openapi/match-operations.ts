@@ -96,7 +96,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
         'No lobby has this code in this queue and pool (`lobby_not_found`), or the player was never in the match in `rematch_of` (`match_not_found`).',
       ),
       409: problemResponse(
-        'The player is already waiting or in a live match (`ticket_open`), has 50 open asynchronous matches (`too_many_matches`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`). A rematch needs a match that was played to its end (`match_not_started`, `match_not_ended`) by enough players (`not_enough_players`).',
+        'The player is already waiting or in a live match (`ticket_open`), has 50 open asynchronous matches or 3 public ones without a move (`too_many_matches`), `number` belongs to another ticket (`ticket_number_used`), or the lobby has no seat for the player (`lobby_full`, `lobby_closed`). A rematch needs a match that was played to its end (`match_not_started`, `match_not_ended`) by enough players (`not_enough_players`).',
         ticketProblem,
       ),
       429: retryableResponse(

@@ -6,6 +6,10 @@ const DAY_MS = 24 * 3_600_000
 
 /** A player can have this many open seats, including those in lobbies. */
 export const MAX_OPEN_SEATS = 50
+/** Of those, this many can be public seats in which the player has not played yet. */
+export const MAX_UNPLAYED_SEATS = 3
+/** Such a seat that the player has given up still counts until this long after it was taken. */
+export const GIVEN_UP_SEAT_MS = DAY_MS
 /** How long a lobby or a rematch offer lasts. */
 export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */

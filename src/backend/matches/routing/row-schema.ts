@@ -43,6 +43,8 @@ const member = z.object({
   moveTimesMs: z.array(time).optional(),
   moveIds: z.array(openTuple([z.string(), z.int()])).optional(),
   forgottenVersion: z.int().optional(),
+  hasPlayed: z.boolean().optional(),
+  gaveUpAtMs: time.optional(),
 } satisfies Shape<Member>)
 
 const clock = z.object({

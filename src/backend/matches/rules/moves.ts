@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
+import { recordMove } from '../async/public-seats.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { checkNotLeft, checkStarted } from '../match-access.ts'
 import { checkVersionExists, isRecent, matchEnded, versionTooOld } from '../match-state.ts'
@@ -42,7 +43,8 @@ export function applyMove(match: Match, move: Move, rules: Pick<RulesEngine, 'ap
     moveTimesMs: [...(member.moveTimesMs ?? []), nowMs].slice(-MOVES_PER_SECOND),
     ...(id !== undefined && withMoveId(match, member, id)),
   })
-  return rules.apply(recorded, { type: 'move', userId, move: parseWithEscapedKeys(moveJson) }, nowMs)
+  const moved = rules.apply(recorded, { type: 'move', userId, move: parseWithEscapedKeys(moveJson) }, nowMs)
+  return recordMove(match, moved, userId, nowMs)
 }
 
 /** A short hash is enough for a long ID, because it is compared only with the same player's recent moves. */

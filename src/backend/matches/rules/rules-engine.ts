@@ -1,6 +1,7 @@
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { postponeExpiry } from '../async/async-match.ts'
+import { recordLeave, recordTimer } from '../async/public-seats.ts'
 import { MatchRejectedError, RulesThrottledError } from '../errors.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { hasRules, isRunningWithRules, type Match, type Member, type RulesMatch } from '../match.ts'
@@ -113,7 +114,7 @@ export class RulesEngine {
 
   /** A player can leave even if the rules fail. */
   leave(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
-    const left = leaveMatch(match, userId, nowMs, isRemoved)
+    const left = leaveMatch(isRemoved ? match : recordLeave(match, userId, nowMs), userId, nowMs, isRemoved)
     if (left === match) return match
     if (!isRunningWithRules(left) || !isCurrentMember(match, userId)) return closeIfEmpty(left, nowMs)
     return unlessFailed(() => this.apply(left, { type: 'leave', userId }, nowMs)) ?? closeIfEmpty(left, nowMs)
@@ -212,7 +213,8 @@ export class RulesEngine {
   /** A retry only tests the rules. Its outcome is dropped, because the players get back the time since the last event. */
   #sendTimer(match: RulesMatch, nowMs: number): Match {
     const { timerFailure } = match
-    if (!timerFailure) return this.#send({ ...match, timerAtMs: undefined }, TIMER, nowMs)
+    if (!timerFailure)
+      return recordTimer(match, this.#send({ ...match, timerAtMs: undefined }, TIMER, nowMs), nowMs)
 
     this.#run(match, TIMER, (rules) => reduce(rules, matchAtFailure(match, timerFailure), TIMER, nowMs))
     // An asynchronous match must not expire before the restarted turn is over.

@@ -1,0 +1,423 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
+import { directRules } from '../../../../support/direct-rules.ts'
+import { memoryMatchStore, testQueues } from '../../../../support/memory-matches.ts'
+import { guestToken, matchServer, OPERATOR } from '../../api/match-fixture.ts'
+import {
+  asyncCluster,
+  DAILY,
+  dailyQueue,
+  DAY_MS,
+  HOUR_MS,
+  MINUTE_MS,
+  type Move,
+  SEATED_MS,
+  seated,
+} from './fixture.ts'
+
+const TOO_MANY = { code: 'too_many_matches' }
+const COOLDOWN = { code: 'cooldown' }
+const TRIO = { teams: 3, minPlayers: 3 }
+
+describe('one guest in a daily queue', () => {
+  async function dailyServer() {
+    const store = memoryMatchStore()
+    const read = jest.spyOn(store, 'read')
+    const server = matchServer('protected', { queues: testQueues(dailyQueue()), store })
+    const { send, advance } = server
+    await advance(0)
+
+    /** Returns the ticket once it has a seat, or the problem. */
+    async function play(userId: string) {
+      const ticket = `/game/players/${userId}/ticket`
+      const { status, body } = await send(guestToken(userId), `PUT ${ticket}`, { queue: 'daily' })
+      if (status !== 201) return body
+
+      await advance(SEATED_MS)
+      return (await send(guestToken(userId), `GET ${ticket}`).expect(200)).body
+    }
+
+    /** Returns the number of reads of matches since the last call. */
+    function takeReadCount(): number {
+      const { length } = read.mock.calls.filter(([table]) => table === 'matches')
+      read.mockClear()
+      return length
+    }
+    return { ...server, play, takeReadCount }
+  }
+
+  it('[MATCH-1101] cannot empty it by joining each stranger and leaving, however patiently', async () => {
+    const { play, send, advance } = await dailyServer()
+    const problems = []
+    let lostSeats = 0
+
+    for (let count = 0; count < 8; count++) {
+      const stranger = await play(`stranger-${count}`)
+      if (stranger.match.status !== 'lobby') continue
+
+      const ticket = await play('eve')
+      if (ticket.match) {
+        await send(guestToken('eve'), `POST /game/matches/${ticket.match.match_id}/leave`, {}).expect(200)
+        lostSeats++
+      } else problems.push(ticket)
+      await advance(MINUTE_MS)
+    }
+
+    expect(lostSeats).toBe(3)
+    expect(problems[0]).toMatchObject({
+      status: 429,
+      code: 'cooldown',
+      detail: expect.stringMatching(/gave up .* Try again in \d+ s/),
+    })
+  })
+
+  it('[MATCH-1100] cannot become every stranger’s opponent without moving', async () => {
+    const { play, advance } = await dailyServer()
+    const opponents = []
+    let ticket
+
+    for (let count = 0; count < 12; count++) {
+      ticket = await play('eve')
+      opponents.push(...(await play(`stranger-${count}`)).match.teams.flat())
+      await advance(10_000)
+    }
+
+    expect(opponents.filter((userId) => userId === 'eve')).toHaveLength(3)
+    expect(ticket).toMatchObject({
+      status: 409,
+      code: 'too_many_matches',
+      detail: expect.stringContaining('Move in one'),
+    })
+  })
+
+  it('[MATCH-1103] with 50 lobbies costs two reads of a match in a cooldown, and one of each afterward', async () => {
+    const { send, advance, takeReadCount } = await dailyServer()
+    const createLobby = (token: string) =>
+      send(token, 'PUT /game/players/eve/ticket', { queue: 'daily', lobby: 'new' })
+    for (let count = 0; count < 50; count++) await createLobby(OPERATOR).expect(201)
+
+    takeReadCount()
+    await createLobby(guestToken('eve')).expect(429, /"code":"cooldown"/)
+    expect(takeReadCount()).toBe(2)
+
+    await advance(MINUTE_MS)
+    takeReadCount()
+    await createLobby(guestToken('eve')).expect(409, /"code":"too_many_matches"/)
+    // Each of the two attempts also reads the match of the current ticket.
+    expect(takeReadCount()).toBe(52)
+  })
+})
+
+/** Each game has a pool and an opponent of its own. The first player who is named has the first turn. */
+async function publicCluster(queue: Partial<Queue> = {}) {
+  const cluster = await asyncCluster(queue)
+  let games = 0
+
+  async function game(...userIds: string[]) {
+    const pool = `pool-${++games}`
+    // Keeps the limit on the rate of new matches out of these tests.
+    await cluster.skip(10_000)
+
+    let matchId = ''
+    for (const userId of userIds) {
+      const { ticket } = await cluster.playAlone(userId === 'ann' ? userId : `${userId}-${games}`, { pool })
+      matchId = ticket.matchId ?? ''
+    }
+
+    const match = cluster.matchOf(matchId)
+    const suffix = games
+    const fullId = (userId: string) => (userId === 'ann' ? userId : `${userId}-${suffix}`)
+    return {
+      matchId,
+      pool,
+      move: (userId: string, plan: Move = {}) => match.move(fullId(userId), plan),
+      leave: (userId: string) => match.leave(fullId(userId)),
+    }
+  }
+
+  /** Returns how many more public seats Ann can take without moving, up to four. */
+  async function countFreeSeats(): Promise<number> {
+    await cluster.skip(10 * MINUTE_MS)
+    for (let count = 0; count < 4; count++) {
+      const error = await game('ann').then(
+        () => undefined,
+        (thrown) => thrown,
+      )
+      if (!error) continue
+
+      expect(['too_many_matches', 'cooldown']).toContain(error.code)
+      return count
+    }
+    return 4
+  }
+
+  return { ...cluster, game, countFreeSeats }
+}
+
+type Cluster = Awaited<ReturnType<typeof publicCluster>>
+type Scenario = [name: string, queue: Partial<Queue>, play: (cluster: Cluster) => Promise<unknown>]
+
+/** In these rules, the first player has a minute, and is then removed. */
+const REMOVING = {
+  ...TRIO,
+  rules: directRules({
+    reduce(state, event, { players, nowMs }) {
+      const first = players.slice(0, 1).map(({ userId }) => userId)
+      if (event.type === 'start') return { state: 0, turn: first, timerAtMs: nowMs + MINUTE_MS }
+      return event.type === 'timer' ? { state, remove: first } : { state }
+    },
+    view: () => 0,
+  }),
+}
+
+describe('a public seat in which the player has not moved', () => {
+  it('[MATCH-1100] counts in a waiting lobby, on the player’s turn and before it, until the player moves', async () => {
+    const { game, put } = await publicCluster()
+    const [waiting, first, second] = [await game('ann'), await game('ann', 'bob'), await game('bob', 'ann')]
+
+    await expect(put('ann')).rejects.toMatchObject(TOO_MANY)
+    expect(await put('ann', { pool: waiting.pool })).toMatchObject({ match: { matchId: waiting.matchId } })
+    await second.move('bob')
+    await expect(put('ann')).rejects.toMatchObject(TOO_MANY)
+
+    await first.move('ann')
+    await game('ann')
+    await expect(put('ann')).rejects.toMatchObject(TOO_MANY)
+    await second.move('ann')
+    await game('ann')
+  })
+
+  it('[MATCH-1100] counts after a move that starts no turn, such as a chat message', async () => {
+    const { game, countFreeSeats } = await publicCluster()
+    const [idle, played] = [await game('ann', 'bob'), await game('ann', 'bob')]
+    await idle.move('ann', { keepsTurn: true })
+    await played.move('ann')
+    await played.move('ann', { keepsTurn: true })
+
+    expect(await countFreeSeats()).toBe(2)
+  })
+
+  it('[MATCH-1100] stops counting after any move if the rules report no turns', async () => {
+    const { game, countFreeSeats } = await publicCluster({
+      rules: directRules({ reduce: () => ({ state: 0 }), view: () => 0 }),
+    })
+    await (await game('ann', 'bob')).move('ann')
+
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it('[MATCH-1100] counts if the matcher made the match, and cannot be doubled through two servers', async () => {
+    const { main, put, advance, context, history } = await publicCluster()
+    const request = { ...DAILY, skill: 0, pool: '', latenciesMs: { eu: 10, us: 50 } }
+    for (let count = 0; count < 5; count++) {
+      const requests = Promise.allSettled([
+        put('ann'),
+        main.appDeps.tickets.create({ userId: 'ann', request }, context()),
+        put(`stranger-${count}`),
+      ])
+      await advance(1_000)
+      await requests
+    }
+
+    expect((await history('ann')).map(({ lobby }) => lobby)).toEqual([undefined, undefined, undefined])
+  })
+
+  it('[MATCH-1100] does not keep the player from friends, live matches or the tickets of a backend', async () => {
+    const { game, put, putAsBackend, cancel } = await publicCluster()
+    await put('ann', { lobby: 'new' })
+    for (let count = 0; count < 3; count++) await game('ann', 'bob')
+
+    expect(await put('ann', { lobby: 'new' })).toMatchObject({ status: 'matched' })
+    expect(await put('ann', { queue: 'duel', isAsync: undefined })).toMatchObject({ status: 'waiting' })
+    await cancel('ann')
+    expect(await putAsBackend('ann', {})).toMatchObject({ status: 'waiting' })
+  })
+
+  it('[MATCH-1100] does not count in a game for one player', async () => {
+    const { game, countFreeSeats } = await publicCluster({ teams: 1, minPlayers: 1 })
+    await (await game('ann')).leave('ann')
+
+    expect(await countFreeSeats()).toBe(4)
+  })
+
+  it('[MATCH-1100] does not count because a replica lacks the move', async () => {
+    const { game, put, faults, memory, context } = await publicCluster()
+    const { matchId, move } = await game('ann', 'bob')
+    const stale = await memory.read('matches', matchId, 'local', context().deadline)
+    await move('ann')
+    await game('ann', 'bob')
+    await game('ann', 'bob')
+    faults.store.read = async (table, key, level, deadline) =>
+      key === matchId && level === 'local' ? stale : memory.read(table, key, level, deadline)
+
+    expect(await put('ann')).toMatchObject({ status: 'waiting' })
+  })
+})
+
+describe('giving up such a seat', () => {
+  const GIVING_UP: Scenario[] = [
+    ['leaving on the first turn', {}, async ({ game }) => (await game('ann', 'bob')).leave('ann')],
+    ['leaving before the first turn', {}, async ({ game }) => (await game('bob', 'ann')).leave('ann')],
+    [
+      'resigning with a move',
+      {},
+      async ({ game }) => (await game('bob', 'ann')).move('ann', { result: 'resigned' }),
+    ],
+    [
+      'leaving after a chat message',
+      {},
+      async ({ game }) => {
+        const match = await game('ann', 'bob')
+        await match.move('ann', { keepsTurn: true })
+        await match.leave('ann')
+      },
+    ],
+    [
+      'leaving a lobby in which others wait',
+      TRIO,
+      async ({ game }) => (await game('bob', 'ann')).leave('ann'),
+    ],
+    [
+      'leaving after a later ticket',
+      {},
+      async ({ game, put }) => {
+        const match = await game('bob', 'ann')
+        await put('ann', { lobby: 'new' })
+        await match.leave('ann')
+      },
+    ],
+    [
+      'letting the clock run out',
+      {},
+      async ({ game, skip, matchOf }) => {
+        const match = await game('bob', 'ann')
+        await match.move('bob', { delayMs: HOUR_MS })
+        await skip(2 * HOUR_MS)
+        await matchOf(match.matchId).get()
+      },
+    ],
+    [
+      'being removed for a missed turn',
+      REMOVING,
+      async ({ game, skip, matchOf }) => {
+        const match = await game('ann', 'bob', 'cid')
+        await skip(2 * MINUTE_MS)
+        expect(seated(await matchOf(match.matchId).get())).toHaveLength(2)
+      },
+    ],
+  ]
+
+  it.each(GIVING_UP)('[MATCH-1101] by %s counts as leaving early, once', async (_name, queue, play) => {
+    const cluster = await publicCluster(queue)
+    await play(cluster)
+
+    await expect(cluster.put('ann')).rejects.toMatchObject({ ...COOLDOWN, retryAfterSeconds: 5 })
+    expect(await cluster.countFreeSeats()).toBe(2)
+  })
+
+  it('[MATCH-1101] keeps it counted until a day after it was taken, whatever happens to later tickets', async () => {
+    const { game, put, cancel, get, skip, countFreeSeats } = await publicCluster()
+    const matches = [await game('bob', 'ann')]
+    await skip(HOUR_MS)
+    matches.push(await game('bob', 'ann'), await game('bob', 'ann'))
+    for (const match of matches) await match.leave('ann')
+    await cancel('ann', (await get('ann')).ticket.number + 1)
+
+    await skip(22 * HOUR_MS)
+    const { code, retryAfterSeconds } = await put('ann').catch((error) => error)
+    expect([code, Math.ceil(retryAfterSeconds / 60)]).toEqual(['cooldown', 60])
+    expect(await put('ann', { lobby: 'new' })).toMatchObject({ status: 'matched' })
+
+    await skip(retryAfterSeconds * 1_000)
+    expect(await countFreeSeats()).toBe(1)
+  })
+
+  const HONEST: Scenario[] = [
+    ['leaves a lobby in which nobody else waits', {}, async ({ game }) => (await game('ann')).leave('ann')],
+    ['cancels a ticket', {}, ({ put, cancel }) => put('ann').then(() => cancel('ann'))],
+    ['was left by the opponent', {}, async ({ game }) => (await game('ann', 'bob')).leave('bob')],
+    [
+      'wins because the opponent resigned',
+      {},
+      async ({ game }) => (await game('ann', 'bob')).move('bob', { result: 'resigned' }),
+    ],
+    [
+      'wins because the opponent’s clock ran out',
+      REMOVING,
+      async ({ game, skip }) => {
+        const match = await game('bob', 'ann', 'cid')
+        await skip(2 * MINUTE_MS)
+        await match.leave('ann')
+      },
+    ],
+    [
+      'leaves after someone else has',
+      TRIO,
+      async ({ game }) => {
+        const match = await game('ann', 'bob', 'cid')
+        await match.leave('bob')
+        await match.leave('ann')
+      },
+    ],
+    [
+      'leaves after moving',
+      {},
+      async ({ game }) => {
+        const match = await game('ann', 'bob')
+        await match.move('ann')
+        await match.leave('ann')
+      },
+    ],
+    [
+      'makes the last move of a game with one move each',
+      {},
+      async ({ game }) => {
+        const match = await game('bob', 'ann')
+        await match.move('bob')
+        await match.move('ann', { result: 'won' })
+      },
+    ],
+    [
+      'is removed by the studio',
+      {},
+      async ({ game, regional, context }) => {
+        const { matchId } = await game('ann', 'bob')
+        await regional.appDeps.matches.leave(
+          matchId,
+          { userId: 'ann', remover: { kind: 'operator' } },
+          context(),
+        )
+      },
+    ],
+  ]
+
+  it.each(HONEST)('[MATCH-1102] is not held against a player who %s', async (_name, queue, play) => {
+    const cluster = await publicCluster(queue)
+    await play(cluster)
+
+    expect(await cluster.put('ann', { lobby: 'new' })).toMatchObject({ status: 'matched' })
+    expect(await cluster.countFreeSeats()).toBe(3)
+  })
+
+  it('[MATCH-1101] frees it if the player has waited a day for the opponent', async () => {
+    const { game, skip, countFreeSeats } = await publicCluster()
+    const match = await game('bob', 'ann')
+    await skip(DAY_MS)
+    await match.leave('ann')
+
+    expect(await countFreeSeats()).toBe(3)
+  })
+})
+
+describe('a player who cannot create a ticket', () => {
+  it('[MATCH-1103, MATCH-937] still gets an older seat, without a read of the other matches', async () => {
+    const { lobby, put, recordStatements } = await asyncCluster()
+    const { matchId, code } = await lobby('ann')
+    for (let count = 0; count < 20; count++) await lobby('ann')
+    await expect(put('ann')).rejects.toMatchObject(COOLDOWN)
+
+    const statements = recordStatements()
+    expect(await put('ann', { lobby: code })).toMatchObject({ match: { matchId } })
+    expect(statements.filter((one) => one === 'read matches')).toHaveLength(4)
+  })
+})
