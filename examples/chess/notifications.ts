@@ -19,6 +19,10 @@ export function notifyPlayers({ type, id, data }: MatchEvent) {
     const lastMove = readString(data.summary, 'lastMove')
     const text = lastMove ? `Your move after ${lastMove}` : 'Your game has started, and you move first'
     for (const userId of data.user_ids) sendPush({ id, userId, text, link })
+  } else if (readString(data.result, 'reason') === 'canceled') {
+    const text = 'Your opponent left before moving. Open the game to find another'
+    for (const { user_id: userId } of data.teams.flat())
+      if (!data.left.includes(userId)) sendPush({ id, userId, text, link })
   } else {
     for (const { user_id: userId } of data.teams.flat())
       sendPush({ id, userId, text: describeResult(data.result, userId), link })

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { MatchEvent } from 'gamemesh'
 import { type MatchOptions, startMatch } from 'gamemesh/testing'
+import { notifyPlayers } from './notifications.ts'
 import { MAX_HALF_MOVES, type State, type View } from './rules.ts'
 import type { Game, Position } from './shared/game.ts'
 
@@ -251,6 +253,20 @@ test('leaving a daily game is a loss only after a move', async () => {
   late.play('e4')
   late.match.leave(late.white)
   assert.deepEqual(late.match.result, { winner: late.black, reason: 'resignation' })
+})
+
+test('only the player who stayed is notified of a canceled game', async (context) => {
+  const { match, white, black } = await newGame({ queue: 'daily-1', async: true })
+  match.leave(black)
+  const log = context.mock.method(console, 'log', () => {})
+
+  const teams = [[{ user_id: white }], [{ user_id: black }]]
+  const data = { queue: 'daily-1', result: match.result, teams, left: [black] }
+  const event = { type: 'match.ended', data } as unknown as MatchEvent
+  notifyPlayers(event)
+
+  assert.equal(log.mock.callCount(), 1)
+  assert.match(log.mock.calls[0].arguments[0], new RegExp(`for ${white}: "Your opponent left before moving`))
 })
 
 test('the summary has the position and the last move', async () => {

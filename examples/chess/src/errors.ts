@@ -1,4 +1,5 @@
 import { GamemeshError } from '@gamemesh/client'
+import { formatTime } from './format-time.ts'
 
 const INCOMPLETE_LINK = 'It looks like the link is incomplete. Ask your friend for a new one.'
 
@@ -15,7 +16,8 @@ const MESSAGES: Messages = {
   invalid_argument: INCOMPLETE_LINK,
   not_enough_players: 'Your opponent has left.',
   ticket_open: 'Finish your live game first.',
-  too_many_matches: 'You have too many games. Finish one, or cancel an invitation.',
+  too_many_matches:
+    'You have too many games. Make your first move in the new ones when it is your turn, or finish one.',
   ticket_timed_out: 'No other players are looking for a game. Try again, or invite a friend.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
@@ -30,5 +32,7 @@ export function isTemporary(error: unknown): boolean {
 /** Other errors, such as an illegal move, keep their own message. */
 export function describeError(error: unknown, messages: Messages = {}): string {
   if (!(error instanceof GamemeshError)) return String(error)
+  if (error.code === 'cooldown')
+    return `You left a game early, or started too many. Try again in ${formatTime(error.retryAfterMs ?? 0)}.`
   return messages[error.code] ?? MESSAGES[error.code] ?? error.message
 }

@@ -32,7 +32,7 @@ export function PlayerApp({ session, router }: { session: ChessSession; router: 
       case 'loading':
         return <div className="spinner" />
       case 'game':
-        return <Play key={route.match.id} match={route.match} router={router} />
+        return <Play key={route.match.id} session={session} match={route.match} router={router} />
       case 'error':
         return (
           <Closed title="This game cannot be opened" message={route.message} onClose={() => router.go()} />

@@ -1,6 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
+import { connect, loginAsGuest } from '../../../src/client/index.ts'
 import { expectAccessible } from '../../integration/browser/accessibility.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
 import {
@@ -15,6 +16,7 @@ import {
 } from '../../integration/browser/chess-page.ts'
 import { buildChess, serveChess } from '../../integration/browser/chess-project.ts'
 import { shell } from '../../integration/browser/generated-game.ts'
+import { takeScreenshots } from '../../integration/browser/screenshots.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
@@ -60,6 +62,15 @@ async function startGame(timeControl = '10+0'): Promise<Players> {
   await host.chooseTimeControl(timeControl)
 
   return startLobby(host, await join(link, 'Bob'))
+}
+
+/** The page has no button for this, because only a lobby can be canceled. */
+async function joinAndLeave(queue: string): Promise<void> {
+  const guest = await loginAsGuest(url)
+  const client = await connect(url, { token: guest.token })
+  const session = await client.start(guest.userId)
+  await (await session.play(queue)).leave()
+  await session.exit()
 }
 
 async function downloadPgn(viewer: ChessPage): Promise<string> {
@@ -298,6 +309,30 @@ it('[GAME-1007] a player who is alone can cancel a daily game, or leave it for a
   await early.listedGame('Your move', 'Bob').click()
   await early.sees('1 day per move')
   await early.sees('Your turn')
+})
+
+it('[GAME-1104] a player whose opponent left before moving is told so, and finds another with one click', async () => {
+  const alice = await open(url, 'Alice', SMALL_PHONE)
+  await alice.chooseTimeControl('3 days')
+  await alice.click('Quick play')
+  await alice.click('Done')
+  await joinAndLeave('daily-3')
+
+  const row = alice.listedGame('Finished', 'Left before moving')
+  expect(await row.innerText()).toContain('Canceled')
+  await takeScreenshots([alice.page], 'canceled-list')
+  await row.click()
+  await alice.sees('Your opponent left before moving')
+  await expectAccessible(alice.page)
+  await takeScreenshots([alice.page], 'canceled')
+
+  await alice.click('Find another opponent')
+  await alice.sees('Waiting for an opponent')
+  const bob = await open(url, 'Bob')
+  await bob.chooseTimeControl('3 days')
+  await bob.click('Quick play')
+  await byColor(alice, bob)
+  await bob.sees('Alice')
 })
 
 it('[GAME-820] a link that leads nowhere says why', async () => {

@@ -18,7 +18,7 @@ function toPgn({ names, startedAtMs, timeControl, history, outcome }: Game): str
     Date: new Date(startedAtMs).toISOString().slice(0, 10).replaceAll('-', '.'),
     White: names.w,
     Black: names.b,
-    Result: outcome ? RESULTS[outcome.winner ?? 'draw'] : '*',
+    Result: outcome && outcome.reason !== 'canceled' ? RESULTS[outcome.winner ?? 'draw'] : '*',
     TimeControl: isDaily ? `1/${initialMs / 1000}` : `${initialMs / 1000}+${incrementMs / 1000}`,
   }
 

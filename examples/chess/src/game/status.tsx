@@ -43,7 +43,8 @@ function describe({ game: { outcome, turn, timeControl }, myColor, hasEnded }: P
   return [turn === myColor ? 'Your turn' : 'Opponent’s turn', `${format} · You play ${COLOR_NAMES[myColor]}`]
 }
 
-function describeWinner({ winner }: Outcome, myColor?: Color): string {
+function describeWinner({ winner, reason }: Outcome, myColor?: Color): string {
+  if (reason === 'canceled') return 'Game canceled'
   if (!winner) return 'Draw'
   if (!myColor) return `${COLOR_NAMES[winner]} wins`
   return winner === myColor ? 'You win' : 'You lose'

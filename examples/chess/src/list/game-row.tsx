@@ -31,7 +31,7 @@ export function GameRow({ game, userId, nowMs, router }: Props) {
           <p>
             <strong>{describeOpponent(game, userId)}</strong>
           </p>
-          {isOffered ? <p className="offer">Wants a rematch</p> : <p>{describeProgress(game)}</p>}
+          {isOffered ? <p className="offer">Wants a rematch</p> : <p>{describeProgress(game, userId)}</p>}
           <p className="hint">{timeControl && describeTimeControl(timeControl)}</p>
         </div>
         {game.isOpen ? <Deadline game={game} nowMs={nowMs} /> : <Result game={game} userId={userId} />}
@@ -47,9 +47,11 @@ function describeOpponent({ players, code, rematchOf }: GameEntry, userId: strin
   return code ? 'Invitation' : 'Open game'
 }
 
-function describeProgress({ status, isOpen, summary, result }: GameEntry): string {
+function describeProgress({ status, isOpen, summary, result, left }: GameEntry, userId: string): string {
   if (status === 'lobby') return 'Waiting for an opponent'
   if (isOpen) return summary?.lastMove ?? 'No moves yet'
+  if (result?.reason === 'canceled')
+    return left.includes(userId) ? 'You left before moving' : 'Left before moving'
   return result ? REASONS[result.reason] : 'No result'
 }
 
@@ -70,7 +72,8 @@ function Deadline({ game: { deadlineAt, isMyTurn }, nowMs }: Pick<Props, 'game' 
 
 function Result({ game: { result }, userId }: Pick<Props, 'game' | 'userId'>) {
   if (!result) return null
-  if (!result.winner) return <span className="badge">Draw</span>
+  if (!result.winner)
+    return <span className="badge">{result.reason === 'canceled' ? 'Canceled' : 'Draw'}</span>
 
   const hasWon = result.winner === userId
   return (

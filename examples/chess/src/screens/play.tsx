@@ -8,12 +8,19 @@ import { useMatchEvent } from '../hooks/use-match-event.ts'
 import { useReplay } from '../hooks/use-replay.ts'
 import { useView } from '../hooks/use-view.ts'
 import type { Router } from '../router.ts'
-import type { ChessMatch } from '../types.ts'
+import type { ChessMatch, ChessSession } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
+import { Canceled } from './canceled.tsx'
 import { Closed } from './closed.tsx'
 import { DailyLobby } from './daily-lobby.tsx'
 
-export function Play({ match, router }: { match: ChessMatch; router: Router }) {
+interface Props {
+  session: ChessSession
+  match: ChessMatch
+  router: Router
+}
+
+export function Play({ session, match, router }: Props) {
   const { view, pendingMoves } = useView(match)
   const hasEnded = !!useMatchEvent(match, 'ended')
   const replay = useReplay(match)
@@ -22,6 +29,10 @@ export function Play({ match, router }: { match: ChessMatch; router: Router }) {
 
   if (!view && !hasEnded && match.status === 'lobby') return <DailyLobby match={match} onClose={goHome} />
   if (!view) return <Closed title="You are no longer in this game" onClose={goHome} />
+
+  // The player who left gets no view, so this is the one who stayed.
+  if (view.outcome?.reason === 'canceled')
+    return <Canceled session={session} queue={match.queue} router={router} />
 
   // The board shows a move at once, and takes it back if the server rejects it.
   const game = hasEnded ? { ...view, ...replay.position } : pendingMoves.reduce(predict, view)
