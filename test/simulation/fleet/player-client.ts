@@ -99,7 +99,10 @@ export class PlayerClient<View> {
       if (!(error instanceof OperatingError)) throw error
     })
     // A faulty proxy can truncate a response.
-    if (response && response.status < 429 && tryParseJson(response.body) !== undefined) return response.body
+    const json = response && (tryParseJson(response.body) as { code?: string } | undefined)
+    // A cooldown can last hours, so the real clients do not wait for it either.
+    if (response && json !== undefined && (response.status < 429 || json.code === 'cooldown'))
+      return response.body
     await this.backOff()
     return undefined
   }

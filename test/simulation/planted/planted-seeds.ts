@@ -113,10 +113,10 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a write that conflicted sends its log entries': 3,
   'a ticket keeps only the last of its open matches': 3,
   'an asynchronous match is read only from the local replicas': 7,
-  'a seat with an unknown outcome is added again': 11,
+  'a seat with an unknown outcome is added again': 19,
   "only a ticket's first write has the long TTL": 3,
   "a deadline's reminder expires before it is due": 3,
-  "a failed write of a turn's reminder is ignored": 7,
+  "a failed write of a turn's reminder is ignored": 11,
   'a failed turn notification counts as delivered': 3,
   "the cluster's downtime is not stored": 15,
 }

@@ -1,5 +1,7 @@
 import { ASYNC_MATCH_TTL_MS, MAX_IDLE_MS } from '../../../../src/backend/matches/async/async-match.ts'
+import { deadlineTopic, notificationTopic } from '../../../../src/backend/matches/async/async-reminders.ts'
 import { DOWNTIME_KEY, type DowntimeRow } from '../../../../src/backend/matches/async/downtime.ts'
+import { shardName, SHARDS } from '../../../../src/backend/matches/reminders/reminders.ts'
 import type { RandomStream } from '../../../../src/base/rng.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
@@ -92,7 +94,7 @@ export class AsyncFleet {
   async run(faultWindowMs: number): Promise<FleetResult> {
     const { days, endsWithAbsence } = this.#plan
     for (const server of this.#servers) server.start()
-    await this.#runFor(SETTLE_MS, () => this.#downtimeRow.latest !== undefined)
+    await this.#runFor(SETTLE_MS, () => this.#downtimeRow.latest !== undefined && this.#hasCursors)
 
     for (let day = 1; day <= days && !this.#hasFailed; day++) {
       await this.#playUnderFaults(day, faultWindowMs)
@@ -114,6 +116,14 @@ export class AsyncFleet {
 
   get #downtimeRow() {
     return this.#world.matches.row('match_values', DOWNTIME_KEY)
+  }
+
+  /** A cluster that is up for a day has stored its cursors. Without one, a sweep would miss what was due before a skip. */
+  get #hasCursors(): boolean {
+    const shards = [deadlineTopic(QUEUE), notificationTopic(QUEUE)].flatMap((topic) =>
+      Array.from({ length: SHARDS }, (_, shard) => shardName(topic, shard)),
+    )
+    return shards.every((shard) => this.#world.matches.row('match_cursors', shard).latest !== undefined)
   }
 
   async #playUnderFaults(day: number, durationMs: number): Promise<void> {
