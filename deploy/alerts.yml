@@ -50,14 +50,14 @@ groups:
         annotations:
           summary: 'Cassandra (or the embedded store) is unavailable: every query from {{ $labels.server_region }} is failing'
 
-      # Reads can succeed while every write fails, such as on a full disk.
-      - alert: GamemeshServerCannotWrite
-        expr: gamemesh_can_write == 0 unless on (server_region) ALERTS{alertname="GamemeshStoreUnavailable"}
+      # A renewal also tests the store's writes. Reads can succeed while every write fails, such as on a full disk.
+      - alert: GamemeshLeaseNotRenewed
+        expr: gamemesh_can_renew_lease == 0 unless on (server_region) ALERTS{alertname="GamemeshStoreUnavailable"}
         for: 3m
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} ({{ $labels.server_region }}) cannot write new rows or renew its lease'
+          summary: '{{ $labels.instance }} ({{ $labels.server_region }}) cannot renew its lease, so it is not ready'
 
       # Counts slow queries too. The bucket bound is fractional, because Prometheus 2 and 3 format integer bounds differently (le="1.0").
       - alert: GamemeshStoreFailing

@@ -1,3 +1,4 @@
+import { isObject } from '../../base/exact-json.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 
 /** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
@@ -338,7 +339,8 @@ const WAIT_STEPS: Record<Wait['step'], true> = { calling: true, starting: true, 
 
 /** Returns false if the row is damaged, or if a newer version gave it a value that decides who may read or change it. */
 export function isSupported(match: Match): boolean {
-  if (!Object.hasOwn(STATUSES, match.status) || !Array.isArray(match.members)) return false
+  if (!Object.hasOwn(STATUSES, match.status)) return false
+  if (!Array.isArray(match.members) || !match.members.every(isObject)) return false
   if (match.status === 'placing' && !Object.hasOwn(WAIT_STEPS, match.wait?.step)) return false
   // A newer version can keep its mode after the end, when the state must still be hidden.
   return match.status === 'running' || 'mode' in match ? Object.hasOwn(MODES, String(match.mode)) : true

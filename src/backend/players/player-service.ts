@@ -1,7 +1,8 @@
+import { recordName, type ReportDiscard } from '../../base/discards.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import type { Runtime } from '../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
-import { MAX_BEST_PLAYERS, type PlayerState, type RankedPlayer } from './player.ts'
+import { hasValidMetadata, MAX_BEST_PLAYERS, type PlayerState, type RankedPlayer } from './player.ts'
 import { type PlayerRow, type PlayerWrite, toState } from './player-row.ts'
 import type { PlayerStore } from './player-store.ts'
 
@@ -18,12 +19,19 @@ export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime
   readonly #listeners: readonly PlayerListener[]
+  readonly #reportDiscard: ReportDiscard
   #cachedTop: { readonly players: Promise<readonly RankedPlayer[]>; untilMs: number } | undefined
 
-  constructor(store: PlayerStore, runtime: Runtime, listeners: readonly PlayerListener[]) {
+  constructor(
+    store: PlayerStore,
+    runtime: Runtime,
+    listeners: readonly PlayerListener[],
+    reportDiscard: ReportDiscard = () => {},
+  ) {
     this.#store = store
     this.#runtime = runtime
     this.#listeners = listeners
+    this.#reportDiscard = reportDiscard
   }
 
   async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<PlayerRow> {
@@ -60,7 +68,7 @@ export class PlayerService {
   }
 
   best(limit: number, { deadline }: RequestContext): Promise<readonly RankedPlayer[]> {
-    return this.#store.best(limit, deadline)
+    return this.#readBest(limit, deadline)
   }
 
   /** Like `best`, but calls share a read that is pending or began within the last second, even if it fails. */
@@ -69,7 +77,7 @@ export class PlayerService {
     if (!this.#cachedTop || nowMs >= this.#cachedTop.untilMs) {
       // A caller who disconnects must not cancel the read for the others.
       deadline.throwIfExpired('reading the ranking')
-      const players = deadline.shield(() => this.#store.best(MAX_BEST_PLAYERS, deadline))
+      const players = deadline.shield(() => this.#readBest(MAX_BEST_PLAYERS, deadline))
       const top = { players, untilMs: Infinity }
       const setExpiry = () => {
         top.untilMs = nowMs + TOP_CACHE_MS
@@ -86,6 +94,16 @@ export class PlayerService {
 
   writeProtectedMetadata(id: string, json: string | undefined, { deadline }: RequestContext): Promise<void> {
     return this.#store.writeProtectedMetadata(id, json, this.#nowNanos(), deadline)
+  }
+
+  /** Responses embed the metadata without parsing it, so one player's damaged metadata would spoil the whole list. */
+  async #readBest(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]> {
+    const players = await this.#store.best(limit, deadline)
+    return players.filter(({ id, state }) => {
+      if (hasValidMetadata(state)) return true
+      this.#reportDiscard('record', { record: recordName('scores', id) })
+      return false
+    })
   }
 
   async #finishRemoval(id: string, removal: Promise<bigint | undefined>): Promise<void> {

@@ -3,6 +3,7 @@ import {
   isBigIntObject,
   MAX_INTEGER_DIGITS,
   parseBigIntJson,
+  tryParseJson,
 } from '../../base/exact-json.ts'
 import type { Codec } from '../../mesh/crdt/codecs.ts'
 import { compareStrings, decodeWith, encodeWith } from '../../mesh/crdt/encoding.ts'
@@ -194,4 +195,9 @@ export function leaderboard(
     rankedPlayers.push({ rank, id, state })
   }
   return rankedPlayers
+}
+
+/** Returns false if the stored metadata is damaged. */
+export function hasValidMetadata({ metadata }: { readonly metadata?: string | undefined }): boolean {
+  return metadata === undefined || tryParseJson(metadata) !== undefined
 }

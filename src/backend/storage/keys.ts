@@ -7,7 +7,7 @@ export const MAX_KEY_BYTES = 960
 
 const MARK = '\uffff'
 const ESCAPE = /\uffff([0-9a-f]{4})/g
-/** UTF-8 replaces a lone surrogate. A mark is ambiguous only if it looks like an escape. */
+/** Matches a lone surrogate, which UTF-8 would replace, and a U+FFFF that `unescapeKey` would mistake for an escape. */
 const UNSAFE = /\p{Surrogate}|\uffff(?=[0-9a-f]{4})/gu
 // oxlint-disable-next-line no-control-regex -- LMDB's key encoding reserves these characters
 const SEPARATORS = /[\u0000-\u0004]/g

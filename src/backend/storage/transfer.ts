@@ -32,7 +32,7 @@ export type MatchRecord =
   | ({ readonly kind: MatchTable; readonly key: string; readonly expiresAtMs: number } & VersionedRow)
   | ({ readonly kind: EntryTable; readonly partition: string; readonly expiresAtMs: number } & Entry)
 
-/** A record that is damaged, or that only a newer version understands. Servers and exports skip it. */
+/** A record that is damaged, or that only a newer version understands. */
 export interface UnreadableRecord {
   readonly kind: 'unreadable'
   readonly name: string
@@ -61,7 +61,7 @@ const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
 
 /** An export's checksum covers the other fields. */
 export function isKnownRecord(record: { readonly kind: string }): record is StoreRecord {
-  // Early builds exported a row whose key contains a separator as an entry.
+  // If a row's key was stored without escapes, an export can list the row as an entry, without its version.
   const isMisread = 'partition' in record && !Object.hasOwn(ENTRY_TTL_MS, record.kind)
   return Object.hasOwn(RECORD_KINDS, record.kind) && !isMisread
 }
@@ -109,7 +109,7 @@ export interface Additions {
 export interface TransferStore extends HasClusterValues, HasServerRegistry {
   /** Yields every record once, starting with the settings. Expired records may be included. */
   read(): AsyncIterable<ScannedRecord> | Iterable<ScannedRecord>
-  /** Like `read`, but also checks the content of tickets and matches. It can omit the kinds that are never unreadable. */
+  /** Like `read`, but also yields a record as unreadable if servers cannot use its content. The order is undefined. */
   inspect(): AsyncIterable<ScannedRecord> | Iterable<ScannedRecord>
   /** Writes the records and their indexes. Safe to repeat with the same records. */
   write(batches: AsyncIterable<readonly StoreRecord[]>): Promise<void>

@@ -128,8 +128,10 @@ export function createMetrics(
       regionsAlive,
       breakersOpen,
     }) {
-      gauge('can_write', 'Whether this server can write new rows and renew its lease (1) or not (0).', () =>
-        Number(canRenewLease()),
+      gauge(
+        'can_renew_lease',
+        'Whether this server can renew its lease (1) or not (0). A renewal fails while the store rejects new rows.',
+        () => Number(canRenewLease()),
       )
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)

@@ -33,7 +33,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const cluster = composeCluster(deps, events)
   const sessions = composeSessions(deps, events, cluster)
   const role = composeRole(deps, cluster, sessions)
-  const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher])
+  const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher], reportDiscard)
   const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
     { ...deps.matchmaking, region: config.region, storeLimit, findRegion, reportDiscard, runtime, log },

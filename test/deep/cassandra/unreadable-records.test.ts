@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { hashId } from '../../../src/backend/players/player-row.ts'
 import { testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
 import { callApi } from '../../support/call-api.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
@@ -45,6 +46,29 @@ it('[BAD-2] [BAD-4] an operator finds an unreadable match in Cassandra, and rele
   expect(await callApi(server, 'GET /game/players/bob/ticket')).toMatchObject({ body: { status: 'matched' } })
 })
 
+it('[BAD-1] [BAD-2] an export names a session and a score that lack a column, and an operator removes them', async () => {
+  await using cluster = newCluster()
+  const server = await cluster.addServer()
+  const { session_id: sessionId } = (await callApi(server, 'POST /game/start', { user_id: 'cat' })).body
+  await callApi(server, 'PUT /game/players/cat', { score: 1 })
+  await server.close()
+
+  await keyspace.cql(
+    "DELETE region FROM KS.user_sessions WHERE user_id = 'cat' AND session_id = ? IF EXISTS",
+    [sessionId],
+  )
+  await keyspace.cql('DELETE player_id FROM KS.players WHERE player_hash = ?', [hashId('cat')])
+
+  const { stdout } = await cluster.run(['export', 'file'])
+  expect(stdout).toContain(`  sessions/${sessionId}\n  scores/${hashId('cat')}\n`)
+  expect(await cluster.run(['import', 'file'], { STORAGE: 'embedded' })).toMatchObject({ status: 0 })
+
+  expect(await cluster.run(['records', 'remove', 'sessions', 'scores'])).toMatchObject({ status: 0 })
+  expect((await cluster.run(['records', 'list'])).stdout).not.toMatch(/sessions|scores/)
+  const start = await callApi(await cluster.addServer(), 'POST /game/start', { user_id: 'cat' })
+  expect(start.status).toBe(201)
+})
+
 it('[HTTP-28] a server is not ready while Cassandra serves its reads but rejects its lease', async () => {
   await using cluster = newCluster()
   const server = await cluster.addServer()
@@ -52,7 +76,7 @@ it('[HTTP-28] a server is not ready while Cassandra serves its reads but rejects
     eventually(`the server's state is "${state}"`, async () => {
       expect((await callApi(server, 'GET /ready')).body.checks).toEqual({ server: state, store: 'ok' })
       return (await callApi(server, 'GET /metrics')).text.includes(
-        `gamemesh_can_write{server_region="main"} ${canWrite}`,
+        `gamemesh_can_renew_lease{server_region="main"} ${canWrite}`,
       )
     })
 

@@ -50,7 +50,7 @@ describe('a server whose disk fails', () => {
       for (let index = 0; index < 5; index++) await server.start()
       expect(await server.readiness()).toBe(503)
       await eventually('the metric for the alert has changed', async () =>
-        /^gamemesh_can_write\{.*\} 0$/m.test(await (await fetch(`${server.url}/metrics`)).text()),
+        /^gamemesh_can_renew_lease\{.*\} 0$/m.test(await (await fetch(`${server.url}/metrics`)).text()),
       )
       expect(await server.readiness()).toBe(503)
       await server.expectConsistentHistory()

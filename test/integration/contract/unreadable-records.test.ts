@@ -2,7 +2,6 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withDataFolder } from '../../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
-import type { Environment } from '../../../src/backend/storage/embedded/environment.ts'
 import { SessionTables } from '../../../src/backend/storage/embedded/session-tables.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { callApi } from '../../support/call-api.ts'
@@ -19,7 +18,7 @@ const DAMAGED = '{"damag'
 let cluster: InProcessCluster
 let token: string
 /** Ann's records are damaged, and bob's are not. */
-let ids: Record<'annSession' | 'annMatch' | 'annOtherMatch', string>
+let ids: Record<'annSession' | 'bobSession' | 'annMatch' | 'annOtherMatch', string>
 let names: string[]
 
 const call = (server: InProcessServer, line: string, json?: object) => callApi(server, line, json, token)
@@ -39,10 +38,10 @@ beforeEach(async () => {
   token = await cluster.operatorToken()
   ids = {
     annSession: await startSession(server, 'ann'),
+    bobSession: await startSession(server, 'bob'),
     annMatch: await play(server, 'ann'),
     annOtherMatch: await play(server, 'ann'),
   }
-  await startSession(server, 'bob')
   await call(server, 'PUT /game/players/ann', { score: 2 })
   await call(server, 'PUT /game/players/bob', { score: 1 })
   await server.close()
@@ -68,10 +67,62 @@ beforeEach(async () => {
 })
 afterEach(() => cluster.close())
 
+function countActive(): Promise<number> {
+  return withDataFolder(cluster.dataDir, silentLogger, (environment) => {
+    environment.refresh()
+    return new SessionTables(environment).countActive('main')
+  })
+}
+
 async function listNames(): Promise<string[]> {
   const { stdout } = await cluster.run(['records', 'list'])
   return stdout.split('\n').filter(Boolean).sort()
 }
+
+describe("a damaged row that is derived from bob's session", () => {
+  const ownerKey = (owner: string) => Buffer.from(`\0${String.fromCharCode(owner.length)}${owner}`)
+
+  it('[BAD-1] hides neither the session nor its region, and never gets the session removed', async () => {
+    await editFolder(cluster.dataDir, (table) => {
+      // The rows of a region are its count and the copies of its sessions.
+      const regions = table('regions', 'binary')
+      for (const key of Array.from(regions.getKeys())) regions.putSync(key, DAMAGED)
+      table('users', 'binary').putSync(ownerKey('bob'), DAMAGED)
+      table('last-seen').putSync(ids.bobSession, DAMAGED)
+    })
+    expect(await listNames()).toEqual(names)
+    expect((await cluster.run(['export', 'file'])).stdout).toContain('  sessions: 1\n')
+
+    const server = await cluster.addServer()
+    const { body } = await call(server, 'GET /game/sessions?region=main&status=active')
+    expect(body).toMatchObject({ sessions: [{ session_id: ids.bobSession }] })
+    expect(await call(server, 'POST /game/exit', { session_id: ids.bobSession })).toMatchObject({
+      status: 200,
+    })
+    expect(await call(server, 'POST /game/start', { user_id: 'bob' })).toMatchObject({ status: 201 })
+
+    await cluster.run(['records', 'remove', 'sessions'])
+    expect(await countActive()).toBe(1)
+  })
+})
+
+describe('damaged content', () => {
+  it('[BAD-1] [BAD-2] is skipped by the leaderboard and the list of matches, and is listed', async () => {
+    await editFolder(cluster.dataDir, (table) => {
+      table('players').putSync('ann', `2 1 1 ${DAMAGED}`)
+      const data = JSON.stringify({ status: 'lobby', members: [null] })
+      table('match-rows').putSync(
+        ['matches', ids.annMatch],
+        JSON.stringify({ version: 1, data, expiresAtMs: 8e12 }),
+      )
+    })
+
+    const server = await cluster.addServer()
+    expect((await call(server, 'GET /game/players')).body).toMatchObject({ players: [{ id: 'bob' }] })
+    expect((await call(server, 'GET /game/players/ann/matches')).body.matches).toHaveLength(1)
+    expect(await listNames()).toEqual(names)
+  })
+})
 
 describe('a damaged record in the embedded store', () => {
   it('[BAD-1] is skipped and counted by every list, and stops no write', async () => {
@@ -95,7 +146,7 @@ describe('a damaged record in the embedded store', () => {
     const { text } = await call(server, 'GET /metrics')
     expect(text).toMatch(/^gamemesh_discarded_total\{kind="record"/m)
     expect(text).toMatch(/^gamemesh_discarded_total\{kind="match"/m)
-    expect(text).toMatch(/^gamemesh_can_write\{.*\} 1$/m)
+    expect(text).toMatch(/^gamemesh_can_renew_lease\{.*\} 1$/m)
   })
 
   it('[BAD-1] stops neither the expiry of sessions nor their deletion', async () => {
@@ -158,7 +209,6 @@ describe('a damaged record in the embedded store', () => {
     const rows = await readEmbeddedRows(cluster.dataDir)
     expect(tablesContaining(rows, [ids.annSession])).toEqual([])
     expect(rows.get('ranking')).toHaveLength(1)
-    const countActive = (environment: Environment) => new SessionTables(environment).countActive('main')
-    expect(await withDataFolder(cluster.dataDir, silentLogger, countActive)).toBe(1)
+    expect(await countActive()).toBe(1)
   })
 })

@@ -95,15 +95,15 @@ tests:
   - name: a server in us can only read, and the store is unavailable to eu
     input_series:
       - *main
-      - { series: 'gamemesh_can_write{server_region="us",instance="us-1"}', values: 1 0x10 1x10 }
-      - { series: 'gamemesh_can_write{server_region="eu",instance="eu-1"}', values: 0x20 }
+      - { series: 'gamemesh_can_renew_lease{server_region="us",instance="us-1"}', values: 1 0x10 1x10 }
+      - { series: 'gamemesh_can_renew_lease{server_region="eu",instance="eu-1"}', values: 0x20 }
       - series: 'gamemesh_store_duration_seconds_count{server_region="eu",outcome="unavailable"}'
         values: 0+6x20
     promql_expr_test:
       - expr: *firing
         eval_time: 4m
         exp_samples:
-          - { labels: '{alertname="GamemeshServerCannotWrite",server_region="us",instance="us-1"}', value: 1 }
+          - { labels: '{alertname="GamemeshLeaseNotRenewed",server_region="us",instance="us-1"}', value: 1 }
           - &euStore { labels: '{alertname="GamemeshStoreUnavailable",server_region="eu"}', value: 1 }
       - { expr: *firing, eval_time: 15m, exp_samples: [*euStore] }
 

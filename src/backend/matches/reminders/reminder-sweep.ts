@@ -166,7 +166,10 @@ export class ReminderSweep {
     }
   }
 
-  /** Never rejects, because a repeated check would repeat its webhook. If the store revives the earlier write, it is behind the cursor. */
+  /**
+   * Never rejects, because a repeated check would repeat its webhook. Cassandra can bring the original reminder back after
+   * this one expires. That is harmless, because the sweep has already passed it.
+   */
   async #shortenTtl(shard: string, reminder: DueReminder): Promise<void> {
     const { handler, store, tasks } = this.#deps
     const { handledTtlMs } = handler

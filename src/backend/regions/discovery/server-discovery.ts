@@ -127,7 +127,7 @@ export class ServerDiscovery {
     return this.#leases.some(({ name }) => name !== this.#mesh?.name)
   }
 
-  /** False while the lease's renewals keep failing, or if none has succeeded since the first one failed. */
+  /** Becomes false after two failed renewals in a row. For a server that has never had a lease, one failure is enough. */
   get canRenewLease(): boolean {
     const hasRenewed = this.leaseRenewedAtMs > -Infinity
     return this.#failuresSinceRenewal < (hasRenewed ? FAILED_RENEWALS_BEFORE_UNREADY : 1)

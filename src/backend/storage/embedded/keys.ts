@@ -10,7 +10,7 @@ const { keyValueToBuffer, bufferToKeyValue } = lmdb as typeof lmdb & {
 /** lmdb-js escapes its own separators only in strings that are shorter than this. */
 const LONG_STRING_LENGTH = 64
 
-/** The bytes of a stored key that `encodeKey` cannot have produced. They still identify the row. */
+/** The bytes of a stored key that cannot be decoded. A table accepts them as a key, so the row can still be deleted. */
 export type RawKey = Buffer
 
 /** Every table whose keys can come from outside uses this encoding. It sorts as the default of lmdb-js does, but accepts any string. */

@@ -48,6 +48,9 @@ interface Page<T extends Session> {
 /**
  * Stores sessions in LMDB tables. Write methods must run inside a transaction, so that the lists, the pointers and the
  * counts stay consistent.
+ *
+ * A session is readable if its ID leads to its row in the user's list. If one of its other rows is damaged, that row is
+ * derived again or counts as missing.
  */
 export class SessionTables {
   readonly #environment: Environment
@@ -85,11 +88,17 @@ export class SessionTables {
     return decodeSession(row, 'userId', userId, position)
   }
 
+  /** Returns the pointer to the user's active session. */
+  #readSlot(userId: string) {
+    const stored = this.#environment.tables.users.get(ownerKey(userId))
+    return stored && tryDecode(() => decodePointer(stored))
+  }
+
   /** Adds the last keep-alive time to an active session. */
   #withActivity<S extends Session>(session: S): TrackedSession<S> {
     const { lastSeen } = this.#environment.tables
-    const lastSeenMs = session.status === 'active' ? lastSeen.get(session.sessionId) : undefined
-    return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
+    const lastSeenMs = session.status === 'active' && tryDecode(() => lastSeen.get(session.sessionId))
+    return typeof lastSeenMs === 'number' ? { session, lastSeenMs } : { session }
   }
 
   readStartState(command: StartCommand): StartState {
@@ -97,10 +106,10 @@ export class SessionTables {
     if (requested && requested.session.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user`)
     }
-    const slot = this.#environment.tables.users.get(ownerKey(command.userId))
+    const slot = this.#readSlot(command.userId)
     if (!slot) return { requested, active: undefined }
 
-    const { startedAtMs, name: sessionId } = decodePointer(slot)
+    const { startedAtMs, name: sessionId } = slot
     const active = this.#skipUnreadable(sessionId, () => {
       const session = this.#readSession(command.userId, { startedAtMs, sessionId })
       assert(session.status === 'active', 'the current session of a user must be active')
@@ -114,8 +123,19 @@ export class SessionTables {
   }
 
   countActive(region: string): number {
+    return this.#readCount(region) ?? this.#recount(region)
+  }
+
+  /** Returns undefined if the count is damaged. */
+  #readCount(region: string): number | undefined {
     const stored = this.#environment.tables.regions.get(ownerKey(region))
-    return stored ? decodeCount(stored) : 0
+    const count = stored ? tryDecode(() => decodeCount(stored)) : 0
+    return Number.isSafeInteger(count) ? count : undefined
+  }
+
+  #recount(region: string): number {
+    const range = { start: ownerKey(region), exclusiveStart: true, end: listEndKey(region) }
+    return this.#environment.tables.regions.getKeysCount(range)
   }
 
   activeRegions(): string[] {
@@ -127,7 +147,7 @@ export class SessionTables {
       const [entry] = regions.getRange({ ...(start && { start }), limit: 1 })
       if (!entry) return found
       const owner = decodeOwner(entry.key)
-      if (decodeCount(entry.value) > 0) found.push(owner)
+      if (this.countActive(owner) > 0) found.push(owner)
       start = listEndKey(owner)
     }
   }
@@ -144,7 +164,11 @@ export class SessionTables {
     const { regions } = this.#environment.tables
     for (const [region, change] of this.#countDeltas) {
       if (change === 0) continue
-      void regions.put(ownerKey(region), encodeCount(this.countActive(region) + change))
+      const count = this.#readCount(region)
+      void regions.put(
+        ownerKey(region),
+        encodeCount(count === undefined ? this.#recount(region) : count + change),
+      )
     }
   }
 
@@ -184,11 +208,12 @@ export class SessionTables {
 
   /** Returns the session's relocations, newest first. */
   listRelocations(sessionId: string): Relocation[] {
-    return Array.from(this.#readRelocations(sessionId), ({ value }) => value)
+    return this.#readRelocations(sessionId).map(({ value }) => value)
   }
 
   #readRelocations(sessionId: string) {
-    return this.#environment.tables.relocations.getRange(relocationRange(sessionId))
+    const { relocations } = this.#environment.tables
+    return tryDecode(() => Array.from(relocations.getRange(relocationRange(sessionId)))) ?? []
   }
 
   end(session: EndedSession): void {
@@ -203,11 +228,10 @@ export class SessionTables {
   #deactivate(session: Session): void {
     const { users, regions, lastSeen } = this.#environment.tables
     const { sessionId, userId, region } = session
-    const slot = users.get(ownerKey(userId))
-    if (slot && decodePointer(slot).name === sessionId) void users.remove(ownerKey(userId))
+    if (this.#readSlot(userId)?.name === sessionId) void users.remove(ownerKey(userId))
     void regions.remove(listKey(region, session))
     this.#adjustCount(region, -1)
-    if (lastSeen.get(sessionId) !== undefined) void lastSeen.remove(sessionId)
+    if (lastSeen.doesExist(sessionId)) void lastSeen.remove(sessionId)
   }
 
   /** Deletes the session from every table. */
@@ -235,23 +259,13 @@ export class SessionTables {
     if (!tracked) return undefined
 
     const { userId, epoch: lastEpoch } = tracked.session
-    const slot = this.#environment.tables.users.get(ownerKey(userId))
-    const relocations = lastEpoch > 0 ? [...this.#readRelocations(sessionId)] : []
+    const relocations = lastEpoch > 0 ? this.#readRelocations(sessionId) : []
     return {
       kind: 'sessions',
       ...tracked,
-      holdsSlot: slot !== undefined && decodePointer(slot).name === sessionId,
+      holdsSlot: this.#readSlot(userId)?.name === sessionId,
       relocations: relocations.map(({ key: [, epoch], value: relocation }) => ({ ...relocation, epoch })),
     }
-  }
-
-  /** Throws if the copy of an active session in its region's list is unreadable. */
-  checkListed(session: Session): void {
-    if (session.status !== 'active') return
-
-    const row = this.#environment.tables.regions.get(listKey(session.region, session))
-    assert(row, "an active session must be in its region's list")
-    decodeSession(row, 'region', session.region, session)
   }
 
   /** Skips a session that already exists, so that its region does not count it twice. */
@@ -318,9 +332,8 @@ export class SessionTables {
         return { sessions, ...(last && { next: last }) }
       readCount += 1
       last = position
-      const tracked = this.#skipUnreadable(position.sessionId, () =>
-        this.#withActivity(decodeSession(row, ownerField, owner, position)),
-      )
+      const listed = tryDecode(() => decodeSession(row, ownerField, owner, position))
+      const tracked = listed ? this.#withActivity(listed) : this.find(position.sessionId)
       const found = tracked && select(tracked)
       if (found) sessions.push(found)
     }

@@ -47,7 +47,7 @@ export class DriverPlayerTables implements PlayerTables {
     const rows = await (afterKey === undefined
       ? this.#read(this.#cql.firstRows, [limit])
       : this.#read(this.#cql.nextRows, [afterKey, limit]))
-    const entries = rows.filter((row) => row['score'] !== null).map(parseEntry)
+    const entries = rows.filter(hasScore).map(parseEntry)
     return { entries, lastKey: rows[limit - 1]?.['player_hash'] }
   }
 
@@ -62,7 +62,7 @@ export class DriverPlayerTables implements PlayerTables {
         }),
       MAX_SCAN_SPLITS,
     )
-    return { entries: rows.filter((row) => row['score'] !== null).map(parseEntry), next }
+    return { entries: rows.filter(hasScore).map(parseEntry), next }
   }
 
   /** Deleted metadata is written as an empty value, because the write timestamp of a tombstone cannot be read. */
@@ -197,6 +197,10 @@ function writeTimestamp({ timestamp }: Entry, minStamp: bigint): bigint {
 
 function entryKey({ id, score, timestamp }: Entry): unknown[] {
   return [shardFor(id), score, toMicros(timestamp), id]
+}
+
+function hasScore(row: cassandra.types.Row): boolean {
+  return row['score'] !== null && row['player_id'] !== null
 }
 
 function parseEntry(row: cassandra.types.Row): Entry {

@@ -1,4 +1,4 @@
-import cassandra from 'cassandra-driver'
+import type cassandra from 'cassandra-driver'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../../sessions/errors.ts'
 import { backoffMs, mapConcurrently } from '../connection/call.ts'
@@ -9,13 +9,7 @@ import { scanExactly } from './exact-scan.ts'
 
 type Row = cassandra.types.Row
 
-const OPTIONS = {
-  prepare: true,
-  isIdempotent: true,
-  readTimeout: 30_000,
-  // A write that was acknowledged at LOCAL_QUORUM may exist at only one site, and a QUORUM read could miss it.
-  consistency: cassandra.types.consistencies.all,
-}
+const OPTIONS = { prepare: true, isIdempotent: true, readTimeout: 30_000 }
 
 const MAX_ATTEMPTS = 10
 const CONCURRENCY = 32
@@ -24,15 +18,22 @@ const KEYS_PER_READ = 100
 /** A row with a longer value is sent alone, because Cassandra limits the size of a batch. */
 const MAX_BATCHED_LENGTH = 300
 
-/** Reads and writes many rows on every replica. */
+/** Reads and writes many rows. */
 export class BulkClient {
   readonly keyspace: string
   readonly #client: cassandra.Client
+  readonly #options: cassandra.QueryOptions
   readonly #runtime: Runtime
 
-  constructor(client: cassandra.Client, keyspace: string, runtime: Runtime) {
+  constructor(
+    client: cassandra.Client,
+    keyspace: string,
+    consistency: cassandra.types.consistencies,
+    runtime: Runtime,
+  ) {
     this.keyspace = keyspace
     this.#client = client
+    this.#options = { ...OPTIONS, consistency }
     this.#runtime = runtime
   }
 
@@ -45,7 +46,11 @@ export class BulkClient {
     return scanExactly(
       (range, pageState) =>
         this.#retry(() =>
-          this.#client.execute(query, range, { ...OPTIONS, fetchSize, ...(pageState && { pageState }) }),
+          this.#client.execute(query, range, {
+            ...this.#options,
+            fetchSize,
+            ...(pageState && { pageState }),
+          }),
         ),
       (row) => row['ring_position'],
     )
@@ -60,7 +65,7 @@ export class BulkClient {
     const query = `SELECT * FROM ${this.keyspace}.${table} WHERE ${key} IN ?`
     // A fetch size of 0 turns off paging, which would read the partitions one at a time.
     const results = await mapConcurrently(chunks(values, KEYS_PER_READ), CONCURRENCY, (chunk) =>
-      this.#retry(() => this.#client.execute(query, [chunk], { ...OPTIONS, fetchSize: 0 })),
+      this.#retry(() => this.#client.execute(query, [chunk], { ...this.#options, fetchSize: 0 })),
     )
 
     const rows = results.flatMap((result) => result.rows)
@@ -72,13 +77,13 @@ export class BulkClient {
     const { small = [], large = [] } = Object.groupBy(statements, (row) => (isLarge(row) ? 'large' : 'small'))
 
     await mapConcurrently([...chunks(small, MAX_BATCH_ROWS), ...chunks(large, 1)], CONCURRENCY, (batch) =>
-      this.#retry(() => this.#client.batch(batch, { ...OPTIONS, logged: false })),
+      this.#retry(() => this.#client.batch(batch, { ...this.#options, logged: false })),
     )
   }
 
   async delete(table: string, condition: string, params: readonly unknown[]): Promise<void> {
     const query = `DELETE FROM ${this.keyspace}.${table} WHERE ${condition}`
-    await this.#retry(() => this.#client.execute(query, [...params], OPTIONS))
+    await this.#retry(() => this.#client.execute(query, [...params], this.#options))
   }
 
   async #retry<T>(send: () => Promise<T>): Promise<T> {

@@ -4,8 +4,8 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../../matches/ports.ts'
 import type { ClusterValues } from '../../../regions/cluster-secret.ts'
 import { unescapeKey } from '../../keys.ts'
-import { hasReadableContent } from '../../record-content.ts'
-import { type MatchRecord, type ScannedRecord, toRemovalRecord, toScoreRecord } from '../../transfer.ts'
+import { type ContentCheck, hasReadableContent } from '../../record-content.ts'
+import { type ScannedRecord, toRemovalRecord, toScoreRecord } from '../../transfer.ts'
 import { fromPartitionKey, isPartitionKey } from '../matches/keys.ts'
 import { KEY_COLUMNS } from '../matches/match-store.ts'
 import { parseRow, PLAYER_COLUMNS, toNanos } from '../players/driver-tables.ts'
@@ -28,13 +28,14 @@ export async function* readRecords(
 
   yield* readCluster(bulk)
   yield* readSessions(bulk)
-  yield* readPlayers(bulk)
+  yield* readPlayers(bulk, () => true)
   yield* readMatchRows(bulk, runtime, () => true)
 }
 
-/** The other tables have typed columns, so their rows are always readable. */
-export function inspectRecords(bulk: BulkClient, runtime: Runtime): Records {
-  return readMatchRows(bulk, runtime, hasReadableContent)
+export async function* inspectRecords(bulk: BulkClient, runtime: Runtime): Records {
+  yield* readMatchRows(bulk, runtime, hasReadableContent)
+  yield* readPlayers(bulk, hasReadableContent)
+  yield* readSessions(bulk)
 }
 
 async function* readCluster(bulk: BulkClient): Records {
@@ -45,24 +46,27 @@ async function* readCluster(bulk: BulkClient): Records {
     if (ttl === null) yield { kind: 'region_states', name, entry }
 }
 
-async function* readPlayers(bulk: BulkClient): Records {
+async function* readPlayers(bulk: BulkClient, isReadable: ContentCheck): Records {
   for await (const row of bulk.scan('players', 'player_hash', PLAYER_COLUMNS)) {
     const { score, ...player } = parseRow(row)
-    if (score !== undefined) yield toScoreRecord(row['player_id'], { ...player, score })
+    const { player_id: id, player_hash: hash } = row
+    if (score !== undefined) {
+      const record = toScoreRecord(id, { ...player, score })
+      const remove = () => bulk.delete('players', 'player_hash = ?', [hash])
+      yield id !== null && isReadable(record)
+        ? record
+        : { kind: 'unreadable', name: recordName('scores', id ?? hash), remove }
+    }
 
     const timestamp = toNanos(row['removal_stamp'])
-    if (timestamp > 0n) yield toRemovalRecord(row['player_hash'], { ...player, timestamp })
+    if (timestamp > 0n) yield toRemovalRecord(hash, { ...player, timestamp })
   }
 
   for await (const row of bulk.scan('protected_metadata', 'player_hash', 'player_hash, value'))
     if (row['value']) yield { kind: 'protected_metadata', playerHash: row['player_hash'], json: row['value'] }
 }
 
-async function* readMatchRows(
-  bulk: BulkClient,
-  runtime: Runtime,
-  isReadable: (record: MatchRecord) => boolean,
-): Records {
+async function* readMatchRows(bulk: BulkClient, runtime: Runtime, isReadable: ContentCheck): Records {
   const expiryMs = (row: cassandra.types.Row) => runtime.wallNowMs() + row['ttl'] * 1_000
 
   for (const kind of Object.keys(KEY_COLUMNS) as MatchTable[]) {

@@ -1,5 +1,6 @@
+import { recordName } from '../../../../base/discards.ts'
 import type { Session } from '../../../sessions/session.ts'
-import type { SessionRecord } from '../../transfer.ts'
+import type { ScannedRecord, UnreadableRecord } from '../../transfer.ts'
 import { markerKey } from '../deletion/session-deleter.ts'
 import { countColumn, parseRelocation, parseSlot } from '../sessions/cql.ts'
 import { parseSession, SESSION_CQL } from '../sessions/session-columns.ts'
@@ -7,8 +8,13 @@ import type { BulkClient } from './bulk-client.ts'
 
 const COLUMNS = `${SESSION_CQL.names}, active_session_id`
 
-export async function* readSessions(bulk: BulkClient): AsyncGenerator<SessionRecord> {
+export async function* readSessions(bulk: BulkClient): AsyncGenerator<ScannedRecord> {
   for await (const rows of bulk.scanPages('user_sessions', 'user_id', COLUMNS)) {
+    // A row without a session ID has only its partition's static columns.
+    for (const row of rows)
+      if (row['session_id'] !== null && !parseSession(row))
+        yield unreadableSession(bulk, row['user_id'], row['session_id'])
+
     const storedSessions = rows.flatMap((row) => parseSession(row) ?? [])
     const sessions = await withoutDeleted(bulk, storedSessions)
     const slotHolders = new Set(rows.map((row) => parseSlot(row).activeSessionId))
@@ -31,6 +37,12 @@ export async function* readSessions(bulk: BulkClient): AsyncGenerator<SessionRec
       }
     }
   }
+}
+
+function unreadableSession(bulk: BulkClient, userId: string, sessionId: string): UnreadableRecord {
+  const remove = () =>
+    bulk.delete('user_sessions', 'user_id = ? AND session_id = ? IF EXISTS', [userId, sessionId])
+  return { kind: 'unreadable', name: recordName('sessions', sessionId), remove }
 }
 
 /** An interrupted deletion leaves a row in `user_sessions`, which only its marker identifies as deleted. */

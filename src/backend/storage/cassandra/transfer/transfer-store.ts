@@ -1,3 +1,4 @@
+import cassandra from 'cassandra-driver'
 import { silentLogger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import type { Direction, TransferStore } from '../../transfer.ts'
@@ -34,7 +35,10 @@ export async function withCassandraTransfer<T>(
 
     const version = new KeyspaceVersion(client, keyspace, levels)
     const { settings, clusterValues } = sharedValues(client, options)
-    const bulk = new BulkClient(client, keyspace, runtime)
+    // A write that was acknowledged at LOCAL_QUORUM may exist at only one site, so an export reads every replica.
+    // An inspection must also work while a node is down.
+    const consistency = direction === 'inspect' ? levels.global : cassandra.types.consistencies.all
+    const bulk = new BulkClient(client, keyspace, consistency, runtime)
     return await use({
       clusterValues,
       serverRegistry: new CassandraServerRegistry(client, keyspace, levels),

@@ -1,7 +1,7 @@
 import type { Database, Key } from 'lmdb'
 import { recordName } from '../../../../base/discards.ts'
 import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../../matches/ports.ts'
-import { hasReadableContent } from '../../record-content.ts'
+import { type ContentCheck, hasReadableContent } from '../../record-content.ts'
 import {
   type MatchRecord,
   type ScannedRecord,
@@ -23,8 +23,8 @@ type Records = Generator<ScannedRecord>
 export function* readRecords(environment: Environment): Records {
   environment.refresh()
   yield* readCluster(environment)
-  yield* readSessions(environment, false)
-  yield* readPlayers(environment)
+  yield* readSessions(environment)
+  yield* readPlayers(environment, () => true)
   yield* readMatchRows(environment, () => true)
 }
 
@@ -32,8 +32,8 @@ export function* inspectRecords(environment: Environment): Records {
   environment.refresh()
   yield* readCluster(environment)
   yield* readMatchRows(environment, hasReadableContent)
-  yield* readPlayers(environment)
-  yield* readSessions(environment, true)
+  yield* readPlayers(environment, hasReadableContent)
+  yield* readSessions(environment)
 }
 
 function* readCluster(environment: Environment): Records {
@@ -52,13 +52,11 @@ function* readCluster(environment: Environment): Records {
   }
 }
 
-/** An import rebuilds the regions' lists, so an export does not check them. */
-function* readSessions(environment: Environment, checksLists: boolean): Records {
+function* readSessions(environment: Environment): Records {
   const tables = new SessionTables(environment)
   const read = (sessionId: string) =>
     tryDecode(() => {
       const record = tables.readRecord(sessionId)
-      if (record && checksLists) tables.checkListed(record.session)
       return record ? [record] : []
     })
   const remove = (sessionId: string) =>
@@ -72,13 +70,14 @@ function* readSessions(environment: Environment, checksLists: boolean): Records 
     yield* read(id) ?? [{ kind: 'unreadable', name: sessionName(id), remove: () => remove(id) }]
 }
 
-function* readPlayers(environment: Environment): Records {
+function* readPlayers(environment: Environment, isReadable: ContentCheck): Records {
   const { players, playerRemovals, protectedMetadata } = environment.tables
 
   for (const entry of players.getRange()) {
     const { key: id, value } = entry
     const row = parseScore(value)
-    if (row && typeof id === 'string') yield toScoreRecord(id, row)
+    const record = row && typeof id === 'string' && toScoreRecord(id, row)
+    if (record && isReadable(record)) yield record
     else
       yield unreadableRow(environment, recordName('scores', id), players, entry, () =>
         removeFromRanking(environment, String(id)),
@@ -96,7 +95,7 @@ function* readPlayers(environment: Environment): Records {
     yield { kind: 'protected_metadata', playerHash, json }
 }
 
-function* readMatchRows(environment: Environment, isReadable: (record: MatchRecord) => boolean): Records {
+function* readMatchRows(environment: Environment, isReadable: ContentCheck): Records {
   const { matchRows } = environment.tables
 
   for (const entry of matchRows.getRange()) {
