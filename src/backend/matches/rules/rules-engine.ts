@@ -92,7 +92,7 @@ export class RulesEngine {
       this.isTimerDue(match, nowMs)
     )
       throw new RulesThrottledError()
-    // The rules never get a rejected `leave` again, so it cannot wait.
+    // A player can always leave, and nothing sends that event a second time. The rules must therefore get it now.
     if (event.type !== 'leave' && this.#awaitsRollback(match, nowMs))
       throw new MatchRejectedError(
         'rules_failed',
@@ -202,12 +202,12 @@ export class RulesEngine {
   }
 
   /**
-   * Rules that work on this server do not show that the players can move, because theirs may still have the broken ones.
-   * The wait is over before a failed retry can end the match.
+   * Returns true if a paused match must stay paused, because a player's server may still have the broken rules.
+   * A live match ends if it is still paused after `MAX_FAILURE_MS`, so from then on, any server may resume it.
    */
-  #awaitsRollback({ queue, timerFailure }: RulesMatch, nowMs: number): boolean {
-    if (!timerFailure) return false
-    return nowMs - timerFailure.sinceMs < MAX_FAILURE_MS && this.#isQueueSplit(queue)
+  #awaitsRollback({ queue, isAsync, timerFailure }: RulesMatch, nowMs: number): boolean {
+    if (!timerFailure || !this.#isQueueSplit(queue)) return false
+    return isAsync || nowMs - timerFailure.sinceMs < MAX_FAILURE_MS
   }
 
   /** A retry only tests the rules. Its outcome is dropped, because the players get back the time since the last event. */
@@ -216,7 +216,9 @@ export class RulesEngine {
     if (!timerFailure)
       return recordTimer(match, this.#send({ ...match, timerAtMs: undefined }, TIMER, nowMs), nowMs)
 
-    this.#run(match, TIMER, (rules) => reduce(rules, matchAtFailure(match, timerFailure), TIMER, nowMs))
+    // A `leave` during the pause may have canceled the timer.
+    if (match.timerAtMs !== undefined)
+      this.#run(match, TIMER, (rules) => reduce(rules, matchAtFailure(match, timerFailure), TIMER, nowMs))
     // An asynchronous match must not expire before the restarted turn is over.
     return postponeExpiry(this.#clock.resume(match, nowMs))
   }
@@ -230,9 +232,11 @@ export class RulesEngine {
     return unlessFailed(() => this.#send(sent, { type: 'back', userId: member.userId }, nowMs))
   }
 
-  /** Any event that succeeds resumes a match whose timer has failed. */
+  /** Any event that succeeds resumes a match whose timer has failed, unless the match awaits a rollback. */
   #send(match: RulesMatch, event: RulesEvent, nowMs: number): Match {
-    const settled = this.#clock.resume(match, nowMs)
+    const settled = this.#awaitsRollback(match, nowMs)
+      ? this.#clock.settle(match, nowMs)
+      : this.#clock.resume(match, nowMs)
     const current = 'userId' in event ? postponeExpiry(settled) : settled
     const next = this.#run(match, event, (rules) => reduce(rules, current, event, nowMs))
     this.#warnOfUnreachableTimer(next)

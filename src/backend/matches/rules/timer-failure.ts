@@ -25,7 +25,9 @@ export function failTimer(match: RulesMatch, eventAtMs: number, nowMs: number): 
 
 /** Returns the match as the failed event saw it. A retry gets the same input, so that it tests the rules and not the time. */
 export function matchAtFailure(match: RulesMatch, { eventAtMs }: TimerFailure): RulesMatch {
-  return { ...match, timerAtMs: undefined, clock: { ...match.clock, pausedMs: 0, settledAtMs: eventAtMs } }
+  // A `leave` during the pause may have postponed the timer, and the rules must never get that event early.
+  const settledAtMs = Math.max(eventAtMs, match.timerAtMs ?? eventAtMs)
+  return { ...match, timerAtMs: undefined, clock: { ...match.clock, pausedMs: 0, settledAtMs } }
 }
 
 /** The jitter comes from the match ID, because a change must have the same outcome when it is repeated after a conflict. */

@@ -51,11 +51,14 @@ export class Deployment {
 
     return {
       crash,
+      /** Shuts the server down, as SIGTERM does. */
+      stop: () => this.#wait(server.stop()).then(crash),
       send,
-      /** Starts a match between ann and bob, and returns its path. */
-      async startMatch(): Promise<string> {
+      /** Starts a match between ann and her opponents, and returns its path. */
+      async startMatch(opponents = ['bob']): Promise<string> {
         const { body } = await send('PUT /game/players/ann/ticket', { queue: queue.name, lobby: 'new' })
-        await send('PUT /game/players/bob/ticket', { lobby: body.match.code })
+        for (const userId of opponents)
+          await send(`PUT /game/players/${userId}/ticket`, { lobby: body.match.code })
         const match = `/game/matches/${body.match.match_id}`
         if (!queue.isAsync) await send(`POST ${match}/start`, { user_id: 'ann' })
         return match
