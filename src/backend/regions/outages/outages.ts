@@ -20,6 +20,7 @@ export interface Outage {
 /** The part of another server's lease that lists its outages up to the time of the renewal. */
 export interface PeerOutages {
   readonly renewedAt: number
+  /** Never includes a local outage, because servers do not publish those. */
   readonly outages: readonly Outage[]
 }
 
@@ -50,7 +51,8 @@ export function inheritOutages(
 
   const { renewedAt, outages } = lastRenewal
   const last = outages.at(-1)
-  // A crash loop is one outage. The outage that begins at 0 precedes the cluster's first start, so it is no crash.
+  // If the previous server stopped soon after an outage, it may be in a crash loop, so extend that outage.
+  // Never extend an outage that starts at 0. It only stands for the time before the cluster's first start.
   if (last && last.startMs > 0 && renewedAt - last.endMs < MIN_UPTIME_MS)
     return [...outages.slice(0, -1), { startMs: last.startMs, endMs: nowMs }]
   return addOutage(outages, { startMs: Math.min(renewedAt, nowMs), endMs: nowMs })

@@ -76,13 +76,14 @@ describe('the outage monitor', () => {
     },
   )
 
-  it('[MATCH-203] recognizes a local outage before it has ended', async () => {
+  it('[MATCH-203] recognizes a local outage before it has ended, and does not publish it', async () => {
     const { monitor, store, runtime, advance } = await startMonitor()
     monitor.recordPeers([])
     store.check = hang
     await advance(10_000)
     monitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
     expect(monitor.outages.at(-1)).toMatchObject({ endMs: runtime.wallNowMs(), isLocal: true })
+    expect(monitor.published).toEqual([])
   })
 
   it('[MATCH-202] assumes only the time since the last renewal, even before it has read the leases', async () => {
