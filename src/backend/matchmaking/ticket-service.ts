@@ -112,7 +112,14 @@ export class TicketService {
         const current = await ticketRows.read(attempt, command.userId)
         if (current && isRepeat(current.ticket, command)) return current
 
-        const created = await this.#decide(attempt, current, command, request, queue, readOpen)
+        const created = await this.#findSeatOrCreateTicket(
+          attempt,
+          current,
+          command,
+          request,
+          queue,
+          readOpen,
+        )
         if ('status' in created) {
           isExistingSeat = true
           return created
@@ -136,10 +143,10 @@ export class TicketService {
   }
 
   /**
-   * Returns the ticket to write, or the seat that the player already has. Reading all open matches is expensive, so every
-   * check that can do without them comes first.
+   * Returns the seat that the request leads to if the player already has it, and otherwise the ticket to write. Reading
+   * all open matches is expensive, so every check that can do without them comes first.
    */
-  async #decide(
+  async #findSeatOrCreateTicket(
     attempt: Attempt,
     current: TicketState | undefined,
     command: CreateTicket,
@@ -149,21 +156,20 @@ export class TicketService {
   ): Promise<Offer | TicketState> {
     const { lobbies, runtime } = this.#deps
     const { userId } = command
-    const create = () => createTicket(current, command, request, queue, runtime.wallNowMs())
-    if (!queue.isAsync || !current) return create()
+    const nowMs = runtime.wallNowMs()
+    if (!queue.isAsync || !current) return createTicket(current, command, request, queue, nowMs)
 
     const openIds = addMatch(current)?.openMatchIds ?? []
     const targetId = lobbies.targetId(request)
-    const likely = targetId && openIds.includes(targetId) ? await attempt.readMatch(targetId) : current.match
-    const likelySeat = likely && this.#findSeat([likely], userId, request)
-    if (likelySeat) return likelySeat
+    const targetOrLastMatch =
+      targetId && openIds.includes(targetId) ? await attempt.readMatch(targetId) : current.match
+    const seat = targetOrLastMatch && this.#findSeat([targetOrLastMatch], userId, request)
+    if (seat) return seat
 
-    const created = create()
-    const open = await this.#confirm(attempt, await readOpen(openIds), userId, request)
-    return (
-      this.#findSeat(open.matches, userId, request) ??
-      admitAsyncTicket(created, open, queue, runtime.wallNowMs())
-    )
+    const ticket = createTicket(current, command, request, queue, nowMs)
+    let open = await readOpen(openIds)
+    if (attempt.level === 'serial') open = await this.#rereadTargetAndUnplayed(attempt, open, userId, request)
+    return this.#findSeat(open.matches, userId, request) ?? admitAsyncTicket(ticket, open, queue, nowMs)
   }
 
   /** A rejected request runs twice, and its second attempt reuses the rows of the first. */
@@ -176,23 +182,21 @@ export class TicketService {
     }
   }
 
-  /** In a serial attempt, reads again the few matches whose stale rows would return a seat, or count one as unplayed. */
-  async #confirm(
+  /** A stale row of one of these few matches could return a seat that has ended, or count a played one as unplayed. */
+  async #rereadTargetAndUnplayed(
     attempt: Attempt,
     open: ListedMatches,
     userId: string,
     request: TicketRequest,
   ): Promise<ListedMatches> {
-    if (attempt.level !== 'serial') return open
-
     const unplayed = open.matches
       .filter((match) => hasUnplayedSeat(match, userId))
       .slice(0, MAX_UNPLAYED_SEATS)
-    const confirm = async (match: Match) => {
-      const isDecisive = unplayed.includes(match) || this.#deps.lobbies.isTarget(match, request)
-      return (isDecisive && (await attempt.readMatch(match.matchId))) || match
+    const reread = async (match: Match) => {
+      const mustBeCurrent = unplayed.includes(match) || this.#deps.lobbies.isTarget(match, request)
+      return (mustBeCurrent && (await attempt.readMatch(match.matchId))) || match
     }
-    return { ...open, matches: await Promise.all(open.matches.map(confirm)) }
+    return { ...open, matches: await Promise.all(open.matches.map(reread)) }
   }
 
   #findSeat(matches: readonly Match[], userId: string, request: TicketRequest): TicketState | undefined {
