@@ -2,6 +2,7 @@
 import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
 import type { RulesContext, RulesEvent, RulesLogEntry, RulesOutcome } from 'gamemesh'
 import {
+  canCancel,
   type Game,
   isToMove,
   type Move,
@@ -211,11 +212,7 @@ function resign(state: State, color: Color, nowMs: number): Step {
 
 /** A player can cancel a daily lobby just as an opponent joins it, which must not count as a loss. */
 function leave(state: State, color: Color, nowMs: number): Step {
-  const { timeControl, history } = state.game
-  const hasMoved = history.length > (color === 'w' ? 0 : 1)
-  return timeControl.isDaily && !hasMoved
-    ? finish(state, draw('canceled'), nowMs)
-    : resign(state, color, nowMs)
+  return canCancel(state.game, color) ? finish(state, draw('canceled'), nowMs) : resign(state, color, nowMs)
 }
 
 /** A match has one timer, so it is set to the earliest deadline. */

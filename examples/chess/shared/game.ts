@@ -65,6 +65,11 @@ export function opposite(color: Color): Color {
   return color === 'w' ? 'b' : 'w'
 }
 
+/** A player who leaves a daily game before moving cancels it, and does not lose. */
+export function canCancel({ timeControl, history }: Game, color: Color): boolean {
+  return timeControl.isDaily && history.length <= (color === 'w' ? 0 : 1)
+}
+
 export function isToMove(game: Game, color: Color): boolean {
   return game.turn === color && !game.outcome
 }

@@ -17,7 +17,7 @@ const MESSAGES: Messages = {
   not_enough_players: 'Your opponent has left.',
   ticket_open: 'Finish your live game first.',
   too_many_matches:
-    'You have too many games. Make your first move in the new ones when it is your turn, or finish one.',
+    'You have too many games. Make your first move in a new one, cancel one whose opponent has not started for an hour, or finish one.',
   ticket_timed_out: 'No other players are looking for a game. Try again, or invite a friend.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
@@ -33,6 +33,6 @@ export function isTemporary(error: unknown): boolean {
 export function describeError(error: unknown, messages: Messages = {}): string {
   if (!(error instanceof GamemeshError)) return String(error)
   if (error.code === 'cooldown')
-    return `You left a game early, or started too many. Try again in ${formatTime(error.retryAfterMs ?? 0)}.`
+    return `You left or did not start a game, or started too many. Try again in ${formatTime(error.retryAfterMs ?? 0)}.`
   return messages[error.code] ?? MESSAGES[error.code] ?? error.message
 }

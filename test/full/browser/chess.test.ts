@@ -1,7 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { connect, loginAsGuest } from '../../../src/client/index.ts'
 import { expectAccessible } from '../../integration/browser/accessibility.ts'
 import { openBrowser } from '../../integration/browser/browser.ts'
 import {
@@ -64,13 +63,19 @@ async function startGame(timeControl = '10+0'): Promise<Players> {
   return startLobby(host, await join(link, 'Bob'))
 }
 
-/** The page has no button for this, because only a lobby can be canceled. */
-async function joinAndLeave(queue: string): Promise<void> {
-  const guest = await loginAsGuest(url)
-  const client = await connect(url, { token: guest.token })
-  const session = await client.start(guest.userId)
-  await (await session.play(queue)).leave()
-  await session.exit()
+async function joinAndCancel(timeControl: string): Promise<void> {
+  const player = await open(url, 'Eve', SMALL_PHONE)
+  await player.chooseTimeControl(timeControl)
+  await player.click('Quick play')
+  await player.button('Offer a draw').waitFor()
+  expect(await player.button('Resign').count()).toBe(0)
+  await takeScreenshots([player.page], 'unplayed')
+
+  await player.click('Cancel game')
+  await expectAccessible(player.page)
+  await takeScreenshots([player.page], 'cancel')
+  await player.click('Yes, cancel it')
+  await player.listedGame('Finished', 'You left before moving').waitFor()
 }
 
 async function downloadPgn(viewer: ChessPage): Promise<string> {
@@ -316,7 +321,7 @@ it('[GAME-1104] a player whose opponent left before moving is told so, and finds
   await alice.chooseTimeControl('3 days')
   await alice.click('Quick play')
   await alice.click('Done')
-  await joinAndLeave('daily-3')
+  await joinAndCancel('3 days')
 
   const row = alice.listedGame('Finished', 'Left before moving')
   expect(await row.innerText()).toContain('Canceled')

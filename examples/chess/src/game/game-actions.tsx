@@ -1,20 +1,32 @@
 import { useState } from 'react'
 import type { View } from '../../rules.ts'
-import { type Action, opposite } from '../../shared/game.ts'
+import { type Action, canCancel, opposite } from '../../shared/game.ts'
 import { useAction } from '../hooks/use-action.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 import { Dialog } from '../ui/dialog.tsx'
 
-export function GameActions({ match, view }: { match: ChessMatch; view: View }) {
-  const [isResigning, setIsResigning] = useState(false)
+interface Props {
+  match: ChessMatch
+  view: View
+  onCanceled: () => void
+}
+
+export function GameActions({ match, view, onCanceled }: Props) {
+  const [dialog, setDialog] = useState<'resign' | 'cancel'>()
+  const closeDialog = () => setDialog(undefined)
   const { run, isPending, error } = useAction()
   const send = (action: Action) => run(match.move({ action }))
 
   // Resigning is a move, because a player who calls `match.leave()` gets no final position and no rematch.
   function resign() {
-    setIsResigning(false)
+    closeDialog()
     send('resign')
+  }
+
+  function cancel() {
+    closeDialog()
+    run(match.leave().then(onCanceled))
   }
 
   return (
@@ -44,14 +56,28 @@ export function GameActions({ match, view }: { match: ChessMatch; view: View }) 
           >
             {view.drawOfferBy ? 'Draw offered' : 'Offer a draw'}
           </button>
-          <button className="button" onClick={() => setIsResigning(true)}>
-            Resign
-          </button>
+          {canCancel(view, view.myColor) ? (
+            <button className="button" disabled={isPending} onClick={() => setDialog('cancel')}>
+              Cancel game
+            </button>
+          ) : (
+            <button className="button" onClick={() => setDialog('resign')}>
+              Resign
+            </button>
+          )}
         </div>
       )}
 
-      {isResigning && (
-        <Dialog title="Resign this game?" onClose={() => setIsResigning(false)}>
+      {dialog === 'cancel' && (
+        <Dialog title="Cancel this game?" closeLabel="Keep playing" onClose={closeDialog}>
+          <p className="hint">You have not moved yet, so this is not a loss.</p>
+          <button className="button primary" onClick={cancel}>
+            Yes, cancel it
+          </button>
+        </Dialog>
+      )}
+      {dialog === 'resign' && (
+        <Dialog title="Resign this game?" onClose={closeDialog}>
           <button className="button primary" onClick={resign}>
             Yes, resign
           </button>

@@ -55,7 +55,7 @@ export function Play({ session, match, router }: Props) {
       ) : (
         <>
           <Alert message={error} />
-          <GameActions match={match} view={view} />
+          <GameActions match={match} view={view} onCanceled={goHome} />
         </>
       )}
     </Table>

@@ -2,11 +2,12 @@ import type { ReactNode, SyntheticEvent } from 'react'
 
 interface Props {
   title: string
+  closeLabel?: string
   onClose: () => void
   children: ReactNode
 }
 
-export function Dialog({ title, onClose, children }: Props) {
+export function Dialog({ title, closeLabel = 'Cancel', onClose, children }: Props) {
   function requestClose(event: SyntheticEvent) {
     event.preventDefault()
     onClose()
@@ -18,7 +19,7 @@ export function Dialog({ title, onClose, children }: Props) {
         <h2>{title}</h2>
         {children}
         <button className="button" onClick={onClose}>
-          Cancel
+          {closeLabel}
         </button>
       </div>
     </dialog>
