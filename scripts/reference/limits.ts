@@ -324,6 +324,11 @@ const SUBJECTS: readonly Subject[] = [
         `${time(asyncMatch.GIVEN_UP_SEAT_MS)} from when it was taken`,
         `${problem('cooldown')}, except for tickets from your backend`,
       ],
+      [
+        'Time for a first move while an opponent waits for theirs',
+        time(asyncMatch.IDLE_TURN_MS),
+        'If the opponent then leaves, the idle player gives up the seat instead.',
+      ],
       ['A lobby or a rematch offer', time(asyncMatch.ASYNC_LOBBY_MS), 'It expires.'],
       [
         "Time since a player's last move or departure",

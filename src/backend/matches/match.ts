@@ -241,10 +241,10 @@ export interface Member {
   readonly moveIds?: readonly (readonly [id: string, stateVersion: number])[]
   /** The state version of the last move that was dropped from `moveIds`. */
   readonly forgottenVersion?: number
-  /** In a public asynchronous match, whether one of the member's moves has started a turn. If it is absent, any move counts. */
+  /** In a public asynchronous match, whether the member has made a move that counts as playing. If it is absent, any move counts. */
   readonly hasPlayed?: boolean
-  /** When the member gave up a seat in a public asynchronous match or lobby without having played. */
-  readonly gaveUpAtMs?: number
+  /** When the member was found at fault for a public asynchronous seat. It counts against them once their seat has ended. */
+  readonly gaveUpAtMs?: number | undefined
 }
 
 export interface Departure {

@@ -1,5 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
+import { replaceWaitingMembers } from '../matches/async/public-seats.ts'
 import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
@@ -216,7 +217,10 @@ export class LobbyService {
 
       const nowMs = member.joinedAtMs
       // One bad ticket must not block its pool, so a public lobby also removes the rejected members who were waiting.
-      const rejected = lobby.lobby.isPublic ? rejectedUserIds(seated, error) : [member.userId]
+      const rejected = lobby.lobby.isPublic ? rejectedUserIds(lobby, member, error) : [member.userId]
+      if (rejected.length === 0)
+        return ticketState(ticket, await attempt.writeMatch(lobby, replaceWaitingMembers(lobby, member)))
+
       const isJoinRejected = rejected.includes(member.userId)
       const remaining = rejected
         .filter((userId) => userId !== member.userId)
@@ -239,7 +243,7 @@ export class LobbyService {
     if (!isFull) return lobby
 
     const members = lobby.members.map((member): Member =>
-      member.departure ? member : { ...member, isReady: true },
+      member.departure ? member : { ...member, isReady: true, gaveUpAtMs: undefined },
     )
     return this.#startAsync({ ...lobby, members }, queue)
   }
@@ -315,9 +319,9 @@ export class LobbyService {
   }
 }
 
-/** If the rules name nobody, or have failed, any of the members can be the cause. */
-function rejectedUserIds(match: Match, error: MatchRejectedError): string[] {
-  const members = currentMembers(match).map(({ userId }) => userId)
-  const named = error instanceof RulesRejectedError ? members.filter((id) => error.userIds.includes(id)) : []
-  return named.length > 0 ? named : members
+/** Returns the players who are known to have made the start fail. */
+function rejectedUserIds(lobby: LobbyMatch, newcomer: Member, error: MatchRejectedError): string[] {
+  const userIds = [...currentMembers(lobby), newcomer].map(({ userId }) => userId)
+  if (userIds.length === 1) return userIds
+  return error instanceof RulesRejectedError ? userIds.filter((id) => error.userIds.includes(id)) : []
 }

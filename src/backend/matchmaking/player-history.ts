@@ -9,7 +9,7 @@ import {
   rejectionReason,
   startTimeMs,
 } from '../matches/match.ts'
-import { findMember, updateMember } from '../matches/roster.ts'
+import { findMember, hasOpenSeat, updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
 import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
@@ -45,7 +45,7 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
   return recordSeat(addGivenUpSeats(charged, [match], member.userId), match, member.userId)
 }
 
-/** Penalizes the seats that the player gave up in these matches. Pass each match once, when its seat leaves the open list. */
+/** Penalizes the seats that the player gave up in these matches. Pass each match only once after its seat has ended. */
 export function addGivenUpSeats(
   history: PlayerHistory,
   matches: readonly Match[],
@@ -53,7 +53,8 @@ export function addGivenUpSeats(
 ): PlayerHistory {
   const seats = matches.flatMap((match) => {
     const member = findMember(match, userId)
-    return member?.gaveUpAtMs === undefined ? [] : { takenAtMs: member.joinedAtMs, atMs: member.gaveUpAtMs }
+    if (member?.gaveUpAtMs === undefined || hasOpenSeat(match, userId)) return []
+    return { takenAtMs: member.joinedAtMs, atMs: member.gaveUpAtMs }
   })
 
   let next = history
@@ -82,7 +83,7 @@ export function checkUnplayedSeats(
   if (freeCount <= 0)
     throw new MatchRejectedError(
       'too_many_matches',
-      `A player can have ${MAX_UNPLAYED_SEATS} public matches and lobbies in which they have not moved yet. Move in one first, or wait for your turn.`,
+      `A player can have ${MAX_UNPLAYED_SEATS} public matches and lobbies in which they have not moved yet. Move in one, or leave one in which the opponent has not made a first move for an hour.`,
     )
 
   // A seat from the distant future was recorded by a server whose clock was wrong.
@@ -93,7 +94,7 @@ export function checkUnplayedSeats(
   if (waitSeconds > 0)
     throw new CooldownError(
       waitSeconds,
-      `The player gave up a public match without moving, and it still counts toward the limit of ${MAX_UNPLAYED_SEATS} such matches.`,
+      `The player gave up a public seat, or kept an opponent waiting, without moving. That seat still counts toward the limit of ${MAX_UNPLAYED_SEATS}.`,
     )
 }
 

@@ -121,13 +121,12 @@ describe('the waiting lobby', () => {
   it.each([
     ['throw', '"poison"'],
     ['name nobody', '"unlucky"'],
-  ])('[LOBBY-945] is emptied if the rules %s at its start', async (_name, dataJson) => {
+  ])('[LOBBY-945] keeps only the newcomer if the rules %s at its start', async (_name, dataJson) => {
     const { playAlone, history } = await asyncCluster()
     await playAlone('eve', { dataJson })
 
-    expect(await playAlone('ann')).toMatchObject({ status: 'rejected' })
-    expect(await history('eve')).toMatchObject([{ status: 'ended' }])
-    await playAlone('ann')
+    expect(seated((await playAlone('ann')).match)).toEqual(['ann'])
+    expect((await history('eve'))[0]?.members[0]?.departure).toMatchObject({ isRemoved: true })
     expect(seated((await playAlone('bob')).match)).toEqual(['ann', 'bob'])
   })
 

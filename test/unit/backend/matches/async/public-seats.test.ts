@@ -86,7 +86,7 @@ describe('one guest in a daily queue', () => {
     expect(ticket).toMatchObject({
       status: 409,
       code: 'too_many_matches',
-      detail: expect.stringContaining('Move in one'),
+      detail: expect.stringMatching(/Move in one.* leave one .* for an hour/),
     })
   })
 
@@ -165,6 +165,19 @@ const REMOVING = {
       const first = players.slice(0, 1).map(({ userId }) => userId)
       if (event.type === 'start') return { state: 0, turn: first, timerAtMs: nowMs + MINUTE_MS }
       return event.type === 'timer' ? { state, remove: first } : { state }
+    },
+    view: () => 0,
+  }),
+}
+
+/** In these rules, everyone has the turn, and the match ends when all have moved or after 12 hours. */
+const SIMULTANEOUS = {
+  rules: directRules({
+    reduce(moves: number | null, event, { players, nowMs }) {
+      if (moves === null)
+        return { state: 0, turn: players.map(({ userId }) => userId), timerAtMs: nowMs + 12 * HOUR_MS }
+      if (event.type !== 'move') return { state: moves, result: event.type }
+      return { state: moves + 1, result: moves + 1 === players.length ? 'scored' : null }
     },
     view: () => 0,
   }),
@@ -273,9 +286,52 @@ describe('giving up such a seat', () => {
       },
     ],
     [
-      'leaving a lobby in which others wait',
+      'leaving the same lobby twice while others wait',
       TRIO,
-      async ({ game }) => (await game('bob', 'ann')).leave('ann'),
+      async ({ game, playAlone }) => {
+        const { pool, leave } = await game('bob', 'ann')
+        await leave('ann')
+        await playAlone('ann', { pool })
+        await leave('ann')
+      },
+    ],
+    [
+      'leaving before the opponent has had an hour',
+      {},
+      async ({ game, skip }) => {
+        const match = await game('bob', 'ann')
+        await skip(59 * MINUTE_MS)
+        await match.leave('ann')
+      },
+    ],
+    [
+      'leaving after an hour of a turn that both have',
+      SIMULTANEOUS,
+      async ({ game, skip }) => {
+        const match = await game('bob', 'ann')
+        await skip(HOUR_MS)
+        await match.leave('ann')
+      },
+    ],
+    [
+      'holding the turn for an hour, with a chat message, until the opponent resigns',
+      {},
+      async ({ game, skip }) => {
+        const match = await game('ann', 'bob')
+        await match.move('ann', { keepsTurn: true })
+        await skip(HOUR_MS)
+        await match.move('bob', { result: 'resigned' })
+      },
+    ],
+    [
+      'letting the clock run out after a chat message',
+      {},
+      async ({ game, skip, matchOf }) => {
+        const match = await game('ann', 'bob')
+        await match.move('ann', { keepsTurn: true, delayMs: HOUR_MS })
+        await skip(2 * HOUR_MS)
+        await matchOf(match.matchId).get()
+      },
     ],
     [
       'leaving after a later ticket',
@@ -317,7 +373,7 @@ describe('giving up such a seat', () => {
 
   it('[MATCH-1101] keeps it counted until a day after it was taken, whatever happens to later tickets', async () => {
     const { game, put, cancel, get, skip, countFreeSeats } = await publicCluster()
-    const matches = [await game('bob', 'ann')]
+    const matches = [await game('ann', 'bob')]
     await skip(HOUR_MS)
     matches.push(await game('bob', 'ann'), await game('bob', 'ann'))
     for (const match of matches) await match.leave('ann')
@@ -334,6 +390,41 @@ describe('giving up such a seat', () => {
 
   const HONEST: Scenario[] = [
     ['leaves a lobby in which nobody else waits', {}, async ({ game }) => (await game('ann')).leave('ann')],
+    [
+      'leaves a lobby that another has joined',
+      TRIO,
+      async ({ game }) => (await game('ann', 'bob')).leave('ann'),
+    ],
+    [
+      'is left after an hour by an opponent who has moved, and so has no seat at stake',
+      {},
+      async ({ game, skip }) => {
+        const match = await game('bob', 'ann')
+        await match.move('bob')
+        await skip(HOUR_MS)
+        await match.leave('bob')
+      },
+    ],
+    [
+      'moves in a simultaneous turn, and wins on time',
+      SIMULTANEOUS,
+      async ({ game, skip, matchOf }) => {
+        const match = await game('bob', 'ann')
+        await match.move('ann')
+        await skip(13 * HOUR_MS)
+        expect(await matchOf(match.matchId).get()).toMatchObject({ status: 'ended' })
+      },
+    ],
+    [
+      'moves in a simultaneous turn, hours before the opponent',
+      SIMULTANEOUS,
+      async ({ game, skip }) => {
+        const match = await game('bob', 'ann')
+        await match.move('ann')
+        await skip(2 * HOUR_MS)
+        await match.move('bob')
+      },
+    ],
     ['cancels a ticket', {}, ({ put, cancel }) => put('ann').then(() => cancel('ann'))],
     ['was left by the opponent', {}, async ({ game }) => (await game('ann', 'bob')).leave('bob')],
     [
@@ -399,13 +490,118 @@ describe('giving up such a seat', () => {
     expect(await cluster.countFreeSeats()).toBe(3)
   })
 
-  it('[MATCH-1101] frees it if the player has waited a day for the opponent', async () => {
+  it('[MATCH-1101] frees it if the player took it a day ago', async () => {
     const { game, skip, countFreeSeats } = await publicCluster()
-    const match = await game('bob', 'ann')
+    const match = await game('ann', 'bob')
     await skip(DAY_MS)
     await match.leave('ann')
 
     expect(await countFreeSeats()).toBe(3)
+  })
+})
+
+describe('a player who has had the turn for an hour without moving', () => {
+  it.each(['leave', 'resign'])('[MATCH-1105] pays for the seats of the strangers who %s', async (how) => {
+    const { playAlone, put, matchOf, skip } = await asyncCluster()
+    for (const stranger of ['ann', 'bob', 'cid']) {
+      await playAlone('eve')
+      const match = matchOf((await playAlone(stranger)).ticket.matchId ?? '')
+      await skip(HOUR_MS)
+      await (how === 'leave' ? match.leave(stranger) : match.move(stranger, { result: 'resigned' }))
+
+      expect(await put(stranger, { lobby: 'new' })).toMatchObject({ status: 'matched' })
+      await skip(MINUTE_MS)
+    }
+
+    await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
+  })
+
+  it('[MATCH-1105] can be replaced by an opponent who has three such matches', async () => {
+    const { game, put, skip, countFreeSeats } = await publicCluster()
+    const matches = [await game('eve', 'ann'), await game('eve', 'ann'), await game('eve', 'ann')]
+    await expect(put('ann')).rejects.toMatchObject(TOO_MANY)
+
+    await skip(HOUR_MS)
+    for (const match of matches) await match.leave('ann')
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it('[MATCH-1105] has every seat back a day after taking it', async () => {
+    const { game, skip, countFreeSeats } = await publicCluster()
+    const matches = [await game('ann', 'eve'), await game('ann', 'eve'), await game('ann', 'eve')]
+    await skip(HOUR_MS)
+    for (const match of matches) await match.leave('eve')
+    expect(await countFreeSeats()).toBe(0)
+
+    await skip(23 * HOUR_MS)
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it.each([
+    ['pays once', false, 2],
+    ['pays nothing after a move', true, 3],
+  ])('[MATCH-1105] %s if the match goes on', async (_name, moves, freeSeats) => {
+    const { game, put, skip, countFreeSeats } = await publicCluster(TRIO)
+    const match = await game('ann', 'bob', 'cid')
+    await skip(HOUR_MS)
+    await match.leave('bob')
+    await put('ann', { lobby: 'new' })
+    await put('ann', { lobby: 'new' })
+
+    if (moves) await match.move('ann')
+    await match.leave('ann')
+    expect(await countFreeSeats()).toBe(freeSeats)
+  })
+})
+
+describe('a ticket that makes the start fail', () => {
+  it.each(['"poison"', '"unlucky"'])(
+    '[LOBBY-945] with %s costs only three strangers their seats',
+    async (dataJson) => {
+      const { playAlone, matchOf, row, skip } = await asyncCluster()
+      let lostSeats = 0
+
+      for (let count = 0; count < 6; count++) {
+        const pool = `pool-${count}`
+        const { matchId = '' } = (await playAlone(`stranger-${count}`, { pool })).ticket
+        const eve = await playAlone('eve', { pool, dataJson }).catch((error) => {
+          expect(error).toMatchObject(COOLDOWN)
+        })
+        if (eve?.status === 'matched') await matchOf(matchId).leave('eve')
+
+        if (seated(await row(matchId)).length === 0) lostSeats++
+        await skip(10 * MINUTE_MS)
+      }
+
+      expect(lostSeats).toBe(3)
+    },
+  )
+
+  it('[LOBBY-945] cannot wait next to one stranger after another', async () => {
+    const { playAlone, put, skip } = await asyncCluster(TRIO)
+    for (const pool of ['a', 'b', 'c']) {
+      await playAlone(`first-${pool}`, { pool })
+      await playAlone('eve', { pool, dataJson: '"poison"' })
+      await playAlone(`last-${pool}`, { pool })
+      await skip(10 * MINUTE_MS)
+    }
+
+    await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
+  })
+
+  it('[LOBBY-945] costs the newcomer nothing if it was the one waiting', async () => {
+    const { playAlone, matchOf, countFreeSeats } = await publicCluster()
+    await playAlone('eve', { dataJson: '"poison"' })
+    await playAlone('ann')
+    await matchOf((await playAlone('bob')).ticket.matchId ?? '').leave('bob')
+
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it('[LOBBY-945] is rejected in a game for one player', async () => {
+    const { playAlone } = await asyncCluster({ teams: 1, minPlayers: 1 })
+
+    expect(await playAlone('eve', { dataJson: '"unlucky"' })).toMatchObject({ status: 'rejected' })
   })
 })
 
