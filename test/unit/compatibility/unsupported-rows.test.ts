@@ -158,6 +158,16 @@ it('[UPG-2] a ticket with an unknown status is neither revealed nor replaced', a
   expect((await send(OPERATOR, 'GET /metrics')).text).toMatch(/gamemesh_discarded_total\{kind="ticket"/)
 })
 
+/** Starts enough matches that some of them share the shard of any other match. */
+async function expectOtherDeadlinesToFire({ lobby, skipAndSweep }: Awaited<ReturnType<typeof asyncCluster>>) {
+  const others = []
+  for (let index = 0; index < 12; index++) others.push(await lobby(`host${index}`, `guest${index}`))
+  for (const [index, other] of others.entries()) await other.move(`host${index}`, { delayMs: 60_000 })
+  await skipAndSweep(30_000)
+  await skipAndSweep(30_000)
+  for (const other of others) expect(await other.row()).toMatchObject({ status: 'ended' })
+}
+
 describe('a damaged row', () => {
   async function damage(store: MatchStore, table: MatchTable, key: string): Promise<void> {
     const { version = 0 } = (await store.read(table, key, 'serial', deadline)) ?? {}
@@ -178,18 +188,13 @@ describe('a damaged row', () => {
   ] satisfies [string, typeof damage][])(
     '[BAD-1] delays no other deadline, if it is a match that %s',
     async (_what, spoil) => {
-      const { lobby, memory, skipAndSweep } = await asyncCluster()
+      const cluster = await asyncCluster()
+      const { lobby, memory } = cluster
       const damaged = await lobby('ann', 'bob')
       await damaged.move('ann', { delayMs: 20_000 })
       await spoil(memory, 'matches', damaged.matchId)
 
-      // These are enough to share its shard.
-      const others = []
-      for (let index = 0; index < 12; index++) others.push(await lobby(`host${index}`, `guest${index}`))
-      for (const [index, other] of others.entries()) await other.move(`host${index}`, { delayMs: 60_000 })
-      await skipAndSweep(30_000)
-      await skipAndSweep(30_000)
-      for (const other of others) expect(await other.row()).toMatchObject({ status: 'ended' })
+      await expectOtherDeadlinesToFire(cluster)
     },
   )
 })
@@ -216,19 +221,14 @@ describe('an asynchronous match that a newer version wrote', () => {
   })
 
   it('[UPG-5] keeps its deadline for a server that can read it, and delays no other deadline', async () => {
-    const { lobby, memory, skipAndSweep } = await asyncCluster()
+    const cluster = await asyncCluster()
+    const { lobby, memory, skipAndSweep } = cluster
     const unsupported = await lobby('ann', 'bob')
     await unsupported.move('ann', { delayMs: 20_000 })
     await rewrite(memory, 'matches', unsupported.matchId, { mode: 'lockstep' })
     const before = await unsupported.row()
 
-    // These are enough to share its shard.
-    const others = []
-    for (let index = 0; index < 12; index++) others.push(await lobby(`host${index}`, `guest${index}`))
-    for (const [index, other] of others.entries()) await other.move(`host${index}`, { delayMs: 60_000 })
-    await skipAndSweep(30_000)
-    await skipAndSweep(30_000)
-    for (const other of others) expect(await other.row()).toMatchObject({ status: 'ended' })
+    await expectOtherDeadlinesToFire(cluster)
     expect(await unsupported.row()).toEqual(before)
 
     await rewrite(memory, 'matches', unsupported.matchId, { mode: 'rules' })
