@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { withCassandraTransfer } from '../../../src/backend/storage/cassandra/transfer/transfer-store.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
 import { callApi } from '../../support/call-api.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -67,6 +68,29 @@ it('[BAD-1] [BAD-2] an export names a session and a score that lack a column, an
   expect((await cluster.run(['records', 'list'])).stdout).not.toMatch(/sessions|scores/)
   const start = await callApi(await cluster.addServer(), 'POST /game/start', { user_id: 'cat' })
   expect(start.status).toBe(201)
+})
+
+it('[BAD-2] a score that replaces a damaged one survives the removal that was about to happen', async () => {
+  await using cluster = newCluster()
+  const server = await cluster.addServer()
+  const save = () => callApi(server, 'PUT /game/players/dan', { score: 1, metadata: { level: 2 } })
+  await save()
+  await keyspace.cql("UPDATE KS.players SET metadata = '{' WHERE player_hash = ?", [hashId('dan')])
+
+  const removed = await withCassandraTransfer(keyspace.options, 'inspect', runtime, async (store) => {
+    for await (const record of store.inspect()) {
+      if (record.kind !== 'unreadable' || record.name !== 'scores/dan') continue
+      await save()
+      await record.remove()
+      return true
+    }
+    return false
+  })
+  expect(removed).toBe(true)
+  expect((await callApi(server, 'GET /game/players/dan')).body).toMatchObject({
+    score: 1,
+    metadata: { level: 2 },
+  })
 })
 
 it('[HTTP-28] a server is not ready while Cassandra serves its reads but rejects its lease', async () => {

@@ -81,8 +81,8 @@ export class BulkClient {
     )
   }
 
-  async delete(table: string, condition: string, params: readonly unknown[]): Promise<void> {
-    const query = `DELETE FROM ${this.keyspace}.${table} WHERE ${condition}`
+  /** The statement must be idempotent. Unlike `write`, this method accepts a condition. */
+  async execute(query: string, params: readonly unknown[]): Promise<void> {
     await this.#retry(() => this.#client.execute(query, [...params], this.#options))
   }
 

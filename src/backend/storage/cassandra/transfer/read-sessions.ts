@@ -40,8 +40,8 @@ export async function* readSessions(bulk: BulkClient): AsyncGenerator<ScannedRec
 }
 
 function unreadableSession(bulk: BulkClient, userId: string, sessionId: string): UnreadableRecord {
-  const remove = () =>
-    bulk.delete('user_sessions', 'user_id = ? AND session_id = ? IF EXISTS', [userId, sessionId])
+  const query = `DELETE FROM ${bulk.keyspace}.user_sessions WHERE user_id = ? AND session_id = ? IF EXISTS`
+  const remove = () => bulk.execute(query, [userId, sessionId])
   return { kind: 'unreadable', name: recordName('sessions', sessionId), remove }
 }
 
