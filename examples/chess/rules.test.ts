@@ -184,6 +184,12 @@ test('a draw offer stands until the opponent moves, and only the opponent can ac
   assert.deepEqual(match.result, { winner: null, reason: 'agreement' })
 })
 
+test('a daily game has no draw offers until both players have moved', async () => {
+  const { match, white, black } = await newGame({ queue: 'daily-1', async: true })
+  assert.throws(() => match.move(white, { action: 'offerDraw' }), /Both players must move/)
+  assert.equal(match.view(black).canOfferDraw, false)
+})
+
 test('a player must move before offering another draw, and two offers agree', async () => {
   const { match, white, black, play } = await newGame()
 

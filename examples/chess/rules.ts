@@ -60,7 +60,7 @@ export function reduce(state: State | null, event: RulesEvent, context: RulesCon
 
 export function view(state: State, userId: string) {
   const myColor = colorOf(state, userId)
-  return { ...state.game, myColor, canOfferDraw: !state.hasOfferedDraw[myColor] }
+  return { ...state.game, myColor, canOfferDraw: allowsDraws(state.game) && !state.hasOfferedDraw[myColor] }
 }
 
 /** Exporting this function lets anyone who has the match's ID watch. */
@@ -190,7 +190,13 @@ function judgePosition(chess: Chess, { game, positions }: State): Outcome | unde
   return undefined
 }
 
+/** The server would count a draw before both first moves as giving up the seat. */
+function allowsDraws(game: Game): boolean {
+  return !canCancel(game, 'b')
+}
+
 function offerDraw(state: State, color: Color, nowMs: number): Step {
+  if (!allowsDraws(state.game)) return { error: 'Both players must move before a draw can be offered.' }
   if (state.game.drawOfferBy === opposite(color)) return finish(state, draw('agreement'), nowMs)
   if (state.hasOfferedDraw[color]) return { error: 'Make a move before you offer another draw.' }
 

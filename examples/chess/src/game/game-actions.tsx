@@ -70,7 +70,10 @@ export function GameActions({ match, view, onCanceled }: Props) {
 
       {dialog === 'cancel' && (
         <Dialog title="Cancel this game?" closeLabel="Keep playing" onClose={closeDialog}>
-          <p className="hint">You have not moved yet, so this is not a loss.</p>
+          <p className="hint">
+            You have not moved yet, so this is not a loss. If you cancel three games with strangers, you may
+            have to wait a day for the next.
+          </p>
           <button className="button primary" onClick={cancel}>
             Yes, cancel it
           </button>

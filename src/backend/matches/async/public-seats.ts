@@ -102,7 +102,8 @@ function wouldGiveUp(match: Match, userId: string): boolean {
   if (match.status !== 'lobby') return departedUserIds(match).length === 0
 
   // The others keep their seats in a lobby, but repeated visits would fill its roster, and it would expire.
-  return match.members.filter((member) => member.userId === userId).length > 1
+  const visits = match.members.filter((member) => member.userId === userId && !member.departure?.isRemoved)
+  return visits.length > 1
 }
 
 function markGivenUp(match: Match, userIds: readonly string[], nowMs: number): Match {

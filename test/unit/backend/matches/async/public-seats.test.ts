@@ -589,6 +589,19 @@ describe('a ticket that makes the start fail', () => {
     await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
   })
 
+  it('[MATCH-1102] does not make a replaced player pay again for leaving the same lobby', async () => {
+    const { playAlone, matchOf, row, skip } = await asyncCluster(TRIO)
+    await playAlone('ann')
+    await playAlone('eve', { dataJson: '"poison"' })
+    await playAlone('bob')
+    await skip(10 * MINUTE_MS)
+
+    const { matchId = '' } = (await playAlone('ann')).ticket
+    await matchOf(matchId).leave('ann')
+    const seats = (await row(matchId)).members.filter(({ userId }) => userId === 'ann')
+    expect(seats.map(({ gaveUpAtMs }) => gaveUpAtMs !== undefined)).toEqual([true, false])
+  })
+
   it('[LOBBY-945] costs the newcomer nothing if it was the one waiting', async () => {
     const { playAlone, matchOf, countFreeSeats } = await publicCluster()
     await playAlone('eve', { dataJson: '"poison"' })
