@@ -60,8 +60,12 @@ function serve({ folder, port, unsafe, under = [], queues }: Server): Running {
   })
 }
 
+/** The slowest disk takes too long for a lease renewal, so its server handles requests without ever being ready. */
 async function ready(url: string): Promise<void> {
-  await eventually('the server is ready', async () => (await fetch(`${url}/ready`)).ok || undefined)
+  await eventually('the server can use its store', async () => {
+    const { checks } = (await (await fetch(`${url}/ready`)).json()) as { checks: Record<string, string> }
+    return checks['store'] === 'ok' && checks['server'] !== 'discovering other servers'
+  })
 }
 
 async function stop(servers: readonly Running[]): Promise<void> {

@@ -73,7 +73,7 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
     expect(await run('doctor')).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(
-        /^(ok .*\n){6}note +the open matches were not checked.*\n +set MATCH_QUEUES.*\n$/,
+        /^(ok .*\n){7}note +the open matches were not checked.*\n +set MATCH_QUEUES.*\n$/,
       ),
     })
   })
