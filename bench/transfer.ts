@@ -4,9 +4,9 @@ import { mkdtempDisposableSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeExportFile } from '../src/cli/transfer/export-file.ts'
-import { runGamemesh } from '../test/integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../test/support/e2e/gamemesh-process.ts'
 import { samplePlayers } from '../test/support/sample-players.ts'
-import { startCassandraStore } from './cassandra-store.ts'
+import { startCassandraStore } from '../test/support/load/cassandra-store.ts'
 
 /** The young generation takes three semi-spaces, so the whole heap has 348 MiB, which is under 400 MB. */
 const HEAP_FLAGS = ['--max-old-space-size=300', '--max-semi-space-size=16']

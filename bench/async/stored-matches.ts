@@ -7,7 +7,7 @@ import type { MatchStore } from '../../src/backend/matches/ports.ts'
 import { addReminder } from '../../src/backend/matches/reminders/reminders.ts'
 import { withCassandraTransfer } from '../../src/backend/storage/cassandra/transfer/transfer-store.ts'
 import type { StoreRecord } from '../../src/backend/storage/transfer.ts'
-import { inTime, runtime } from '../../test/integration/cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../test/support/cassandra/keyspaces.ts'
 import type { Deployment } from './deployment.ts'
 import { Pair } from './players.ts'
 

@@ -1,10 +1,10 @@
 import { between, type RandomStream } from '../../src/base/rng.ts'
 import { type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
-import type { FleetWorld } from '../../test/simulation/fleet/fleet-world.ts'
-import { MatchSocket } from '../../test/simulation/fleet/matches/match-socket.ts'
-import { TURN_RULES, type TurnState } from '../../test/simulation/fleet/turns/turn-rules.ts'
-import { SimClock } from '../../test/simulation/world/sim-clock.ts'
-import { SimProcess, simRuntime } from '../../test/simulation/world/sim-process.ts'
+import type { FleetWorld } from '../../test/support/simulation/fleet/fleet-world.ts'
+import { MatchSocket } from '../../test/support/simulation/fleet/matches/match-socket.ts'
+import { TURN_RULES, type TurnState } from '../../test/support/simulation/fleet/turns/turn-rules.ts'
+import { SimClock } from '../../test/support/simulation/world/sim-clock.ts'
+import { SimProcess, simRuntime } from '../../test/support/simulation/world/sim-process.ts'
 
 export const QUEUE = 'duel'
 

@@ -3,11 +3,16 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { signPlayerToken } from '../../src/backend/auth/player-tokens.ts'
 import { connect, type GameSession, type Match } from '../../src/client/index.ts'
-import type { Quiz } from './quiz-rules.ts'
+import type { Quiz } from '../../test/support/quiz-rules.ts'
 
 export const PLAYER_KEY = 'the secret of the benchmark login service'
 export const QUEUES = {
-  quiz: { teams: 50, team_size: 1, min_players: 2, rules: join(import.meta.dirname, 'quiz-rules.ts') },
+  quiz: {
+    teams: 50,
+    team_size: 1,
+    min_players: 2,
+    rules: join(import.meta.dirname, '../../test/support/quiz-rules.ts'),
+  },
 }
 const ANSWER_LEAD_MS = 2_000
 

@@ -1,8 +1,8 @@
 // Scenarios that count what an operation costs, and whether that cost grows with the cluster.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inTime, runtime } from '../../test/integration/cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../test/support/cassandra/keyspaces.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
-import { Cluster, inParallel, sumMetric } from '../server-cluster.ts'
+import { Cluster, inParallel, sumMetric } from '../../test/support/load/server-cluster.ts'
 import { measureRoundTrips, startSiteServers } from '../sites/part.ts'
 import {
   measureStatements,
@@ -11,8 +11,8 @@ import {
   startDeployment,
   startProxiedCluster,
   startServers,
-} from './deployment.ts'
-import { Population, SCORE_INTERVAL_MS } from './population.ts'
+} from '../../test/support/load/deployment.ts'
+import { Population, SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
 import { atLeast, atMost, report, type Scenario } from './scenario.ts'
 
 const HOUR_MS = 3_600_000

@@ -1,10 +1,15 @@
 // Scenarios in which a fault hits a cluster under load.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createApi } from '../../test/support/sites/api.ts'
-import { percentile } from '../statistics.ts'
-import { type Deployment, measureStatements, POLL_CYCLE_SECONDS, startDeployment } from './deployment.ts'
-import { type Player, type Population, SCORE_INTERVAL_MS } from './population.ts'
-import { countPerSecond, recoverySeconds } from './recovery.ts'
+import { percentile } from '../../test/support/load/statistics.ts'
+import {
+  type Deployment,
+  measureStatements,
+  POLL_CYCLE_SECONDS,
+  startDeployment,
+} from '../../test/support/load/deployment.ts'
+import { type Player, type Population, SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
+import { countPerSecond, recoverySeconds } from '../../test/support/load/recovery.ts'
 import { atLeast, atMost, type Check, report, type Scenario, type Timeline } from './scenario.ts'
 
 export const TYPICAL_PLAYERS = { size: 400, inMatches: 0.1 }

@@ -4,9 +4,9 @@ import { on, setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { createApi } from '../../test/support/sites/api.ts'
-import { Cluster, inParallel } from '../server-cluster.ts'
-import { percentile } from '../statistics.ts'
-import { startServers } from './deployment.ts'
+import { Cluster, inParallel } from '../../test/support/load/server-cluster.ts'
+import { percentile } from '../../test/support/load/statistics.ts'
+import { startServers } from '../../test/support/load/deployment.ts'
 import { atMost, report, type Scenario } from './scenario.ts'
 
 const PLAYERS = 2_500

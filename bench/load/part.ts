@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs'
-import { startCassandraStore } from '../cassandra-store.ts'
+import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import type { ScenarioName } from '../options.ts'
 import type { Part } from '../part.ts'
 import { drawChart } from './chart.ts'

@@ -1,7 +1,7 @@
 import type { Env } from '../../test/support/server-process.ts'
-import { startCassandraStore } from '../cassandra-store.ts'
+import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import type { Part } from '../part.ts'
-import { Cluster } from '../server-cluster.ts'
+import { Cluster } from '../../test/support/load/server-cluster.ts'
 import { createReport, type Row } from './report.ts'
 import { measureBackfillRound, measureBusyQueue, measureFullRound, measureQuietQueue } from './rounds.ts'
 import {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { TestKeyspace } from '../../test/integration/cassandra/keyspaces.ts'
+import type { TestKeyspace } from '../../test/support/cassandra/keyspaces.ts'
 import { DUEL_QUEUES } from '../../test/support/queues.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
 import { allMatched, matchErrors, type WaitingPlayer } from '../../test/support/waiting-player.ts'
-import { percentile } from '../statistics.ts'
-import { type Cluster, inParallel, sumMetric } from '../server-cluster.ts'
+import { percentile } from '../../test/support/load/statistics.ts'
+import { type Cluster, inParallel, sumMetric } from '../../test/support/load/server-cluster.ts'
 import type { Row } from './report.ts'
 
 const WARM_UP_TICKETS = 500

@@ -4,7 +4,7 @@ import { NANOS_PER_MICRO } from '../../src/backend/players/player-row.ts'
 import type { PlayerStore } from '../../src/backend/players/player-store.ts'
 import { mapConcurrently } from '../../src/backend/storage/cassandra/connection/call.ts'
 import { msToNanos } from '../../src/mesh/crdt/hlc.ts'
-import { runtime, type TestKeyspace } from '../../test/integration/cassandra/keyspaces.ts'
+import { runtime, type TestKeyspace } from '../../test/support/cassandra/keyspaces.ts'
 import { type Player, writeInBulk } from './bulk-scores.ts'
 
 const TIMEOUT_MS = 60_000

@@ -1,10 +1,10 @@
 // Adds playing players to one system until its moves get slow.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '../../src/base/errors.ts'
-import { Pacer } from '../load/pacer.ts'
+import { Pacer } from '../../test/support/load/pacer.ts'
 import { formatValue } from '../load/scenario.ts'
-import type { Table } from '../play/table.ts'
-import { percentile } from '../statistics.ts'
+import type { Table } from '../../test/support/load/play/table.ts'
+import { percentile } from '../../test/support/load/statistics.ts'
 import { openFileLimit } from './linux.ts'
 import type { SaturationOptions } from './options.ts'
 import { type CoreShares, type Machine, PACER_TICK_MS, RunningSystem } from './running-system.ts'

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/players/player-store.ts'
-import { PlayerDatabase, SimPlayerTables } from '../simulation/fleet/database/sim-players.ts'
+import { PlayerDatabase, SimPlayerTables } from './simulation/fleet/database/sim-players.ts'
 import { manualRuntime } from './manual-runtime.ts'
 import { immediately } from './memory-session-store.ts'
 

@@ -5,9 +5,9 @@ import {
   type RepositoryDeps,
   SessionRepository,
 } from '../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { type ReadView, SimDatabase } from '../simulation/fleet/database/sim-database.ts'
-import { SimTables, type StatementRunner } from '../simulation/fleet/database/sim-tables.ts'
-import { ALL_REPLICAS, type Consistency } from '../simulation/fleet/database/sites.ts'
+import { type ReadView, SimDatabase } from './simulation/fleet/database/sim-database.ts'
+import { SimTables, type StatementRunner } from './simulation/fleet/database/sim-tables.ts'
+import { ALL_REPLICAS, type Consistency } from './simulation/fleet/database/sites.ts'
 import { noStoreEvents } from './no-events.ts'
 
 /** Creates the production session store on in-memory tables. Stores that get the same `tables` share their data. */

@@ -98,7 +98,7 @@ export interface RetentionStep {
  *
  * `known` is the session as an earlier call returned it. It may be stale, and it lets the store skip reads.
  *
- * Every implementation must pass `test/integration/contract/session-store-contract.ts`.
+ * Every implementation must pass `test/support/contract/session-store-contract.ts`.
  */
 export interface SessionStore {
   /**

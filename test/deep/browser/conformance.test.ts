@@ -6,10 +6,10 @@ import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import express from 'express'
 import { eventually } from '../../support/eventually.ts'
-import { Cluster, SERVERS } from '../conformance/cluster.ts'
-import { compileCSharp, skipsCSharp } from '../conformance/dotnet.ts'
-import { ROOT } from '../../repository/tidy/project-files.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { Cluster, SERVERS } from '../../support/conformance/cluster.ts'
+import { compileCSharp, skipsCSharp } from '../../support/conformance/dotnet.ts'
+import { ROOT } from '../../support/project-files.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 const TIMEOUT_MS = 180_000
 

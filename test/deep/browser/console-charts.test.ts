@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { InProcessCluster, ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 
-const LOCK_HOLDER = join(import.meta.dirname, '../../integration/contract/support/lock-holder.ts')
+const LOCK_HOLDER = join(import.meta.dirname, '../../support/lock-holder.ts')
 let browser: Browser
 
 beforeAll(async () => {

@@ -8,12 +8,12 @@ import { open as openLmdb } from 'lmdb'
 import type { Browser, Page } from 'playwright-core'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { idKey } from '../../../src/backend/storage/embedded/rows.ts'
-import { startSession } from '../../integration/e2e/backend/live-server.ts'
+import { startSession } from '../../support/e2e/live-server.ts'
 import { BlackholeProxy, PROXY_HOST } from '../../support/blackhole-proxy.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import type { ServerProcess } from '../../support/server-process.ts'
 
 const cluster = new ProcessCluster()
@@ -22,7 +22,7 @@ const backbone = new BlackholeProxy()
 /** Carries the traffic between a page and the main server. */
 const uplink = new BlackholeProxy()
 const timings: string[] = []
-const LOCK_HOLDER = join(import.meta.dirname, '../../integration/contract/support/lock-holder.ts')
+const LOCK_HOLDER = join(import.meta.dirname, '../../support/lock-holder.ts')
 const HEALTHY = /^\d+ sessions? in 1 region\.$/
 
 let browser: Browser

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 const LOCATIONS = {
   amsterdam: { latitude: 52.4, longitude: 4.9 },

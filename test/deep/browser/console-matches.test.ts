@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { eventually } from '../../support/eventually.ts'
 import { startStudioCluster, type StudioCluster } from '../../support/studio-cluster.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 let browser: Browser
 let cluster: StudioCluster

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { readFileSync } from 'node:fs'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { type LocalCluster, startCluster } from '../../integration/e2e/backend/live-server.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { type LocalCluster, startCluster } from '../../support/e2e/live-server.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { openConsole, takeBrowserErrors, waitForHeadline } from './console-page.ts'
 
 const AXE = readFileSync(new URL('../../../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8')

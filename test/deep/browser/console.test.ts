@@ -2,8 +2,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { gzipSync } from 'node:zlib'
 import type { Browser } from 'playwright-core'
-import { type LocalCluster, startCluster, startSession } from '../../integration/e2e/backend/live-server.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { type LocalCluster, startCluster, startSession } from '../../support/e2e/live-server.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { headline, openConsole, takeBrowserErrors, waitForHeadline } from './console-page.ts'
 
 let browser: Browser

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page, Request } from 'playwright-core'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { GossiperNodes, isServing, update } from '../../integration/e2e/gossiper/gossiper-nodes.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { GossiperNodes, isServing, update } from '../../support/e2e/gossiper-nodes.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { width: 360, height: 640 }

@@ -10,7 +10,7 @@ import { runEpidemic } from '../../../src/lab/simulator/epidemic/epidemic.ts'
 import { toParameters } from '../../../src/lab/simulator/serve/parameters.ts'
 import { resultHash } from '../../../src/lab/simulator/report/result-hash.ts'
 import { type SimulatorServer, serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import {
   choose,
   nodeColor,

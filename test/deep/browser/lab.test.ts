@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { type SimulatorServer, serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
 import { eventually } from '../../support/eventually.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { playToEnd, readStatus } from './sim-visit.ts'
 import { itNeeding } from '../../support/needs.ts'
 

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { openBrowser } from '../../integration/browser/browser.ts'
-import { freshFolder, gamemeshSim } from '../../integration/e2e/simulator/sim-commands.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
+import { freshFolder, gamemeshSim } from '../../support/e2e/sim-commands.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const VIEWPORTS = [

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions, WebSocketRoute } from 'playwright-core'
-import { expectAccessible } from '../../integration/browser/accessibility.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { expectAccessible } from '../../support/browser/accessibility.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import {
   button,
   discs,
@@ -15,10 +15,10 @@ import {
   shell,
   startServing,
   status,
-} from '../../integration/browser/generated-game.ts'
+} from '../../support/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { ROOT } from '../../repository/tidy/project-files.ts'
+import { ROOT } from '../../support/project-files.ts'
 
 const SESSION_NOT_FOUND = 4404
 const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { FILES, startProject, untilExited } from '../../support/vite-project.ts'
 
 const scoreModule = (unit: string, add: string) =>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { mapConcurrently } from '../../../src/backend/storage/cassandra/connection/call.ts'
-import { times } from '../../integration/contract/rules/parallel.ts'
+import { times } from '../../support/contract/rules/parallel.ts'
 import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
-import { runtime } from '../../integration/cassandra/keyspaces.ts'
+import { runtime } from '../../support/cassandra/keyspaces.ts'
 import { writeDuplicateStart } from './stray-rows.ts'
 import { eventually } from '../../support/eventually.ts'
 

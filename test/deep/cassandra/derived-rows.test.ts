@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { eventually } from '../../support/eventually.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const DEADLINE_MS = 20_000
 

@@ -2,13 +2,13 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../support/e2e/gamemesh-process.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
 import { readCassandraRows } from '../../support/stored-rows.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 let keyspace: TestKeyspace
 

@@ -3,20 +3,20 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { v4 } from 'uuid'
 import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from './stray-rows.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
-import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../support/e2e/gamemesh-process.ts'
 import {
   createUser,
   eraseDuringMatch,
   eraseWhilePlaying,
   startServers,
   withServers,
-} from '../../integration/e2e/backend/erasure-scenario.ts'
-import { startSession } from '../../integration/e2e/backend/live-server.ts'
+} from '../../support/e2e/erasure-scenario.ts'
+import { startSession } from '../../support/e2e/live-server.ts'
 
 const USER_TABLES = [
   'active_sessions',

@@ -11,10 +11,10 @@ import {
   type RepositoryDeps,
   SessionRepository,
 } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { Server } from '../../integration/contract/contract-servers.ts'
+import { Server } from '../../support/contract/contract-servers.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 type Send = () => Promise<cassandra.types.ResultSet>
 

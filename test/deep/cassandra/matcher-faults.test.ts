@@ -3,7 +3,7 @@ import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../support/queues.ts'
 import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const MAX_RESUME_MS = 10_000
 const MAX_PLAYERS = 800

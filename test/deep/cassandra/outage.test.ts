@@ -12,7 +12,7 @@ import {
   testHosts,
   testKeyspace,
   type TestKeyspace,
-} from '../../integration/cassandra/keyspaces.ts'
+} from '../../support/cassandra/keyspaces.ts'
 
 /** The deadline for calls that must fail. */
 const SHORT_MS = 500

@@ -1,8 +1,8 @@
 // The counts of the `play` benchmark, with fewer matches.
 import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { type MeteredCluster, startMeteredCluster } from '../../../bench/play/metered-cluster.ts'
-import { median } from '../../../bench/statistics.ts'
+import { type MeteredCluster, startMeteredCluster } from '../../support/load/play/metered-cluster.ts'
+import { median } from '../../support/load/statistics.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const MATCHES_PER_GROUP = 20

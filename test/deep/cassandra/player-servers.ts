@@ -6,7 +6,7 @@ import { connect, type Connection } from '../../../src/backend/storage/cassandra
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { DriverPlayerTables } from '../../../src/backend/storage/cassandra/players/driver-tables.ts'
 import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const DEADLINE_MS = 20_000
 export const SECOND = 1_000_000_000n

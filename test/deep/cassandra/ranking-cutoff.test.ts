@@ -9,7 +9,7 @@ import {
   RankingResize,
 } from '../../../src/backend/storage/cassandra/players/ranking-resize.ts'
 import { RankingStateCache } from '../../../src/backend/storage/cassandra/players/ranking-state.ts'
-import { runtime } from '../../integration/cassandra/keyspaces.ts'
+import { runtime } from '../../support/cassandra/keyspaces.ts'
 import { playerIds } from '../ranking/ranking-cluster.ts'
 import { connection, keyspace, server, stamped, usePlayerKeyspace } from './player-servers.ts'
 

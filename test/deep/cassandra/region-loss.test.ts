@@ -3,9 +3,9 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { startDeployment } from '../../../bench/load/deployment.ts'
+import { startDeployment } from '../../support/load/deployment.ts'
 import { limitCapacity, measureSteadyLoad } from '../../../bench/load/faults.ts'
-import { isKeepingUp } from '../../../bench/load/recovery.ts'
+import { isKeepingUp } from '../../support/load/recovery.ts'
 import { eventually } from '../../support/eventually.ts'
 
 /** Few enough that the proxy is the bottleneck, and not the CPU of a busy machine. */

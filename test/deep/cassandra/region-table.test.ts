@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { newStart } from './intercepted-servers.ts'
-import { inTime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { inTime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const DEADLINE_MS = 20_000
 

@@ -4,7 +4,7 @@ import { connect } from '../../../src/backend/storage/cassandra/connection/conne
 import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { SessionRepository } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const DEADLINE_MS = 20_000
 const EVENTUALLY_MS = 20_000

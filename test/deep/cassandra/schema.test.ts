@@ -14,7 +14,7 @@ import {
   openCassandraSessionStore,
   updateCassandraSettings,
 } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
 async function closed(opening: Promise<SessionStore>): Promise<void> {

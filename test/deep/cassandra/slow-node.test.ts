@@ -5,7 +5,7 @@ import { BlackholeProxy } from '../../support/blackhole-proxy.ts'
 import { CapacityProxy } from '../../support/capacity-proxy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { cassandraOptions, runtime, testHosts } from '../../integration/cassandra/keyspaces.ts'
+import { cassandraOptions, runtime, testHosts } from '../../support/cassandra/keyspaces.ts'
 
 const QUERY = 'SELECT key FROM system.local'
 /** Longer than the server waits for the response to its heartbeat. */

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
-import { measureStatements, startDeployment } from '../../../bench/load/deployment.ts'
-import { isKeepingUp } from '../../../bench/load/recovery.ts'
+import { measureStatements, startDeployment } from '../../support/load/deployment.ts'
+import { isKeepingUp } from '../../support/load/recovery.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const PLAYERS = 100

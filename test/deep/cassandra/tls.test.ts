@@ -4,7 +4,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { createServer, type Server } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const file = (name: string) => fileURLToPath(new URL(`tls/${name}`, import.meta.url))
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe } from '@jest/globals'
-import { testHosts, type TestKeyspace, testKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { testHosts, type TestKeyspace, testKeyspace } from '../../support/cassandra/keyspaces.ts'
 import { testRevocation } from '../e2e/cli/token-revocation.ts'
 
 let keyspace: TestKeyspace

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { type Running, runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../support/e2e/gamemesh-process.ts'
 import { OtlpReceiver, parentsOf } from '../e2e/backend/otlp-receiver.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { testHosts, type TestKeyspace, testKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { testHosts, type TestKeyspace, testKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 const CLIENT_TRACE = 'a'.repeat(32)
 const CLIENT_SPAN = 'b'.repeat(16)

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withCassandraTransfer } from '../../../src/backend/storage/cassandra/transfer/transfer-store.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../integration/cassandra/keyspaces.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 import { callApi } from '../../support/call-api.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,7 +1,7 @@
 // Faults that affect a whole cluster. Each scenario starts its own.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { Cluster, retryBudget } from './cluster.ts'
+import { Cluster, retryBudget } from '../../support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const STALL_MS = 15_000

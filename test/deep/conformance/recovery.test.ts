@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
-import type { FaultyProxy } from '../../integration/e2e/client/faulty-proxy.ts'
-import { isMoveResponse } from '../../integration/e2e/client/websocket-frames.ts'
+import type { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
+import { isMoveResponse } from '../../support/e2e/websocket-frames.ts'
 import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
-import { Cluster, DUEL, retryBudget } from './cluster.ts'
+import { Cluster, DUEL, retryBudget } from '../../support/conformance/cluster.ts'
 import { type Context, type Player, scenario } from './scenario.ts'
 
 const DOWNTIME_MS = 5_000

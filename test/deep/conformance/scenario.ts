@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { describe, it } from '@jest/globals'
-import { type Client, CLIENTS } from './clients.ts'
+import { type Client, CLIENTS } from '../../support/conformance/clients.ts'
 import { DriverProcess, type Fields } from './driver-process.ts'
-import { recordResult } from './table-reporter.ts'
+import { recordResult } from '../../support/conformance/table-reporter.ts'
 
 export type Player = DriverProcess & { userId: string; sessionId: string; region: string }
 

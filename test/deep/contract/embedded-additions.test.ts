@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { startSession } from '../../integration/e2e/backend/live-server.ts'
+import { startSession } from '../../support/e2e/live-server.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { readEmbeddedRows } from '../../support/stored-rows.ts'
 

@@ -8,8 +8,8 @@ import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { Server } from '../../integration/contract/contract-servers.ts'
-import { times } from '../../integration/contract/rules/parallel.ts'
+import { Server } from '../../support/contract/contract-servers.ts'
+import { times } from '../../support/contract/rules/parallel.ts'
 
 const DAY_MS = 86_400_000
 const DAYS = 30

@@ -7,8 +7,8 @@ import { promisify } from 'node:util'
 import { findCompose } from '../../support/compose-command.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { PLAYER_KEY } from '../../repository/deploy/server-environment.ts'
-import { readProjectFile, ROOT } from '../../repository/tidy/project-files.ts'
+import { PLAYER_KEY } from '../../support/server-environment.ts'
+import { readProjectFile, ROOT } from '../../support/project-files.ts'
 
 /** Long enough to pull the images and build ours. */
 const COMMAND_TIMEOUT_MS = 480_000

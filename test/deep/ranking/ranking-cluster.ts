@@ -7,7 +7,7 @@ import {
   SHARD_NUMBERS,
 } from '../../../src/backend/storage/cassandra/players/table-port.ts'
 import { msToNanos } from '../../../src/mesh/crdt/hlc.ts'
-import { PlayerDatabase, SimPlayerTables } from '../../simulation/fleet/database/sim-players.ts'
+import { PlayerDatabase, SimPlayerTables } from '../../support/simulation/fleet/database/sim-players.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { immediately } from '../../support/memory-session-store.ts'
 

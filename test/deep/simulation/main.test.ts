@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { simulate } from './simulate.ts'
+import { simulate } from '../../support/simulation/simulate.ts'
 
 describe('npm run test:simulation', () => {
   it('[SIMR-5] prints the same summary for any number of jobs', () => {

@@ -1,8 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { expectAccessible } from '../../integration/browser/accessibility.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { expectAccessible } from '../../support/browser/accessibility.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import {
   byColor,
   ChessPage,
@@ -12,10 +12,10 @@ import {
   rematch,
   SCHOLARS_MATE,
   startLobby,
-} from '../../integration/browser/chess-page.ts'
-import { buildChess, serveChess } from '../../integration/browser/chess-project.ts'
-import { shell } from '../../integration/browser/generated-game.ts'
-import { takeScreenshots } from '../../integration/browser/screenshots.ts'
+} from '../../support/browser/chess-page.ts'
+import { buildChess, serveChess } from '../../support/browser/chess-project.ts'
+import { shell } from '../../support/browser/generated-game.ts'
+import { takeScreenshots } from '../../support/browser/screenshots.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { resolveConfig } from 'vite'
 import { gamemesh } from '../../../src/vite/index.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FILES, startProject, untilExited } from '../../support/vite-project.ts'
 

@@ -2,18 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { startCassandraStore } from '../../../bench/cassandra-store.ts'
-import { openBrowser } from '../../integration/browser/browser.ts'
-import { PHONE } from '../../integration/browser/cards-table.ts'
-import {
-  byColor,
-  ChessPage,
-  playMoves,
-  quickPlay,
-  SCHOLARS_MATE,
-} from '../../integration/browser/chess-page.ts'
-import { buildChess } from '../../integration/browser/chess-project.ts'
-import { takeScreenshots } from '../../integration/browser/screenshots.ts'
+import { startCassandraStore } from '../../support/load/cassandra-store.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
+import { PHONE } from '../../support/browser/cards-table.ts'
+import { byColor, ChessPage, playMoves, quickPlay, SCHOLARS_MATE } from '../../support/browser/chess-page.ts'
+import { buildChess } from '../../support/browser/chess-project.ts'
+import { takeScreenshots } from '../../support/browser/screenshots.ts'
 import { ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { ServerProcess } from '../../support/server-process.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { startCassandraStore } from '../../../bench/cassandra-store.ts'
+import { startCassandraStore } from '../../support/load/cassandra-store.ts'
 import { GRACE_MS } from '../../../src/backend/regions/outages/outages.ts'
 import { CapacityProxy } from '../../support/capacity-proxy.ts'
 import { itNeeding } from '../../support/needs.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { simulate } from '../../deep/simulation/simulate.ts'
+import { simulate } from '../../support/simulation/simulate.ts'
 
 it.each([
   ['300 seeds that cover every kind of fault', ['--seeds', '300', '--once']],

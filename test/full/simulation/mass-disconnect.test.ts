@@ -3,7 +3,7 @@ import type { Rules } from '../../../src/backend/index.ts'
 import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { Deadline } from '../../../src/base/runtime-port.ts'
-import { createCluster } from '../../unit/backend/matches/cluster.ts'
+import { createCluster } from '../../support/backend/match-cluster.ts'
 import { directRules } from '../../support/direct-rules.ts'
 
 const MATCHES = 5_000

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isDeepStrictEqual, promisify } from 'node:util'
 import type * as Client from '../../../src/client/index.ts'
-import { ROOT } from '../../repository/tidy/project-files.ts'
+import { ROOT } from '../../support/project-files.ts'
 
 const LOCKFILE = 'package-lock.json'
 const RELEASE_TAG = /^v\d+\.\d+\.\d+$/

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { inspect } from 'node:util'
 import { expect } from '@jest/globals'
-import { ROOT } from '../../repository/tidy/project-files.ts'
+import { ROOT } from '../../support/project-files.ts'
 import { freePorts } from '../../support/ports.ts'
 import type { Env } from '../../support/server-process.ts'
 import { type Build, buildRef, lastRelease, workingTree } from './builds.ts'

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../support/queues.ts'
-import { openBrowser } from './browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 const cluster = new InProcessCluster({ MATCH_QUEUES: DUEL_QUEUES })
 const CROWD = Array.from({ length: 60 }, (_, index) => `crowd-${index}`)

@@ -6,7 +6,7 @@ import type { Browser } from 'playwright-core'
 import { DEFAULT_CLUSTER } from '../../../src/lab/simulator/cluster/cluster-options.ts'
 import { runCluster } from '../../../src/lab/simulator/cluster/run/cluster-run.ts'
 import { collectModules } from '../../support/browser-modules.ts'
-import { openBrowser } from './browser.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
 
 const SOURCES = fileURLToPath(new URL('../../../src/', import.meta.url))
 const ENTRY = 'lab/simulator/cluster/run/cluster-run.ts'

@@ -3,8 +3,16 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../support/ports.ts'
-import { openBrowser } from './browser.ts'
-import { drop, openSeats, openTwoTabs, type Seat, shell, startServing, status } from './generated-game.ts'
+import { openBrowser } from '../../support/browser/browser.ts'
+import {
+  drop,
+  openSeats,
+  openTwoTabs,
+  type Seat,
+  shell,
+  startServing,
+  status,
+} from '../../support/browser/generated-game.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const picture = (name: string) => ({ path: join(ROOT, 'docs/pictures', name) })

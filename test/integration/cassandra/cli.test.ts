@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os'
 import { expect, it } from '@jest/globals'
-import { runGamemesh } from '../e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../support/e2e/gamemesh-process.ts'
 import { eventually } from '../../support/eventually.ts'
-import { testHosts, testKeyspace } from './keyspaces.ts'
+import { testHosts, testKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 it('[CLI-25] CLI commands find a protected server through Cassandra, as they do inside its container', async () => {
   const keyspace = await testKeyspace()

@@ -12,7 +12,7 @@ import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
-const HOLDER = join(import.meta.dirname, 'support', 'lock-holder.ts')
+const HOLDER = join(import.meta.dirname, '../../support/lock-holder.ts')
 const LONG_MS = 20_000
 
 const runtime = systemRuntime()

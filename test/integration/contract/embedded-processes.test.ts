@@ -15,7 +15,7 @@ import { backUpDataFolder } from '../../../src/backend/storage/embedded/backup.t
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { readAllPages } from './contract-servers.ts'
+import { readAllPages } from '../../support/contract/contract-servers.ts'
 
 const SERVER = join(import.meta.dirname, 'support', 'embedded-process.ts')
 /** A child process and its output lines. */

@@ -10,8 +10,8 @@ import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
-import { matchScanContract } from './match-scan-contract.ts'
-import { matchStoreClient, matchStoreContract, row } from './match-store-contract.ts'
+import { matchScanContract } from '../../support/contract/match-scan-contract.ts'
+import { matchStoreClient, matchStoreContract, row } from '../../support/contract/match-store-contract.ts'
 
 const LEASE = {
   name: 'main',

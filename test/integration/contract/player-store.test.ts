@@ -7,7 +7,7 @@ import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { playerStoreContract } from './player-store-contract.ts'
+import { playerStoreContract } from '../../support/contract/player-store-contract.ts'
 
 playerStoreContract('embedded', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-players-'))

@@ -10,7 +10,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { checkSessionAudit } from './session-audit-contract.ts'
+import { checkSessionAudit } from '../../support/contract/session-audit-contract.ts'
 
 it('[CON-44] the embedded store audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-audit-'))

@@ -11,7 +11,7 @@ import {
   longestStopMs,
   unknownVariables,
   wrongVariables,
-} from './server-environment.ts'
+} from '../../support/server-environment.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')

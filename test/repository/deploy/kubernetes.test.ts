@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { meshAddresses } from '../../../src/backend/startup/mesh-node.ts'
-import { post } from '../../unit/backend/api/fixture.ts'
-import { newMain } from '../../unit/backend/composed-main.ts'
+import { post } from '../../support/backend/api-fixture.ts'
+import { newMain } from '../../support/backend/composed-main.ts'
 import { kustomize, type Resource } from './kustomize.ts'
 import {
   PLAYER_KEY,
@@ -12,7 +12,7 @@ import {
   longestStopMs,
   unknownVariables,
   wrongVariables,
-} from './server-environment.ts'
+} from '../../support/server-environment.ts'
 
 const OVERLAYS = join(import.meta.dirname, '../../../deploy/kubernetes/overlays')
 const POD_NAME = 'gamemesh-7d9c6b5f4d-x2x7k'

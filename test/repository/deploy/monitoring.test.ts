@@ -10,8 +10,8 @@ import {
   toLeaseRow,
 } from '../../../src/backend/regions/discovery/server-registry.ts'
 import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
-import { get, post } from '../../unit/backend/api/fixture.ts'
-import { newMain } from '../../unit/backend/composed-main.ts'
+import { get, post } from '../../support/backend/api-fixture.ts'
+import { newMain } from '../../support/backend/composed-main.ts'
 import { directRules } from '../../support/direct-rules.ts'
 import { memoryMatchPorts, testQueues } from '../../support/memory-matches.ts'
 import * as secretRules from '../../support/secret-rules.ts'

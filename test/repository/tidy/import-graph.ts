@@ -1,4 +1,4 @@
-import { type Sources, resolveImport } from './project-files.ts'
+import { type Sources, resolveImport } from '../../support/project-files.ts'
 import { readSource } from './source-text.ts'
 
 export interface Import {

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { directionViolations } from './areas.ts'
 import { allImports, cycles, findImports, orphans } from './import-graph.ts'
 import { packageViolations } from './packages.ts'
-import { readProject } from './project-files.ts'
+import { readProject } from '../../support/project-files.ts'
 
 /** The entry points that are used from outside `src`, such as the packages and the store for unit tests. */
 const ENTRIES: readonly RegExp[] = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { readProject } from './project-files.ts'
+import { readProject } from '../../support/project-files.ts'
 import { environmentViolations, mustBePure, purityViolations } from './purity.ts'
 import { readSource } from './source-text.ts'
 

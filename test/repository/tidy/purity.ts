@@ -1,5 +1,5 @@
 import { findImports } from './import-graph.ts'
-import type { Sources } from './project-files.ts'
+import type { Sources } from '../../support/project-files.ts'
 import { readSource } from './source-text.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Sources } from './project-files.ts'
+import type { Sources } from '../../support/project-files.ts'
 import { readSource } from './source-text.ts'
 
 /**

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
-import { ALL_REPLICAS } from './database/sites.ts'
+import { ALL_REPLICAS } from '../../support/simulation/fleet/database/sites.ts'
 import { derivedTimestampUs } from '../../../src/backend/storage/cassandra/sessions/derived-rows.ts'
-import { SimClock } from '../world/sim-clock.ts'
-import { repositoryOnTables } from './database/repository-on-tables.ts'
+import { SimClock } from '../../support/simulation/world/sim-clock.ts'
+import { repositoryOnTables } from '../../support/simulation/fleet/database/repository-on-tables.ts'
 
 const LOCAL_ID = '11111111-1111-4111-8111-111111111111'
 const REMOTE_ID = '22222222-2222-4222-8222-222222222222'

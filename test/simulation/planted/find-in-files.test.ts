@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../repository/tidy/project-files.ts'
-import { filesWithPlantedBugs } from './find-in-files.ts'
+import { ROOT } from '../../support/project-files.ts'
+import { filesWithPlantedBugs } from '../../support/simulation/planted/find-in-files.ts'
 
 it.each(['src', 'web'])(
   '[SIM-13] %s/, from which the image and the packages are built, has no planted bugs',
@@ -12,6 +12,9 @@ it.each(['src', 'web'])(
 
 it('finds the planted bugs of the backend and the mesh in their own folder', () => {
   expect(filesWithPlantedBugs(import.meta.dirname)).toEqual(
-    expect.arrayContaining(['backend-bugs.ts', 'engine-bugs.ts']),
+    expect.arrayContaining([
+      '../../support/simulation/planted/backend-bugs.ts',
+      '../../support/simulation/planted/engine-bugs.ts',
+    ]),
   )
 })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { PLANTED_BUGS } from './backend-bugs.ts'
-import { findBug } from './find-bug.ts'
-import { type PlantedBug, RACING_CLIENTS } from './planted-bug.ts'
-import { PLANTED_SEEDS } from './planted-seeds.ts'
+import { PLANTED_BUGS } from '../../support/simulation/planted/backend-bugs.ts'
+import { findBug } from '../../support/simulation/planted/find-bug.ts'
+import { type PlantedBug, RACING_CLIENTS } from '../../support/simulation/planted/planted-bug.ts'
+import { PLANTED_SEEDS } from '../../support/simulation/planted/planted-seeds.ts'
 
 const SECONDS = 3
 

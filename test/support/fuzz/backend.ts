@@ -16,7 +16,7 @@ import { regionList, type registerRequest } from '../../../src/backend/schemas/r
 import { encodeCursor } from '../../../src/backend/schemas/session-list.ts'
 import type { startRequest } from '../../../src/backend/schemas/session.ts'
 import { BatchResponseParser, NDJSON_TYPE } from '../../../src/backend/schemas/start-batch.ts'
-import { runGamemesh } from '../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../e2e/gamemesh-process.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../ports.ts'
 import { createEmbedded, expectRoundTrip, exportFrom } from './aftermath/transfer.ts'

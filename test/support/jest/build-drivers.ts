@@ -1,5 +1,5 @@
-import { CLIENTS, CSHARP } from '../../deep/conformance/clients.ts'
-import { findSdk } from '../../deep/conformance/dotnet.ts'
+import { CLIENTS, CSHARP } from '../conformance/clients.ts'
+import { findSdk } from '../conformance/dotnet.ts'
 import globalSetup from './global-setup.ts'
 import { skipProject } from './skip-project.ts'
 

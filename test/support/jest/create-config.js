@@ -26,7 +26,7 @@ const PROJECTS = [
   },
   {
     name: 'simulations',
-    pattern: '(deep|full)/(lab/simulator|simulation)/',
+    pattern: '(deep|full)/(bench|lab/simulator|simulation)/',
     phase: 'sites',
     workerSetup: ['lower-priority.ts'],
   },
@@ -50,7 +50,7 @@ export function createConfig(tiers, rootDir = root) {
     testSequencer: `${SUPPORT}/sequencer.js`,
     reporters: [
       'default',
-      '<rootDir>/test/deep/conformance/table-reporter.ts',
+      '<rootDir>/test/support/conformance/table-reporter.ts',
       `${SUPPORT}/summary-reporter.ts`,
       `${SUPPORT}/hang-reporter.ts`,
     ],

@@ -6,8 +6,8 @@ import {
   guardStarts,
   type OnSessionEvent,
 } from '../../../src/backend/hooks.ts'
-import { recordingLog } from './api/fixture.ts'
-import { newMain } from './composed-main.ts'
+import { recordingLog } from '../../support/backend/api-fixture.ts'
+import { newMain } from '../../support/backend/composed-main.ts'
 
 const START = { user_id: 'ann' }
 

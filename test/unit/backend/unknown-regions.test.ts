@@ -11,8 +11,8 @@ import {
 } from '../../../src/backend/regions/discovery/server-registry.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
-import { get, post, SESSION_ID } from './api/fixture.ts'
-import { newMain } from './composed-main.ts'
+import { get, post, SESSION_ID } from '../../support/backend/api-fixture.ts'
+import { newMain } from '../../support/backend/composed-main.ts'
 
 /**
  * `asia` is registered with this server, `us` has only a lease, `eu` is unavailable with one session, and `old` is

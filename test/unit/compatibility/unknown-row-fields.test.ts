@@ -4,7 +4,7 @@ import { directRules } from '../../support/direct-rules.ts'
 import { FUTURE, FutureFields, objectsIn } from '../../support/future-fields.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
-import { OPERATOR, playerToken } from '../backend/api/match-fixture.ts'
+import { OPERATOR, playerToken } from '../../support/backend/match-fixture.ts'
 import { dailyQueue, turnRules } from '../backend/matches/async/fixture.ts'
 import { olderServer } from './older-server.ts'
 

@@ -7,7 +7,7 @@ import { MemoryHub } from '../../../src/mesh/transport/memory.ts'
 import { PlayerBoard } from '../../../src/gossiper/player-board.ts'
 import { type PlayerForm, lastWriterForm, siblingsForm } from '../../../src/gossiper/player-form.ts'
 import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { keep } from '../backend/players/samples.ts'
+import { keep } from '../../support/backend/score-samples.ts'
 
 const NOON_MS = 1_700_000_000_000
 const TOO_FAR_MS = 120_000

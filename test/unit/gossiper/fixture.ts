@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { createGossiperApp } from '../../../src/gossiper/app.ts'
 import type { GossiperAppDeps } from '../../../src/gossiper/router.ts'
 import { loadPageRenderer } from '../../../src/platform/http/web-files.ts'
-import { plainBoard } from '../backend/players/samples.ts'
+import { plainBoard } from '../../support/backend/score-samples.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { noGossiperEvents } from '../../support/no-events.ts'
 

@@ -7,7 +7,7 @@ import { type PeerResponse, PeerError } from '../../../src/gossiper/peer-client.
 import { noGossiperEvents } from '../../support/no-events.ts'
 import { traced } from '../../../src/gossiper/context.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { plainBoard } from '../backend/players/samples.ts'
+import { plainBoard } from '../../support/backend/score-samples.ts'
 
 const EMPTY: PeerResponse = {
   status: 200,

@@ -1,9 +1,9 @@
 import { it } from '@jest/globals'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { runtime, testKeyspace } from '../../../integration/cassandra/keyspaces.ts'
+import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { checkSessionAudit } from '../../../integration/contract/session-audit-contract.ts'
+import { checkSessionAudit } from '../../../support/contract/session-audit-contract.ts'
 
 it('[CON-44] the Cassandra audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
   const keyspace = await testKeyspace()

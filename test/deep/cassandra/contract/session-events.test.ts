@@ -1,6 +1,6 @@
 import { afterAll } from '@jest/globals'
-import { testHosts, type TestKeyspace, testKeyspace } from '../../../integration/cassandra/keyspaces.ts'
-import { sessionEventsContract } from '../../../integration/contract/session-events-contract.ts'
+import { testHosts, type TestKeyspace, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { sessionEventsContract } from '../../../support/contract/session-events-contract.ts'
 
 const keyspaces: TestKeyspace[] = []
 afterAll(() => Promise.all(keyspaces.map((keyspace) => keyspace.drop())))

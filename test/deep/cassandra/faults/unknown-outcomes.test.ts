@@ -13,10 +13,10 @@ import { consistencyLevels } from '../../../../src/backend/storage/cassandra/con
 import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { FAULT_NAMES, StatementFaults } from './statement-faults.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../integration/cassandra/keyspaces.ts'
-import { expectConsistentHistory } from './final-state.ts'
-import type { Entry } from './history.ts'
-import { play } from './players.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { expectConsistentHistory } from '../../../support/cassandra/history/final-state.ts'
+import type { Entry } from '../../../support/cassandra/history/history.ts'
+import { play } from '../../../support/cassandra/history/players.ts'
 
 const USERS = 40
 const FAULT_RATE = 0.2

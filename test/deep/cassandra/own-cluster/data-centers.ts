@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
-import { DEADLINE_MS, start } from './play.ts'
-import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from './shared-rig.ts'
+import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
+import { DEADLINE_MS, start } from '../../../support/sites/scenarios/play.ts'
+import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const STARTS = 50
 

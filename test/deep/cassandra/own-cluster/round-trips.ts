@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { measureRoundTrips, startSiteServers } from '../../../../bench/sites/part.ts'
 import { TARGETS } from '../../../../bench/sites/report.ts'
 import { uniformRoundTrips } from '../../../support/sites/network.ts'
-import { rig } from './shared-rig.ts'
+import { rig } from '../../../support/sites/scenarios/shared-rig.ts'
 
 export function roundTripTests(): void {
   beforeAll(() => startSiteServers(rig))

@@ -2,8 +2,8 @@
 import { describe } from '@jest/globals'
 import { dataCenterTests } from './data-centers.ts'
 import { roundTripTests } from './round-trips.ts'
-import { useRealisticDelays, useRig } from './shared-rig.ts'
-import { siteLossTests } from './site-loss.ts'
+import { useRealisticDelays, useRig } from '../../../support/sites/scenarios/shared-rig.ts'
+import { siteLossTests } from '../../../support/sites/scenarios/site-loss.ts'
 
 useRig()
 

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from '../../../integration/cassandra/keyspaces.ts'
+import { testHosts, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import {
   expectKeys,
   expectNoMatchKeys,

@@ -22,7 +22,7 @@ import {
   testHosts,
   testKeyspace,
   type TestKeyspace,
-} from '../../../integration/cassandra/keyspaces.ts'
+} from '../../../support/cassandra/keyspaces.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { samplePlayers } from '../../../support/sample-players.ts'
 

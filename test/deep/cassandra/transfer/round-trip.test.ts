@@ -14,12 +14,7 @@ import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedd
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
 import { UNUSED_IMPORT } from '../../../../src/backend/storage/transfer.ts'
 import { msToNanos } from '../../../../src/mesh/crdt/hlc.ts'
-import {
-  runtime,
-  testHosts,
-  testKeyspace,
-  type TestKeyspace,
-} from '../../../integration/cassandra/keyspaces.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { callCli } from '../../../support/cli.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { readCassandraRows, readEmbeddedRows, tablesContaining } from '../../../support/stored-rows.ts'

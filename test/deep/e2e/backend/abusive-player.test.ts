@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { readUsage, slowdown } from '../process-usage.ts'
-import { FeedClient, startSession } from '../../../integration/e2e/backend/live-server.ts'
+import { readUsage, slowdown } from '../../../support/e2e/process-usage.ts'
+import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
 

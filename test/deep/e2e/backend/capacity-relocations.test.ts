@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { FeedClient, startSession } from '../../../integration/e2e/backend/live-server.ts'
+import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
 
 const CAPACITY = 20

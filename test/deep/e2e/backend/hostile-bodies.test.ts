@@ -1,7 +1,7 @@
 import { describe, expect } from '@jest/globals'
 import { Agent, request } from 'undici'
 import { ProcessCluster } from '../../../support/cluster.ts'
-import { readUsage } from '../process-usage.ts'
+import { readUsage } from '../../../support/e2e/process-usage.ts'
 import { itNeeding } from '../../../support/needs.ts'
 
 const SENDERS = 12

@@ -16,7 +16,7 @@ import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 
 const SOLO = { teams: 1, team_size: 1 }
 const VIEW = 'export const view = (state) => state\n'

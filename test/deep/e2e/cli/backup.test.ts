@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { DATA_FILE } from '../../../../src/backend/storage/embedded/data-file.ts'
 import { callCli } from '../../../support/cli.ts'
 import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
-import { startSession } from '../../../integration/e2e/backend/live-server.ts'
+import { startSession } from '../../../support/e2e/live-server.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { rehearseRestore } from '../../../support/restore-drill.ts'
 

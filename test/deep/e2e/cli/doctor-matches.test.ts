@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { ProcessCluster } from '../../../support/cluster.ts'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { readEmbeddedRows } from '../../../support/stored-rows.ts'
 
 const SECRET = 'ace-of-spades'

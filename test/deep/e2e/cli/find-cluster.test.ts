@@ -6,7 +6,7 @@ import { RUNNING_FILE } from '../../../../src/cli/up/running-cluster.ts'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { type Running, runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { callCli } from '../../../support/cli.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 

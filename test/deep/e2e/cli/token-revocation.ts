@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
 import { InProcessCluster } from '../../../support/cluster.ts'
-import { FeedClient, startSession } from '../../../integration/e2e/backend/live-server.ts'
+import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const MAX_REVOCATION_MS = 15_000

@@ -9,7 +9,7 @@ import { SessionTables } from '../../../../src/backend/storage/embedded/session-
 import { withEmbeddedTransfer } from '../../../../src/backend/storage/embedded/transfer/transfer-store.ts'
 import { CommandError } from '../../../../src/cli/terminal.ts'
 import { verifyExportFile, writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { samplePlayers } from '../../../support/sample-players.ts'

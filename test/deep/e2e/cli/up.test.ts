@@ -10,7 +10,7 @@ import {
   pidOf,
   runGamemesh,
   serverPids,
-} from '../../../integration/e2e/gamemesh-process.ts'
+} from '../../../support/e2e/gamemesh-process.ts'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { snapshotFolder } from '../../../support/folder-snapshot.ts'

@@ -1,6 +1,6 @@
 // Fifty matches lose their game servers while the fleet is full, with real servers and the real client.
 import { expect, it } from '@jest/globals'
-import { inParallel } from '../../../../bench/server-cluster.ts'
+import { inParallel } from '../../../support/load/server-cluster.ts'
 import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
 import { connect, type Match } from '../../../../src/client/index.ts'
 import { ProcessCluster } from '../../../support/cluster.ts'

@@ -15,7 +15,7 @@ import {
 import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { FaultyProxy } from '../../../integration/e2e/client/faulty-proxy.ts'
+import { FaultyProxy } from '../../../support/e2e/faulty-proxy.ts'
 
 const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }
 const US_CAPACITY = 3

@@ -6,9 +6,9 @@ import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
-import { readProjectFile } from '../../../repository/tidy/project-files.ts'
+import { readProjectFile } from '../../../support/project-files.ts'
 import { AgonesStandIn, type GameServer } from './agones-stand-in.ts'
-import { ExamplePrograms, postSigned, type Program } from './example-programs.ts'
+import { ExamplePrograms, postSigned, type Program } from '../../../support/e2e/example-programs.ts'
 
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')
 const [FLEET] = parseAllDocuments(readProjectFile('examples/agones/fleet.yaml')).map((one) => one.toJS())

@@ -9,7 +9,7 @@ import {
   isServing,
   metric,
   update,
-} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
+} from '../../../support/e2e/gossiper-nodes.ts'
 
 const TEST_MS = 180_000
 const FAST = ['--gossip-interval=200ms']

@@ -9,7 +9,7 @@ import {
   metric,
   stateOf,
   update,
-} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
+} from '../../../support/e2e/gossiper-nodes.ts'
 import { PartitionProxy } from '../mesh-node/partition-proxy.ts'
 
 const FAST = '--gossip-interval=100ms'

@@ -1,11 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { freePorts } from '../../../support/ports.ts'
-import {
-  GossiperNodes,
-  isServing,
-  stateOf,
-  update,
-} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
+import { GossiperNodes, isServing, stateOf, update } from '../../../support/e2e/gossiper-nodes.ts'
 
 const TEST_MS = 120_000
 

@@ -10,7 +10,7 @@ import {
   stateOf,
   textAt,
   update,
-} from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
+} from '../../../support/e2e/gossiper-nodes.ts'
 
 const TEST_MS = 120_000
 

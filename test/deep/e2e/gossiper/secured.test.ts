@@ -6,8 +6,8 @@ import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import type { Running } from '../../../integration/e2e/gamemesh-process.ts'
-import { GossiperNodes, clusterOf } from '../../../integration/e2e/gossiper/gossiper-nodes.ts'
+import type { Running } from '../../../support/e2e/gamemesh-process.ts'
+import { GossiperNodes, clusterOf } from '../../../support/e2e/gossiper-nodes.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const TEST_MS = 120_000

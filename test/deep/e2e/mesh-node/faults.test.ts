@@ -2,7 +2,7 @@ import { connect } from 'node:net'
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { MeshNodes } from '../../../integration/e2e/mesh-node/mesh-nodes.ts'
+import { MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
 const TIMEOUT_MS = 120_000
 const mesh = new MeshNodes()

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { MeshNodes } from '../../../integration/e2e/mesh-node/mesh-nodes.ts'
+import { MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
 const TIMEOUT_MS = 90_000
 const mesh = new MeshNodes()

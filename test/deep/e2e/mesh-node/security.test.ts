@@ -7,7 +7,7 @@ import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../integration/e2e/mesh-node/mesh-nodes.ts'
+import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
 const TIMEOUT_MS = 90_000
 const CERTIFICATES = fileURLToPath(

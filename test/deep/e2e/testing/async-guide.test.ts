@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
 import { startMatch } from '../../../../src/testing/index.ts'
-import { ROOT } from '../../../repository/tidy/project-files.ts'
+import { ROOT } from '../../../support/project-files.ts'
 import { callCli } from '../../../support/cli.ts'
 import { followGuide } from '../../../support/guide-project.ts'
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { runFleet } from '../../../simulation/fleet/fleet.ts'
-import { randomPlan, type FleetPlan } from '../../../simulation/fleet/fleet-plan.ts'
-import { checkFleetSeed, summarizeFleet } from '../../../simulation/fleet/fleet-seeds.ts'
-import { HEALTHY_DATABASE } from '../../../simulation/fleet/database/faults.ts'
+import { runFleet } from '../../../support/simulation/fleet/fleet.ts'
+import { randomPlan, type FleetPlan } from '../../../support/simulation/fleet/fleet-plan.ts'
+import { checkFleetSeed, summarizeFleet } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { HEALTHY_DATABASE } from '../../../support/simulation/fleet/database/faults.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 
 const SECONDS = 20

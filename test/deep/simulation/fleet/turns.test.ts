@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals'
-import { TOTAL_OUTAGES } from '../../../simulation/fleet/fleet-plan.ts'
+import { TOTAL_OUTAGES } from '../../../support/simulation/fleet/fleet-plan.ts'
 import {
   checkDeadlineSeeds,
   checkPresenceSeeds,
   checkTurnSeeds,
-} from '../../../simulation/fleet/turns/turn-seeds.ts'
+} from '../../../support/simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn to any kind of total outage', async () => {
   const { failed, faults } = await checkTurnSeeds(6)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import { PLANTED_ENGINE_BUGS } from '../../../simulation/planted/engine-bugs.ts'
-import { findEngineBug } from '../../../simulation/planted/find-bug.ts'
+import { PLANTED_ENGINE_BUGS } from '../../../support/simulation/planted/engine-bugs.ts'
+import { findEngineBug } from '../../../support/simulation/planted/find-bug.ts'
 import { PLANTED_ENGINE_SEEDS } from './planted-engine-seeds.ts'
 
 /** Any change to the engine changes what each seed does, so the test also searches this many nearby seeds. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkFleetSeed } from '../../../simulation/fleet/fleet-seeds.ts'
-import { findBug } from '../../../simulation/planted/find-bug.ts'
-import { PLANTED_BUGS } from '../../../simulation/planted/backend-bugs.ts'
-import type { PlantedBug } from '../../../simulation/planted/planted-bug.ts'
-import { PLANTED_SEEDS } from '../../../simulation/planted/planted-seeds.ts'
+import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { findBug } from '../../../support/simulation/planted/find-bug.ts'
+import { PLANTED_BUGS } from '../../../support/simulation/planted/backend-bugs.ts'
+import type { PlantedBug } from '../../../support/simulation/planted/planted-bug.ts'
+import { PLANTED_SEEDS } from '../../../support/simulation/planted/planted-seeds.ts'
 
 const SECONDS = 20
 /**

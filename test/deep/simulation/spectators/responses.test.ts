@@ -5,8 +5,8 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../../support/memory-matches.ts'
-import { guestToken } from '../../../unit/backend/api/match-fixture.ts'
-import { createCluster } from '../../../unit/backend/matches/cluster.ts'
+import { guestToken } from '../../../support/backend/match-fixture.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
 import { never, RULES, spectatedLobby, spectatedMatch, unavailable } from './fixture.ts'
 
 const NOT_FOUND = { status: 404, body: { code: 'match_not_found' } }

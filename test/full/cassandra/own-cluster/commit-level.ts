@@ -3,8 +3,8 @@ import cassandra from 'cassandra-driver'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
-import { start } from '../../../deep/cassandra/own-cluster/play.ts'
-import { open, rig } from '../../../deep/cassandra/own-cluster/shared-rig.ts'
+import { start } from '../../../support/sites/scenarios/play.ts'
+import { open, rig } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const { quorum, localQuorum } = cassandra.types.consistencies
 

@@ -3,10 +3,10 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { Evacuation } from '../../../../src/backend/regions/failover/evacuation.ts'
 import type { ServerLease } from '../../../../src/backend/regions/discovery/server-registry.ts'
 import type { ListPosition, SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { DEADLINE_MS, exit, find, mapConcurrently, start } from '../../../deep/cassandra/own-cluster/play.ts'
-import { open, rig, usedBy } from '../../../deep/cassandra/own-cluster/shared-rig.ts'
+import { DEADLINE_MS, exit, find, mapConcurrently, start } from '../../../support/sites/scenarios/play.ts'
+import { open, rig, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const SESSIONS = 150
 const EXITS = 20

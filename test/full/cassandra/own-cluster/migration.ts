@@ -9,8 +9,8 @@ import {
 } from '../../../../src/backend/storage/cassandra/schema/schema-steps.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
-import { runtime } from '../../../integration/cassandra/keyspaces.ts'
-import { admin, defaultOptions, rig } from '../../../deep/cassandra/own-cluster/shared-rig.ts'
+import { runtime } from '../../../support/cassandra/keyspaces.ts'
+import { admin, defaultOptions, rig } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const NEXT_STEP: SchemaStep = {
   step: SCHEMA_STEPS.length + 1,

@@ -8,7 +8,7 @@ import { ownCassandra } from '../../../support/cassandra/own.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { Workload } from './workload.ts'
-import { runtime } from '../../../integration/cassandra/keyspaces.ts'
+import { runtime } from '../../../support/cassandra/keyspaces.ts'
 import { operator } from '../../../support/cassandra/operator.ts'
 
 const MIN_RESPONSES = 100

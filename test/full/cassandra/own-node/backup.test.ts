@@ -11,13 +11,13 @@ import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/sessi
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
-import { matchStoreClient, row } from '../../../integration/contract/match-store-contract.ts'
+import { matchStoreClient, row } from '../../../support/contract/match-store-contract.ts'
 import type { CassandraCluster } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { rehearseRestore } from '../../../support/restore-drill.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { inTime, runtime } from '../../../integration/cassandra/keyspaces.ts'
+import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
 import { operator } from '../../../support/cassandra/operator.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')

@@ -1,16 +1,11 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { type Move, type State, TURN_MS } from '../../../../bench/load/timed-play/rules.ts'
+import { type Move, type State, TURN_MS } from '../../../support/load/timed-play/rules.ts'
 import { writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
 import { connect, type GameSession, type Match } from '../../../../src/client/index.ts'
-import {
-  inTime,
-  testHosts,
-  testKeyspace,
-  type TestKeyspace,
-} from '../../../integration/cassandra/keyspaces.ts'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
+import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../../support/queues.ts'

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import type { MatchEvent } from '../../../../src/backend/index.ts'
 import { matchTurnEvent } from '../../../../src/backend/schemas/match.ts'
-import { addAsyncServer } from '../../../integration/e2e/backend/async-server.ts'
+import { addAsyncServer } from '../../../support/e2e/async-server.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 

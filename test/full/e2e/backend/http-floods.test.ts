@@ -6,7 +6,7 @@ import {
   PROTECTED,
   startFlood,
   unreadFlood,
-} from '../../../deep/e2e/backend/floods.ts'
+} from '../../../support/e2e/floods.ts'
 
 const PATHS = ['/docs/swagger-ui-bundle.js', '/openapi.json', '/metrics']
 

@@ -9,7 +9,7 @@ import { GRACE_MS } from '../../../../src/backend/regions/outages/outages.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { duringFlood, expectRestartRefund, measurePause, startTimedMatch } from './timed-match.ts'
 
-const LOCK_HOLDER = join(import.meta.dirname, '../../../integration/contract/support/lock-holder.ts')
+const LOCK_HOLDER = join(import.meta.dirname, '../../../support/lock-holder.ts')
 const FLOOD_MS = 20_000
 const WARM_UP_MS = 5_000
 const FAULT_MS = 6_000

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { connect, type GameSession } from '../../../../src/client/index.ts'
-import { DUEL } from '../../../deep/conformance/cluster.ts'
+import { DUEL } from '../../../support/conformance/cluster.ts'
 import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 

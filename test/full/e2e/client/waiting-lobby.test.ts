@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { connect } from '../../../../src/client/index.ts'
-import { Cluster, DUEL } from '../../../deep/conformance/cluster.ts'
+import { Cluster, DUEL } from '../../../support/conformance/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { SECRET_RULES } from '../../../support/queues.ts'
 

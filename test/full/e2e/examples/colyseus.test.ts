@@ -11,9 +11,9 @@ import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { sendWithRetries } from '../../../support/waiting-player.ts'
-import { readProjectFile } from '../../../repository/tidy/project-files.ts'
-import { runGamemesh } from '../../../integration/e2e/gamemesh-process.ts'
-import { ExamplePrograms, type Program } from '../../../deep/e2e/examples/example-programs.ts'
+import { readProjectFile } from '../../../support/project-files.ts'
+import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
+import { ExamplePrograms, type Program } from '../../../support/e2e/example-programs.ts'
 
 const run = promisify(execFile)
 const MATCH_WEBHOOK_SECRET = randomBytes(32).toString('base64')

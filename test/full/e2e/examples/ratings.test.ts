@@ -10,8 +10,8 @@ import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
 import { type SeenMatch, sendWithRetries } from '../../../support/waiting-player.ts'
-import { readProjectFile } from '../../../repository/tidy/project-files.ts'
-import { ExamplePrograms, postSigned, type Program } from '../../../deep/e2e/examples/example-programs.ts'
+import { readProjectFile } from '../../../support/project-files.ts'
+import { ExamplePrograms, postSigned, type Program } from '../../../support/e2e/example-programs.ts'
 
 const SERVERS = 2
 const MATCHES = 500

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { checkFleetSeed, SEEDS_THAT_COVER } from '../../../simulation/fleet/fleet-seeds.ts'
-import { PLANTED_BUGS } from '../../../simulation/planted/backend-bugs.ts'
-import { PLANTED_SEEDS } from '../../../simulation/planted/planted-seeds.ts'
+import { checkFleetSeed, SEEDS_THAT_COVER } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { PLANTED_BUGS } from '../../../support/simulation/planted/backend-bugs.ts'
+import { PLANTED_SEEDS } from '../../../support/simulation/planted/planted-seeds.ts'
 
 const SECONDS = 20
 

@@ -1,8 +1,8 @@
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, testKeyspace } from '../keyspaces.ts'
+import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { clusterTablesContract } from '../../contract/cluster-tables-contract.ts'
+import { clusterTablesContract } from '../../../support/contract/cluster-tables-contract.ts'
 
 clusterTablesContract('Cassandra', async () => {
   const keyspace = await testKeyspace()

@@ -6,9 +6,9 @@ import { connect, type Connection } from '../../../../src/backend/storage/cassan
 import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
 import { CassandraMatchStore } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'
-import { matchScanContract } from '../../contract/match-scan-contract.ts'
-import { matchStoreClient, matchStoreContract, row } from '../../contract/match-store-contract.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { matchScanContract } from '../../../support/contract/match-scan-contract.ts'
+import { matchStoreClient, matchStoreContract, row } from '../../../support/contract/match-store-contract.ts'
 
 const { consistencies } = cassandra.types
 

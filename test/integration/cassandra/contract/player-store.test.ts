@@ -1,8 +1,8 @@
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, testKeyspace } from '../keyspaces.ts'
+import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { playerStoreContract } from '../../contract/player-store-contract.ts'
+import { playerStoreContract } from '../../../support/contract/player-store-contract.ts'
 
 playerStoreContract('Cassandra', async () => {
   const keyspace = await testKeyspace()

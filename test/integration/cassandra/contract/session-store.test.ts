@@ -1,5 +1,5 @@
-import { sessionStoreContract } from '../../contract/session-store-contract.ts'
-import { runtime, testKeyspace } from '../keyspaces.ts'
+import { sessionStoreContract } from '../../../support/contract/session-store-contract.ts'
+import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
 
 sessionStoreContract('Cassandra', async (sessionSettings) => {
   const keyspace = await testKeyspace()

@@ -11,8 +11,8 @@ import {
   eraseWhilePlaying,
   startServers,
   withServers,
-} from './erasure-scenario.ts'
-import { startSession } from './live-server.ts'
+} from '../../../support/e2e/erasure-scenario.ts'
+import { startSession } from '../../../support/e2e/live-server.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-erasure-'))
 afterAll(() => rmSync(dataDir, { recursive: true }))

@@ -4,9 +4,9 @@ import supertest from 'supertest'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../../src/platform/http/listen.ts'
 import { LINES_PER_MINUTE } from '../../../../src/platform/http/log-budget.ts'
-import { recordingLog } from '../../../unit/backend/api/fixture.ts'
-import { newMain } from '../../../unit/backend/composed-main.ts'
-import { Wire, type WireResponse } from '../http-wire.ts'
+import { recordingLog } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
+import { Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({ logLevel: 'debug' }, KEY)

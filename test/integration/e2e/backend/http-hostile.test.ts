@@ -4,8 +4,8 @@ import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
 import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
 import { MAX_DISCARDED_BYTES } from '../../../../src/platform/http/prepare-request.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import { type FakeServer, serveFake } from './fake-server.ts'
-import { parseResponses, Wire, type WireResponse } from '../http-wire.ts'
+import { type FakeServer, serveFake } from '../../../support/e2e/fake-server.ts'
+import { parseResponses, Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
 import { itNeeding } from '../../../support/needs.ts'
 
 /** Short timeouts keep the tests of slow clients fast. */

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { callCli } from '../../../support/cli.ts'
-import { closed, listenOn, runGamemesh } from '../gamemesh-process.ts'
+import { closed, listenOn, runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 
 let folder: string
 

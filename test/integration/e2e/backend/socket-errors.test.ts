@@ -4,7 +4,7 @@ import { WebSocket } from 'ws'
 import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
-import { FeedClient, startSession } from './live-server.ts'
+import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 
 /** Plants two bugs in the server process, in the validation of feed messages and of console messages. */
 const PLANT_BUGS = `

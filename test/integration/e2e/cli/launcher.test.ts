@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readProjectFile } from '../../../repository/tidy/project-files.ts'
+import { readProjectFile } from '../../../support/project-files.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { pretendNode } from './pretend-node.ts'
 

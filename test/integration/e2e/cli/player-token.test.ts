@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { PlayerTokens, sharedSecretKeys } from '../../../../src/backend/auth/player-tokens.ts'
-import { JSON_HEADERS, post } from '../../../unit/backend/api/fixture.ts'
-import { newMain } from '../../../unit/backend/composed-main.ts'
+import { JSON_HEADERS, post } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 import { callCli } from '../../../support/cli.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 

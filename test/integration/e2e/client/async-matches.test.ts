@@ -4,7 +4,7 @@ import { connect, type GameSession, type MatchEntry } from '../../../../src/clie
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import type * as rules from '../../../support/secret-rules.ts'
-import { addAsyncServer } from '../backend/async-server.ts'
+import { addAsyncServer } from '../../../support/e2e/async-server.ts'
 
 const cluster = new InProcessCluster()
 const sessions: GameSession[] = []

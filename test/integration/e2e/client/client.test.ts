@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/glob
 import { connect, GamemeshError, type GameSession } from '../../../../src/client/index.ts'
 import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { FaultyProxy } from './faulty-proxy.ts'
-import { FeedClient } from '../backend/live-server.ts'
+import { FaultyProxy } from '../../../support/e2e/faulty-proxy.ts'
+import { FeedClient } from '../../../support/e2e/live-server.ts'
 
 // With this policy, every start except a retry creates a new session.
 const cluster = new InProcessCluster({ ACTIVE_SESSION_POLICY: 'allow' })

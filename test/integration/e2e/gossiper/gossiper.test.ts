@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { GossiperNodes, agreed, clusterOf, isServing } from './gossiper-nodes.ts'
+import { GossiperNodes, agreed, clusterOf, isServing } from '../../../support/e2e/gossiper-nodes.ts'
 import { itNeeding } from '../../../support/needs.ts'
 
 const TEST_MS = 120_000

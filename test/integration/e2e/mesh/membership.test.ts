@@ -14,7 +14,7 @@ import {
 } from '../../../../src/mesh/sdk/index.ts'
 import { systemTimers } from '../../../../src/mesh/transport/host.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { listenOn } from '../gamemesh-process.ts'
+import { listenOn } from '../../../support/e2e/gamemesh-process.ts'
 import { agreed, live, nextEvent, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { freshFolder, gamemeshSim } from './sim-commands.ts'
+import { freshFolder, gamemeshSim } from '../../../support/e2e/sim-commands.ts'
 import { itNeeding } from '../../../support/needs.ts'
 
 describe('gamemesh sim', () => {

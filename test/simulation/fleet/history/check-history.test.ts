@@ -1,7 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkHistory } from './check-history.ts'
-import { LiveHistory } from './feeds.ts'
-import { type Tolerance, type Input, History, type ObservedSession, type Output } from './history.ts'
+import { checkHistory } from '../../../support/simulation/fleet/history/check-history.ts'
+import { LiveHistory } from '../../../support/simulation/fleet/history/feeds.ts'
+import {
+  type Tolerance,
+  type Input,
+  History,
+  type ObservedSession,
+  type Output,
+} from '../../../support/simulation/fleet/history/history.ts'
 import {
   DEFAULT_SESSION_SETTINGS,
   type Session,

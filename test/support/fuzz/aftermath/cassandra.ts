@@ -1,4 +1,4 @@
-import { testHosts, testKeyspace } from '../../../integration/cassandra/keyspaces.ts'
+import { testHosts, testKeyspace } from '../../cassandra/keyspaces.ts'
 import type { Store } from './transfer.ts'
 
 /**

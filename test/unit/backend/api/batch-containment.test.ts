@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals'
 import request from 'supertest'
 import { START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { bearer, fixture, get, httpRuntime } from './fixture.ts'
+import { bearer, fixture, get, httpRuntime } from '../../../support/backend/api-fixture.ts'
 
 it('[BUG-2] a batch-level exception is reported and closes only the affected connection', async () => {
   const bug = new TypeError('planted bug')

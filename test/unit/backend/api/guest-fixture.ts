@@ -6,7 +6,7 @@ import { Lifecycle } from '../../../../src/base/lifecycle.ts'
 import { silentLogger as log } from '../../../../src/base/logger-port.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { MemoryValues } from '../../../support/memory-values.ts'
-import { fixture, httpRuntime } from './fixture.ts'
+import { fixture, httpRuntime } from '../../../support/backend/api-fixture.ts'
 
 export const KEY = 'the secret of the login service 01'
 export const OTHER_KEY = 'the secret of the login service 02'

@@ -5,7 +5,15 @@ import { testQueues } from '../../../support/memory-matches.ts'
 import { requestContext } from '../../../support/request-context.ts'
 import { entryOf, LOG_RULES } from '../matches/log/fixture.ts'
 import { times } from '../matches/writes/slow-store.ts'
-import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  GAME_SERVER,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../support/backend/match-fixture.ts'
 
 const LOG = [
   { data: 'played' },

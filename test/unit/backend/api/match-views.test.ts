@@ -3,7 +3,15 @@ import { matchResponse } from '../../../../src/backend/schemas/match.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
 import * as secretRules from '../../../support/secret-rules.ts'
-import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  GAME_SERVER,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../support/backend/match-fixture.ts'
 
 const serverWithView = (view: typeof secretRules.view) =>
   matchServer('protected', { queues: testQueues({ rules: directRules({ ...secretRules, view }) }) })

@@ -7,8 +7,16 @@ import {
 } from '../../../../src/backend/schemas/match.ts'
 import { serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
 import { parseWithEscapedKeys } from '../../../../src/base/exact-json.ts'
-import { httpRuntime, SESSION_ID } from './fixture.ts'
-import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
+import { httpRuntime, SESSION_ID } from '../../../support/backend/api-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  GAME_SERVER,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../support/backend/match-fixture.ts'
 
 /** A string that is exactly 16 KiB as JSON in UTF-8. */
 const LARGEST_STATE = 'é'.repeat(8_191)

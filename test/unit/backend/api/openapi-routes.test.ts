@@ -4,7 +4,7 @@ import type { Express, Router } from 'express'
 import { registerRequest } from '../../../../src/backend/schemas/region.ts'
 import { userId } from '../../../../src/backend/schemas/session.ts'
 import { PROBLEM_KINDS } from '../../../../src/platform/http/problems.ts'
-import { fixture, get, post } from './fixture.ts'
+import { fixture, get, post } from '../../../support/backend/api-fixture.ts'
 
 interface Operation {
   readonly operationId: string

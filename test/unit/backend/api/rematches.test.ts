@@ -3,7 +3,14 @@ import { type BeforeTicket, guardTickets } from '../../../../src/backend/hooks.t
 import { ticketResponse } from '../../../../src/backend/schemas/match.ts'
 import type { MatchmakingPorts } from '../../../../src/backend/wiring/matchmaking.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
-import { ALICE, BOB, guestToken, MALLORY, matchServer, OPERATOR } from './match-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  guestToken,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+} from '../../../support/backend/match-fixture.ts'
 
 const ticketOf = (userId: string) => `PUT /game/players/${userId}/ticket`
 

@@ -4,8 +4,16 @@ import { NDJSON_TYPE, START_BATCH_PATH } from '../../../../src/backend/schemas/s
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import type { RegionClient } from '../../../../src/backend/regions/ports.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { newMain } from '../composed-main.ts'
-import { bearer, fixture, get, type LogLine, post, SESSION_ID, upgrade } from './fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
+import {
+  bearer,
+  fixture,
+  get,
+  type LogLine,
+  post,
+  SESSION_ID,
+  upgrade,
+} from '../../../support/backend/api-fixture.ts'
 
 const KEY = 'the secret of the login service 01'
 const OTHER_ID = SESSION_ID.replace(/0$/, '9')

@@ -1,5 +1,13 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import { activeSession, EXPIRED_ID, fixture, type Fixture, get, post, SESSION_ID } from './fixture.ts'
+import {
+  activeSession,
+  EXPIRED_ID,
+  fixture,
+  type Fixture,
+  get,
+  post,
+  SESSION_ID,
+} from '../../../support/backend/api-fixture.ts'
 
 let main: Fixture
 beforeEach(() => {

@@ -8,9 +8,9 @@ import {
   START_BATCH_PATH,
 } from '../../../../src/backend/schemas/start-batch.ts'
 import type { IncomingResponse } from '../../../../src/backend/regions/ports.ts'
-import { serveInMemory, type SimRequest } from '../../../simulation/world/sim-http.ts'
+import { serveInMemory, type SimRequest } from '../../../support/simulation/world/sim-http.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { bearer, fixture, SESSION_ID } from './fixture.ts'
+import { bearer, fixture, SESSION_ID } from '../../../support/backend/api-fixture.ts'
 
 const credentials = clusterCredentials()
 const HEADERS = { 'gamemesh-forwarded': 'main', 'content-type': NDJSON_TYPE }

@@ -2,7 +2,14 @@ import { beforeEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
 import { sessionIdForKey } from '../../../../src/backend/sessions/session.ts'
-import { activeSession, endedSession, fixture, type Fixture, post, SESSION_ID } from './fixture.ts'
+import {
+  activeSession,
+  endedSession,
+  fixture,
+  type Fixture,
+  post,
+  SESSION_ID,
+} from '../../../support/backend/api-fixture.ts'
 
 let main: Fixture
 beforeEach(() => {

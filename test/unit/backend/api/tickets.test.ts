@@ -2,8 +2,15 @@ import { describe, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { ticketProblem, ticketResponse } from '../../../../src/backend/schemas/match.ts'
 import { type BeforeTicket, guardTickets } from '../../../../src/backend/hooks.ts'
-import { fixture } from './fixture.ts'
-import { ALICE, BOB, GAME_SERVER, matchServer, OPERATOR, READER } from './match-fixture.ts'
+import { fixture } from '../../../support/backend/api-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  GAME_SERVER,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../support/backend/match-fixture.ts'
 
 const TICKET = '/game/players/alice/ticket'
 

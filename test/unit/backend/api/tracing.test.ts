@@ -7,8 +7,8 @@ import type { RequestTracer } from '../../../../src/platform/http/middleware/req
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { regionServer } from '../../../support/region-server.ts'
-import { newMain } from '../composed-main.ts'
-import { bearer, get, post } from './fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
+import { bearer, get, post } from '../../../support/backend/api-fixture.ts'
 
 const credentials = clusterCredentials()
 const TRACEPARENT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`

@@ -8,7 +8,7 @@ import { LoginServiceKeys } from '../../../../src/backend/auth/login-service-key
 import { PlayerTokens, sharedSecretKeys } from '../../../../src/backend/auth/player-tokens.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { type LogLine, recordingLog } from '../api/fixture.ts'
+import { type LogLine, recordingLog } from '../../../support/backend/api-fixture.ts'
 
 const SECRET = 'a-secret-of-the-login-service-0123'
 const clock = { wallNowMs: () => 0 }

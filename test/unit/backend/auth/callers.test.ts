@@ -5,9 +5,9 @@ import request from 'supertest'
 import { START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import { serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../api/fixture.ts'
-import { Client } from '../live/feeds-fixture.ts'
-import { newMain } from '../composed-main.ts'
+import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../../../support/backend/api-fixture.ts'
+import { Client } from '../../../support/backend/feeds-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({}, KEY)

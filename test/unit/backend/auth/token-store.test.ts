@@ -11,7 +11,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { hasTokenExpired } from '../../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { MemoryValues } from '../../../support/memory-values.ts'
-import { type LogLine, recordingLog } from '../api/fixture.ts'
+import { type LogLine, recordingLog } from '../../../support/backend/api-fixture.ts'
 
 const POLL_MS = 2_000
 const DAY_MS = 86_400_000

@@ -10,7 +10,7 @@ import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { fleet, mainAndEu, Servers } from '../../../support/shared-store-servers.ts'
 import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
 import type { RegionClient } from '../../../../src/backend/regions/ports.ts'
-import { Client } from '../live/feeds-fixture.ts'
+import { Client } from '../../../support/backend/feeds-fixture.ts'
 
 const NOT_FOUND = { status: 404, headers: {}, body: '' }
 

@@ -10,7 +10,7 @@ import type { RegionInstance } from '../../../../src/backend/regions/region.ts'
 import type { Runtime } from '../../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { regionServer } from '../../../support/region-server.ts'
-import { Client } from '../live/feeds-fixture.ts'
+import { Client } from '../../../support/backend/feeds-fixture.ts'
 
 function createObserver(servers: readonly RegionInstance[], runtime: Runtime) {
   return new ClusterObserver({

@@ -4,7 +4,7 @@ import { FollowedSessions } from '../../../../src/backend/live/followed-sessions
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { Client, createFeeds } from './feeds-fixture.ts'
+import { Client, createFeeds } from '../../../support/backend/feeds-fixture.ts'
 
 const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =>
   nearest.find((name) => name !== region)

@@ -3,7 +3,7 @@ import { GuestRateLimiter } from '../../../../src/backend/auth/guest-rate-limite
 import { MAX_SOCKETS_PER_PLAYER } from '../../../../src/backend/live/player-sockets.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
-import { createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
+import { createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
 
 const identify = (userId: string, guestNetwork = '') =>
   ({ kind: 'player', userId, expiresAtMs: Infinity, guestNetwork }) as const

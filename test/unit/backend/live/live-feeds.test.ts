@@ -8,7 +8,7 @@ import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.t
 import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
-import { type Client, createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
+import { type Client, createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
 
 const regions = (client: Client) =>
   client.take('session').map(({ region, version }) => `${String(region)} ${String(version)}`)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { PlayerRateLimiter } from '../../../../src/backend/auth/player-rate-limiter.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { type Client, createFeeds, USER } from './feeds-fixture.ts'
+import { type Client, createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
 
 const OPERATOR = { kind: 'operator', name: 'ann', readOnly: false } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const

@@ -8,7 +8,7 @@ import { every } from '../../../../src/base/runtime-port.ts'
 import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
-import { Client, leaderboardOf, OPERATOR } from './feeds-fixture.ts'
+import { Client, leaderboardOf, OPERATOR } from '../../../support/backend/feeds-fixture.ts'
 
 const LATENCY_MS = 20
 const TIMEOUT_MS = 1_000

@@ -6,7 +6,7 @@ import { encodeScoreEvent } from '../../../../src/backend/live/scores/score-even
 import { type PlayerListener, PlayerService } from '../../../../src/backend/players/player-service.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
-import { createFeeds, OPERATOR, USER } from './feeds-fixture.ts'
+import { createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
 import { failOnDiscard } from '../../../support/discards.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const

@@ -1,8 +1,16 @@
 import { describe, expect, it } from '@jest/globals'
-import { serveInMemory } from '../../../simulation/world/sim-http.ts'
-import { bearer } from '../api/fixture.ts'
-import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from '../api/match-fixture.ts'
-import { Client } from './feeds-fixture.ts'
+import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
+import { bearer } from '../../../support/backend/api-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  GAME_SERVER,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../support/backend/match-fixture.ts'
+import { Client } from '../../../support/backend/feeds-fixture.ts'
 
 const ROUTE = '/game/matches/{match_id}/moves'
 

@@ -9,7 +9,7 @@ import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import * as clockRules from '../../../support/clock-rules.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from './cluster.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
 
 const MINUTE_MS = 60_000
 const { CLOCK_MS } = clockRules

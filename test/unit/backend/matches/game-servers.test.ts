@@ -3,7 +3,7 @@ import type { Allocation } from '../../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { memoryMatchmaking } from '../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster, host, player, READY } from './cluster.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from '../../../support/backend/match-cluster.ts'
 
 const createHostedCluster = (teams = 2) => createCluster({ allocator: ALLOCATOR, teams, minPlayers: teams })
 const fail = () => Promise.reject(new Error('connection refused'))

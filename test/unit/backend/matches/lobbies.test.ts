@@ -3,7 +3,12 @@ import { createCode, parseCode } from '../../../../src/backend/matches/lobbies/c
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { currentMembers, findHost, MAX_MEMBERS } from '../../../../src/backend/matches/roster.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
-import { ALLOCATOR, createCluster, host as gameServer, READY } from './cluster.ts'
+import {
+  ALLOCATOR,
+  createCluster,
+  host as gameServer,
+  READY,
+} from '../../../support/backend/match-cluster.ts'
 
 const FOUR_SEATS = { teams: 2, teamSize: 2 }
 

@@ -3,7 +3,7 @@ import type { Rules } from '../../../../src/backend/index.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from './cluster.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
 
 const TURN_MS = 15_000
 const HOUR_MS = 3_600_000

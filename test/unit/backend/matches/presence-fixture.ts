@@ -3,7 +3,7 @@ import { awayUserIds } from '../../../../src/backend/matches/presence/presence.t
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { every } from '../../../../src/base/runtime-port.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from './cluster.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
 
 export const TURN_MS = 100_000
 

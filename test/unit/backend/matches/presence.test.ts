@@ -3,7 +3,7 @@ import { MAX_PRESENCE_WRITES } from '../../../../src/backend/matches/presence/lo
 import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { ALLOCATOR } from './cluster.ts'
+import { ALLOCATOR } from '../../../support/backend/match-cluster.ts'
 import { connectedMatch, presenceCluster, RULES } from './presence-fixture.ts'
 
 const unavailable = () => Promise.reject(new StoreUnavailableError('the store is down'))

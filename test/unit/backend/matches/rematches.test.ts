@@ -6,7 +6,7 @@ import type { TicketRequest } from '../../../../src/backend/matchmaking/ticket.t
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import * as secretRules from '../../../support/secret-rules.ts'
-import { ALLOCATOR, createCluster, player, READY } from './cluster.ts'
+import { ALLOCATOR, createCluster, player, READY } from '../../../support/backend/match-cluster.ts'
 
 const MINUTE_MS = 60_000
 const OPERATOR = { kind: 'operator' } as const

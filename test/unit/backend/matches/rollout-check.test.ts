@@ -11,7 +11,7 @@ import { describeRolloutCheck } from '../../../../src/cli/doctor-matches.ts'
 import { directRules, type VirtualCpu } from '../../../support/direct-rules.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { testQueues } from '../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster } from './cluster.ts'
+import { ALLOCATOR, createCluster } from '../../../support/backend/match-cluster.ts'
 
 const TURN_MS = 60_000
 const LIMIT_MS = 20_000

@@ -4,7 +4,7 @@ import { voidMissingMatch } from '../../../../src/backend/matches/life-cycle.ts'
 import { ViewCache } from '../../../../src/backend/matches/rules/view-cache.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster, player } from './cluster.ts'
+import { createCluster, player } from '../../../support/backend/match-cluster.ts'
 
 const ENDLESS_MS = 1e9
 const LOOP = { cpuMs: ENDLESS_MS }

@@ -5,7 +5,7 @@ import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../../src/backend/matches/roster.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import * as secretRules from '../../../support/secret-rules.ts'
-import { createCluster, player } from './cluster.ts'
+import { createCluster, player } from '../../../support/backend/match-cluster.ts'
 
 const stateOf = ({ stateJson }: Match): secretRules.State => JSON.parse(stateJson)
 

@@ -3,7 +3,7 @@ import { matchEndedEvent } from '../../../../src/backend/schemas/match.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { within } from '../../../../src/base/runtime-port.ts'
-import { createCluster, player } from './cluster.ts'
+import { createCluster, player } from '../../../support/backend/match-cluster.ts'
 
 const WEBHOOK = 'http://studio/results'
 const MINUTE_MS = 60_000

@@ -3,7 +3,7 @@ import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { currentMembers } from '../../../../src/backend/matches/roster.ts'
 import { toParty } from '../../../../src/backend/matchmaking/ticket.ts'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
-import { ALLOCATOR, createCluster, host, player } from '../matches/cluster.ts'
+import { ALLOCATOR, createCluster, host, player } from '../../../support/backend/match-cluster.ts'
 
 /** Returns a running match that ann is connected to. Bob has left it, too late for a penalty. */
 async function matchWithFreeSeat(queue: Partial<Queue> = { backfill: true }) {

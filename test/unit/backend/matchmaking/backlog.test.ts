@@ -6,8 +6,8 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { within } from '../../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { createCluster } from '../matches/cluster.ts'
-import { offer } from './matcher/support.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
+import { offer } from '../../../support/backend/matcher-samples.ts'
 
 const TICKETS = 2_500
 

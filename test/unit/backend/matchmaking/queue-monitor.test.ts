@@ -8,7 +8,7 @@ import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchmaking, NO_PEERS, testQueues } from '../../../support/memory-matches.ts'
 import { requestContext } from '../../../support/request-context.ts'
-import { ALLOCATOR, createCluster, host, player, READY } from '../matches/cluster.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from '../../../support/backend/match-cluster.ts'
 
 function createMonitoredCluster(queue: Partial<Queue> = {}) {
   const [main, regional] = [createMetrics('main'), createMetrics('eu')]

@@ -3,7 +3,7 @@ import type { Rules } from '../../../../src/backend/index.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { toParty } from '../../../../src/backend/matchmaking/ticket.ts'
 import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from '../matches/cluster.ts'
+import { createCluster } from '../../../support/backend/match-cluster.ts'
 
 const REASON = 'That deck is banned.'
 const BANNED = { dataJson: '"banned"' }

@@ -13,7 +13,7 @@ import {
   needsNewStamp,
   NO_ROW,
 } from '../../../../src/backend/players/player-row.ts'
-import { keep, NOON, SECOND } from './samples.ts'
+import { keep, NOON, SECOND } from '../../../support/backend/score-samples.ts'
 
 describe('writing a player', () => {
   const write = fc.record({

@@ -6,7 +6,7 @@ import {
   leaderboard,
   playerCodec,
 } from '../../../../src/backend/players/player.ts'
-import { anyState } from './samples.ts'
+import { anyState } from '../../../support/backend/score-samples.ts'
 
 const merged = (...states: readonly Parameters<typeof laterState>[0][]) => states.reduce(laterState)
 

@@ -4,7 +4,7 @@ import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.t
 import type { RetentionQuery, RetentionStep } from '../../../../src/backend/sessions/ports.ts'
 import { RetentionSweep } from '../../../../src/backend/sessions/retention-sweep.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { type LogLine, recordingLog } from '../api/fixture.ts'
+import { type LogLine, recordingLog } from '../../../support/backend/api-fixture.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS

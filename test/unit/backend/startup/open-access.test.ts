@@ -12,8 +12,8 @@ import { openAccess } from '../../../../src/backend/startup/open-access.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { MemoryValues } from '../../../support/memory-values.ts'
-import { type LogLine, post, recordingLog } from '../api/fixture.ts'
-import { newMain } from '../composed-main.ts'
+import { type LogLine, post, recordingLog } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const key = privateKey.export({ type: 'pkcs8', format: 'pem' })

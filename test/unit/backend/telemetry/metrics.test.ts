@@ -5,8 +5,8 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../../src/backend/regions/dispatch/breakers.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { activeSession, endedSession, get, post } from '../api/fixture.ts'
-import { newMain } from '../composed-main.ts'
+import { activeSession, endedSession, get, post } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 
 describe('metrics', () => {
   it('[TEL-1] report requests, session starts, exits, forwards, circuit breakers and store calls, with few labels', async () => {

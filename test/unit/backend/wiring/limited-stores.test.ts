@@ -15,8 +15,8 @@ import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryMatchPorts } from '../../../support/memory-matches.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'
 import { memorySessionStore } from '../../../support/memory-session-store.ts'
-import { get, post, SESSION_ID } from '../api/fixture.ts'
-import { newMain } from '../composed-main.ts'
+import { get, post, SESSION_ID } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 
 function limited(change: Partial<SessionStore>) {
   const { runtime, advance } = manualRuntime()

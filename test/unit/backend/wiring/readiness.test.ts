@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
-import { serveInMemory } from '../../../simulation/world/sim-http.ts'
-import { get } from '../api/fixture.ts'
-import { newMain } from '../composed-main.ts'
+import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
+import { get } from '../../../support/backend/api-fixture.ts'
+import { newMain } from '../../../support/backend/composed-main.ts'
 
 function newServer() {
   const { app, state, store, lines, advance } = newMain()

@@ -4,7 +4,7 @@ import { gCounters, pnCounters } from '../../../../src/lab/maelstrom/workloads/c
 import { gSet } from '../../../../src/lab/maelstrom/workloads/broadcast.ts'
 import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
 import { StoredKeys } from './stored-keys.ts'
-import { VirtualNetwork } from './virtual-network.ts'
+import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
 
 const { crdt: gCounter, 'seq-kv': gCounterOnSeqKv } = gCounters
 const { crdt: pnCounter, 'seq-kv': pnCounterOnSeqKv } = pnCounters

@@ -4,7 +4,7 @@ import { InterleavedLog } from '../../../../src/lab/maelstrom/workloads/kafka/in
 import { kafkas } from '../../../../src/lab/maelstrom/workloads/kafka/variants.ts'
 import { type KafkaFigures, runKafka } from './kafka-run.ts'
 import { StoredKeys } from './stored-keys.ts'
-import { VirtualNetwork } from './virtual-network.ts'
+import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
 
 const each = Object.entries(kafkas).map(
   ([name, program]) => [name, program, name === 'single' ? 1 : 2] as const,

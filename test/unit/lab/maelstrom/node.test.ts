@@ -5,7 +5,7 @@ import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.t
 import type { RpcResult } from '../../../../src/lab/maelstrom/node/pending-requests.ts'
 import { MAX_EARLY_MESSAGES, nodeProgram } from '../../../../src/lab/maelstrom/node/program.ts'
 import type { Body, Envelope } from '../../../../src/lab/maelstrom/protocol/messages.ts'
-import { VirtualNetwork } from './virtual-network.ts'
+import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
 
 /** Runs a single node and records the messages that it sends. */
 function alone(program: NodeProgram) {

@@ -5,7 +5,7 @@ import { Engine } from '../../../../src/mesh/engine/engine.ts'
 import { hash32 } from '../../../../src/mesh/wire/hash32.ts'
 import { encodeFrame, FLAGS_OFFSET, TYPE_OFFSET, VERSION_OFFSET } from '../../../../src/mesh/wire/frame.ts'
 import type { MemberRow, Message } from '../../../../src/mesh/wire/messages.ts'
-import { changed, withValidHeader } from '../wire/frame-builders.ts'
+import { changed, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
 import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const MEMBERS = 4_000

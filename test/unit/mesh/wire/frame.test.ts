@@ -10,8 +10,8 @@ import {
 } from '../../../../src/mesh/wire/frame.ts'
 import { MAX_FRAME_BYTES, MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
 import type { Message } from '../../../../src/mesh/wire/messages.ts'
-import { changed, buildFrame, withValidHeader } from './frame-builders.ts'
-import { readGoldenFrames } from './golden-frames.ts'
+import { changed, buildFrame, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
+import { readGoldenFrames } from '../../../support/mesh-wire/golden-frames.ts'
 
 const ack: Message = { type: 'ack', seq: 1, incarnation: 0 }
 const frame = encodeFrame(ack, 1)

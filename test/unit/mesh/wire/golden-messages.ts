@@ -85,7 +85,7 @@ const relayAck = { type: 'relay-ack', seq: 1, target: 'us-1', reached: true, inc
 const delta = { type: 'delta', members: [], pieces: [], wants: [], more: false } as const
 const rejected = { type: 'join-rejected', knownGeneration: 0, detail: '', seedAddress: '' } as const
 
-/** Each message has a matching file in `golden/`. */
+/** Each message has a matching file in `test/support/mesh-wire/golden`. */
 export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
   join: {
     type: 'join',

@@ -9,7 +9,7 @@ import {
   OLDEST_VERSION,
   SUPPORTED_VERSIONS,
 } from '../../../../src/mesh/wire/messages.ts'
-import { changed, withValidHeader } from './frame-builders.ts'
+import { changed, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
 
 const row = { name: 'a', address: 'a:1', generation: 1, incarnation: 0, status: 'alive' } as const
 const rejected: JoinRejected = {

@@ -1,9 +1,17 @@
 import { describe, expect, it } from '@jest/globals'
-import { serveInMemory } from '../../../../simulation/world/sim-http.ts'
+import { serveInMemory } from '../../../../support/simulation/world/sim-http.ts'
 import { memoryMatchStore, testQueues } from '../../../../support/memory-matches.ts'
-import { bearer } from '../../api/fixture.ts'
-import { ALICE, BOB, guestToken, MALLORY, matchServer, OPERATOR, READER } from '../../api/match-fixture.ts'
-import { Client } from '../../live/feeds-fixture.ts'
+import { bearer } from '../../../../support/backend/api-fixture.ts'
+import {
+  ALICE,
+  BOB,
+  guestToken,
+  MALLORY,
+  matchServer,
+  OPERATOR,
+  READER,
+} from '../../../../support/backend/match-fixture.ts'
+import { Client } from '../../../../support/backend/feeds-fixture.ts'
 import { dailyQueue } from './fixture.ts'
 
 const LOBBY = { queue: 'daily', lobby: 'new' }

@@ -7,7 +7,7 @@ import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '../../../../../src/backend/matchmaking/ticket.ts'
 import { StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
-import { createCluster } from '../cluster.ts'
+import { createCluster } from '../../../../support/backend/match-cluster.ts'
 
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS

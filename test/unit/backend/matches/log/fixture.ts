@@ -5,7 +5,7 @@ import type { Actor } from '../../../../../src/backend/matches/match-access.ts'
 import type { LogPage } from '../../../../../src/backend/matches/match-service.ts'
 import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
-import { createCluster } from '../cluster.ts'
+import { createCluster } from '../../../../support/backend/match-cluster.ts'
 
 const OPERATOR: Actor = { kind: 'operator' }
 

@@ -2,7 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../../src/backend/index.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
-import { createCluster } from '../cluster.ts'
+import { createCluster } from '../../../../support/backend/match-cluster.ts'
 
 /** The state is the list of moves. */
 const RULES: Rules<unknown[]> = {

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { collectGarbage } from '../../../../support/collect-garbage.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
 import * as secretRules from '../../../../support/secret-rules.ts'
-import { ALLOCATOR, createCluster, host, player } from '../cluster.ts'
+import { ALLOCATOR, createCluster, host, player } from '../../../../support/backend/match-cluster.ts'
 import { codesOf, slowStore, times } from './slow-store.ts'
 
 async function startMatch(size = 2, latencyMs = 20) {

@@ -1,4 +1,4 @@
-import * as quizRules from '../../../../../bench/contention/quiz-rules.ts'
+import * as quizRules from '../../../../support/quiz-rules.ts'
 import { Feed } from '../../../../../src/backend/live/feed.ts'
 import { PlayerFeed } from '../../../../../src/backend/live/player-feed.ts'
 import type { MatchmakingFeature } from '../../../../../src/backend/wiring/matchmaking.ts'
@@ -9,8 +9,8 @@ import { manualRuntime } from '../../../../support/manual-runtime.ts'
 import { memoryMatchmaking, NO_PEERS, testQueues } from '../../../../support/memory-matches.ts'
 import { type Site, SITES } from '../../../../support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS } from '../../../../support/sites/network.ts'
-import { Client, NO_MOVES } from '../../live/feeds-fixture.ts'
-import { player } from '../cluster.ts'
+import { Client, NO_MOVES } from '../../../../support/backend/feeds-fixture.ts'
+import { player } from '../../../../support/backend/match-cluster.ts'
 import { PaxosSites } from './paxos-sites.ts'
 
 /** The time that a change event waits for its batch. */

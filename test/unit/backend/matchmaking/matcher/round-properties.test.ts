@@ -5,7 +5,7 @@ import type { Proposal } from '../../../../../src/backend/matchmaking/matcher/pr
 import type { Queue, WideningLimit } from '../../../../../src/backend/matchmaking/queue.ts'
 import type { Offer } from '../../../../../src/backend/matchmaking/ticket.ts'
 import { SeededRandom } from '../../../../../src/base/rng.ts'
-import { NOW_MS, party, queueWith, runRound } from './support.ts'
+import { NOW_MS, party, queueWith, runRound } from '../../../../support/backend/matcher-samples.ts'
 
 const SEEDS = 300
 

@@ -7,7 +7,7 @@ import { Journal } from '../../../../../src/lab/maelstrom/bench/network/journal.
 import { Network } from '../../../../../src/lab/maelstrom/bench/network/network.ts'
 import { parseRoutedLine } from '../../../../../src/lab/maelstrom/bench/run/processes.ts'
 import { attachServices } from '../../../../../src/lab/maelstrom/bench/services.ts'
-import { ok, buildHistory } from '../../../../simulation/checkers/example.ts'
+import { ok, buildHistory } from '../../../../support/maelstrom/checkers/example.ts'
 import { seededStream } from '../../../../../src/base/rng.ts'
 import { LineReader } from '../../../../../src/lab/maelstrom/protocol/line-reader.ts'
 

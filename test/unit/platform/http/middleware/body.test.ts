@@ -10,7 +10,7 @@ import {
   rawBody,
 } from '../../../../../src/platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../../../../src/platform/http/problems.ts'
-import { Wire } from '../../../../integration/e2e/http-wire.ts'
+import { Wire } from '../../../../support/e2e/http-wire.ts'
 import { eventually } from '../../../../support/eventually.ts'
 import { closeServers, serve, testApp } from '../test-app.ts'
 

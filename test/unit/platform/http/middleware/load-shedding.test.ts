@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { serveInMemory, type SimRequest } from '../../../../simulation/world/sim-http.ts'
+import { serveInMemory, type SimRequest } from '../../../../support/simulation/world/sim-http.ts'
 import { LoadShedder, MAX_QUEUE_LENGTH } from '../../../../../src/platform/http/middleware/load-shedding.ts'
 import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 

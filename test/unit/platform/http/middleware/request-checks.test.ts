@@ -5,7 +5,7 @@ import {
   checkRequest,
   defaultHeaders,
 } from '../../../../../src/platform/http/middleware/request-checks.ts'
-import { Wire } from '../../../../integration/e2e/http-wire.ts'
+import { Wire } from '../../../../support/e2e/http-wire.ts'
 import { closeServers, serve, testApp } from '../test-app.ts'
 
 afterEach(closeServers)

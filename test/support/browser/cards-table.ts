@@ -1,0 +1,49 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { readProjectFile } from '../project-files.ts'
+
+/** The turns of this player time out at once. No other turn times out, however slow the machine is. */
+export const SLEEPER = 'Dee'
+/** This player starts with only one card, an 8. */
+export const WINNER = 'Max'
+export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true } as const
+
+const importUrl = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
+/**
+ * Wraps the example's rules. Only the timers, one hand and the source of randomness differ, so every run deals the same cards.
+ * The seed was chosen for a short game in which an 8 is played.
+ */
+const RULES = `
+import * as rules from ${importUrl('examples/cards/rules.js')}
+import { seededStream } from ${importUrl('src/base/rng.ts')}
+
+export const { view } = rules
+export function reduce(state, event, context) {
+  const stream = seededStream(266, JSON.stringify([state?.deck, state?.pile]))
+  const random = () => stream.next()
+  const outcome = rules.reduce(state, event, { ...context, random })
+  if (outcome.error) return outcome
+  const winner = outcome.state.seats.find(({ userId }) => userId === '${WINNER}')
+  if (winner && event.type === 'start') winner.hand = ['8 of hearts']
+  return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }
+}
+`
+
+/** Writes a queue file for a repeatable card game, and returns its path. */
+export function writeCardsQueue(folder: string): string {
+  const { cards } = JSON.parse(readProjectFile('examples/queues.json'))
+  writeFileSync(join(folder, 'rules.mjs'), RULES)
+  writeFileSync(join(folder, 'queues.json'), JSON.stringify({ cards: { ...cards, rules: './rules.mjs' } }))
+  return join(folder, 'queues.json')
+}
+
+export async function openAs(page: Page, name: string, url: string): Promise<Page> {
+  await page.addInitScript(`sessionStorage.guest = '${name}'`)
+  await page.goto(url)
+  return page
+}
+
+export const status = (page: Page, text: string | RegExp) =>
+  page.getByRole('status').getByText(text).waitFor()
+export const click = (page: Page, name: string) => page.getByRole('button', { name }).click()

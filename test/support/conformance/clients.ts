@@ -1,0 +1,34 @@
+import { join } from 'node:path'
+import { compileCSharp, skipsCSharp } from './dotnet.ts'
+
+/** The command of a studio's own driver, which replaces the built-in drivers. */
+const CUSTOM_DRIVER = process.env['GAMEMESH_TEST_DRIVER']
+
+export interface Client {
+  readonly name: string
+  isSkipped(): boolean
+  /** Builds the driver if necessary, and resolves to the command that starts it. */
+  command(): Promise<readonly string[]>
+}
+
+const TYPESCRIPT: Client = {
+  name: 'TypeScript',
+  isSkipped: () => false,
+  command: async () => [process.execPath, join(import.meta.dirname, 'driver.ts')],
+}
+
+export const CSHARP: Client = {
+  name: 'C#',
+  isSkipped: skipsCSharp,
+  command: () => compileCSharp('Driver', ['test/support/conformance/Driver.cs']),
+}
+
+export const CLIENTS: readonly Client[] = CUSTOM_DRIVER
+  ? [
+      {
+        name: 'Your client',
+        isSkipped: () => false,
+        command: async () => ['sh', '-c', `exec ${CUSTOM_DRIVER}`],
+      },
+    ]
+  : [TYPESCRIPT, CSHARP]

@@ -1,0 +1,66 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CapacityProxy, sumCounts } from '../capacity-proxy.ts'
+import { eventually } from '../eventually.ts'
+import { freePorts } from '../ports.ts'
+import type { Env } from '../server-process.ts'
+import { startCassandraStore } from './cassandra-store.ts'
+import { Cluster } from './server-cluster.ts'
+import { Population, type PopulationOptions } from './population.ts'
+
+/** Matches every statement except each server's lease and token polls. */
+export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
+/** A server reads each connected session this often, so every period of this length has the same idle load. */
+export const POLL_CYCLE_SECONDS = 30
+/** A match has one player in each region, so the queue must not limit latency. */
+export const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
+
+/** Starts Cassandra behind a proxy, and returns a cluster that has no servers yet. */
+export async function startProxiedCluster(directory: string, env: Env = {}) {
+  await using stack = new AsyncDisposableStack()
+  const { env: storeEnv, keyspace } = stack.use(await startCassandraStore())
+  const proxy = stack.use(await CapacityProxy.start(storeEnv.CASSANDRA_HOSTS))
+  const cluster = stack.use(new Cluster(directory, { ...storeEnv, CASSANDRA_HOSTS: proxy.address, ...env }))
+  return Object.assign(stack.move(), { keyspace, proxy, cluster })
+}
+
+export type Deployment = Awaited<ReturnType<typeof startDeployment>>
+
+/** Starts main, eu and us on Cassandra, and connects half of the players to each region. */
+export async function startDeployment(directory: string, players: PopulationOptions, ttlSeconds = 300) {
+  await using stack = new AsyncDisposableStack()
+  const env = { SESSION_TTL_SECONDS: String(ttlSeconds) }
+  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, env))
+  const servers = await startServers(cluster)
+  const population = stack.use(new Population(servers.urls))
+  await population.join(players)
+  return Object.assign(stack.move(), { proxy, population, ...servers })
+}
+
+export async function startServers(cluster: Cluster) {
+  const main = await cluster.addServer({ MATCH_QUEUES: QUEUES })
+  const addServer = async (name: string, REGION: string) => {
+    const PORT = String(await freePorts(1))
+    const addresses = { PORT, PLAYER_URL: `http://127.0.0.1:${PORT}`, MAIN_SERVER_URL: main.url }
+    return cluster.addServer({ REGION, INSTANCE_ID: name, ...addresses, MATCH_QUEUES: QUEUES })
+  }
+  const [eu, us] = await Promise.all([addServer('eu', 'eu'), addServer('us', 'us')])
+  const urls = [main.url, eu.url, us.url]
+  await eventually('every server lists both regions', async () => {
+    const lists = await Promise.all(urls.map(async (url) => (await fetch(`${url}/game/regions`)).text()))
+    return lists.every((list) => list.includes(eu.url) && list.includes(us.url))
+  })
+  return { main, eu, us, urls, addServer }
+}
+
+/** Returns the average number of statements per second whose names match the pattern. */
+export async function measureStatements(proxy: CapacityProxy, seconds: number, pattern?: RegExp) {
+  proxy.takeCounts()
+  await sleep(seconds * 1_000)
+  const counts = proxy.takeCounts()
+  // The breakdown helps to explain a missed target.
+  const rates = [...counts]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, count]) => `${name}: ${(count / seconds).toFixed(1)}`)
+  console.error(`  ${rates.join(', ')}`)
+  return sumCounts(counts, pattern) / seconds
+}

@@ -1,0 +1,106 @@
+import { StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
+import {
+  type RegistryContent,
+  type RegistryRow,
+  parseRegistryRows,
+  toLastRenewalRow,
+  toLeaseRow,
+  type ServerRegistry,
+  type ServerLease,
+} from '../../../../../src/backend/regions/discovery/server-registry.ts'
+import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+import type { SimProcess } from '../../world/sim-process.ts'
+import type { DatabaseHealth } from './faults.ts'
+import type { DataCenter } from './sites.ts'
+
+interface TimedRow extends RegistryRow {
+  readonly endsAtMs: number
+  /** True if the lease has ever expired, or if the server was slow to acquire its first lease. */
+  readonly hadGap: boolean
+}
+
+/** The registry's rows by name. */
+export type RegistryTable = Map<string, TimedRow>
+
+/** Without faults, every server acquires its lease within this time from the start of the run. */
+export const FIRST_LEASE_MS = 500
+
+/** Returns the regions in which no server ever had a lease, or in which any server's lease has ever expired. */
+export function lapsedRegions(table: RegistryTable, regions: readonly string[], nowMs: number): Set<string> {
+  const listRegions = (rows: RegistryRow[]) =>
+    parseRegistryRows(rows).servers.map(({ descriptor }) => descriptor.region)
+  const rows = [...table.values()]
+  const registered = listRegions(rows)
+  const lapsed = listRegions(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
+  return new Set(regions.filter((region) => lapsed.includes(region) || !registered.includes(region)))
+}
+
+const RESPONSE_MS = 4
+
+export interface StatementDeps {
+  readonly scheduler: Scheduler
+  readonly health: DatabaseHealth
+  readonly dc: DataCenter
+  readonly simProcess: SimProcess
+}
+
+/** Runs a QUORUM statement, which either takes effect everywhere or fails. */
+export function runStatement<T>(
+  { scheduler, health, dc, simProcess }: StatementDeps,
+  execute: (nowMs: number) => T,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    if (!simProcess.isAlive) return
+    const run = () => {
+      if (health.out.has(dc) || !health.sites.hasQuorum(dc)) {
+        const error = new StoreUnavailableError('no database node is reachable')
+        return simProcess.deliver(() => reject(error))
+      }
+      const result = execute(scheduler.nowMs)
+      simProcess.deliver(() => resolve(result))
+    }
+    health.admit(() => scheduler.after(RESPONSE_MS, run))
+  })
+}
+
+interface SimRegistryDeps extends StatementDeps {
+  readonly table: RegistryTable
+}
+
+/** One server's connection to the registry. Calls fail while the server cannot reach a quorum. */
+export class SimServerRegistry implements ServerRegistry {
+  readonly #deps: SimRegistryDeps
+
+  constructor(deps: SimRegistryDeps) {
+    this.#deps = deps
+  }
+
+  renewLease(server: ServerLease, forMs: number): Promise<void> {
+    const last = toLastRenewalRow(server)
+    return this.#statement((nowMs) => {
+      this.#put(toLeaseRow(server), nowMs, nowMs + forMs)
+      if (last) this.#put(last, nowMs, Infinity)
+    })
+  }
+
+  read(): Promise<RegistryContent> {
+    return this.#statement((nowMs) =>
+      parseRegistryRows([...this.#deps.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
+    )
+  }
+
+  put(row: RegistryRow): Promise<void> {
+    return this.#statement((nowMs) => this.#put(row, nowMs, Infinity))
+  }
+
+  #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
+    const { table } = this.#deps
+    const before = table.get(row.name)
+    const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
+    table.set(row.name, { ...row, endsAtMs, hadGap })
+  }
+
+  #statement<T>(execute: (nowMs: number) => T): Promise<T> {
+    return runStatement(this.#deps, execute)
+  }
+}

@@ -1,0 +1,368 @@
+import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credentials.ts'
+import { type AppDeps, createApp } from '../../../../src/backend/app.ts'
+import { between, type RandomStream } from '../../../../src/base/rng.ts'
+import type { Runtime } from '../../../../src/base/runtime-port.ts'
+import type { PlayerStore } from '../../../../src/backend/players/player-store.ts'
+import type { OpenMesh } from '../../../../src/backend/regions/discovery/mesh-port.ts'
+import type { RegionClient } from '../../../../src/backend/regions/ports.ts'
+import type { ServerRegistry } from '../../../../src/backend/regions/discovery/server-registry.ts'
+import { type ComposedServer, composeServer } from '../../../../src/backend/wiring/compose-server.ts'
+import type { ComposeDeps } from '../../../../src/backend/wiring/deps.ts'
+import type { Allocator, MatchStore, WebhookClient } from '../../../../src/backend/matches/ports.ts'
+import type { Queues } from '../../../../src/backend/matchmaking/queue.ts'
+import type { RegionalConfig, ServerConfig } from '../../../../src/backend/config/server-config.ts'
+import { openMeshNode } from '../../../../src/backend/startup/mesh-node.ts'
+import type { Metrics } from '../../../../src/backend/telemetry/metrics.ts'
+import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import type { SessionSettings } from '../../../../src/backend/sessions/session.ts'
+import type { SweepOptions } from '../../../../src/backend/storage/cassandra/sessions/repair.ts'
+import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
+import type { TablePort } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import { SimClock } from '../world/sim-clock.ts'
+import { acceptSimSocket, serveInMemory, type SimHttpServer } from '../world/sim-http.ts'
+import { SimProcess, simRuntime } from '../world/sim-process.ts'
+import { SimServerRegistry } from './database/sim-registry.ts'
+import type { SimDatabase } from './database/sim-database.ts'
+import { SimMatchStore } from './database/sim-matches.ts'
+import { CassandraPlayerStore } from '../../../../src/backend/storage/cassandra/players/player-store.ts'
+import { SimPlayerTables } from './database/sim-players.ts'
+import type { DataCenter } from './database/sites.ts'
+import { Coordinator } from './database/coordinator.ts'
+import { SimTables } from './database/sim-tables.ts'
+import type { FleetWorld } from './fleet-world.ts'
+
+interface ServerLocation {
+  readonly name: string
+  readonly region: string
+  readonly dc: DataCenter
+  /** Absent for a main server. */
+  readonly mainUrl?: string
+}
+
+/** The queues, the allocator and the webhook receiver that a game studio provides for matchmaking. */
+export interface Studio {
+  readonly queues: Queues
+  /** Returns an allocator client for the given server process. */
+  allocator(simProcess: SimProcess): Allocator
+  webhooks(simProcess: SimProcess): WebhookClient
+}
+
+export const NO_STUDIO: Studio = {
+  queues: new Map(),
+  allocator: () => ({ allocate: () => Promise.reject(new Error('no queue has an allocator')) }),
+  webhooks: () => ({ send: () => Promise.reject(new Error('no queue has a webhook')) }),
+}
+
+/**
+ * The site of each region. The main servers run in dc1 and dc2. The first region is in dc3, so every site has a server.
+ */
+const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
+/** Sweeps run often enough to repair all damage from faults before a run ends. */
+const FAST_SWEEP: SweepOptions = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: 8_000 }
+const SHORTEST_DOWNTIME_MS = 50
+const LONGEST_DOWNTIME_MS = 5_000
+const SLOWEST_CLOCK = 0.9998
+const FASTEST_CLOCK = 1.0002
+const PORT = 8080
+const MESH_PORT = 7946
+/**
+ * The maximum duration of an event loop turn under load. Start requests that arrive during the same turn share a batch.
+ */
+const LONGEST_TURN_MS = 60
+
+interface RegionListBody {
+  readonly regions: readonly { readonly region: string; readonly status: string }[]
+}
+
+interface Running {
+  readonly simProcess: SimProcess
+  readonly composed: ComposedServer
+  readonly http: SimHttpServer
+  readonly repository: SessionRepository
+  isStopping: boolean
+}
+
+/** Returns two main servers, followed by the plan's regional servers. */
+export function createServers(world: FleetWorld, sabotage: Sabotage, studio = NO_STUDIO): FleetServer[] {
+  const create = (location: ServerLocation) => new FleetServer(world, location, sabotage, studio)
+  const main = create({ name: 'main', region: 'main', dc: 'dc1' })
+  const regions = REGION_SITES.slice(0, world.plan.regionCount).map((dc, index) =>
+    create({ name: `region${index}`, region: `region${index}`, dc, mainUrl: main.origin }),
+  )
+  return [main, create({ name: 'main2', region: 'main', dc: 'dc2' }), ...regions]
+}
+
+/** One server on its own machine. If the server's process dies, it restarts automatically. */
+export class FleetServer {
+  readonly name: string
+  readonly origin: string
+  readonly clock: SimClock
+  readonly #world: FleetWorld
+  readonly #location: ServerLocation
+  readonly #sabotage: Sabotage
+  readonly #studio: Studio
+  readonly #random: RandomStream
+  #running: Running | undefined
+  #incarnations = 0
+  #isLost = false
+  #isOff = false
+  upSinceMs = 0
+  longestTurnMs = LONGEST_TURN_MS
+
+  constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
+    this.name = location.name
+    this.origin = `http://${location.name}:${PORT}`
+    this.#world = world
+    this.#location = location
+    this.#sabotage = sabotage
+    this.#studio = studio
+    this.#random = world.random(`machine ${location.name}`)
+    const { skewMs } = world.plan
+    const offsetMs = between(this.#random, -skewMs, skewMs)
+    this.clock = new SimClock(world.scheduler, offsetMs, between(this.#random, SLOWEST_CLOCK, FASTEST_CLOCK))
+  }
+
+  get isMain(): boolean {
+    return this.#location.mainUrl === undefined
+  }
+
+  get region(): string {
+    return this.#location.region
+  }
+
+  get dc(): DataCenter {
+    return this.#location.dc
+  }
+
+  get isLost(): boolean {
+    return this.#isLost
+  }
+
+  get simProcess(): SimProcess | undefined {
+    return this.#running?.simProcess
+  }
+
+  /** Destroys the machine, so the server never restarts. */
+  lose(): void {
+    this.#isLost = true
+    this.#running?.simProcess.kill()
+  }
+
+  /** Kills the server, which then stays down until `start` is called. */
+  powerOff(): void {
+    this.#isOff = true
+    this.#running?.simProcess.kill()
+  }
+
+  start(): void {
+    const world = this.#world
+    if (this.#isLost) return
+    this.#isOff = false
+    // Correct the clock on restart, because a server cannot detect a clock that was already wrong at startup.
+    this.clock.synchronize()
+    const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
+    this.upSinceMs = world.scheduler.nowMs
+    const running = this.#compose(simProcess)
+    this.#running = running
+    world.trace.add(this.name, `starts ${simProcess.id}`)
+    simProcess.onDeath(() => {
+      world.trace.add(this.name, 'dies')
+      world.unavailableRegions.add(this.region)
+      this.#running = undefined
+      if (this.#isOff) return
+      const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
+      world.scheduler.after(downMs, () => this.start())
+    })
+    world.network.listen(this.origin, simProcess, running.http)
+    running.repository.run()
+    running.composed.start()
+  }
+
+  /** Returns the regions to which this main server would forward start requests. */
+  async availableRegions(): Promise<readonly string[]> {
+    const response = await this.#running?.http.handle({
+      method: 'GET',
+      target: '/api/regions',
+      headers: { host: this.name },
+    })
+    const { regions }: RegionListBody = JSON.parse(String(response?.body))
+    return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
+  }
+
+  /** Shuts down gracefully, as on SIGTERM. */
+  async stop(): Promise<void> {
+    const running = this.#running
+    if (!running || running.isStopping) return
+    running.isStopping = true
+    this.#world.unavailableRegions.add(this.region)
+    this.#world.network.stopListening(this.origin)
+    await running.composed.stop()
+    await running.repository.close()
+    running.simProcess.kill()
+  }
+
+  #compose(simProcess: SimProcess): Running {
+    const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
+    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }), this)
+    const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
+    const log = this.#world.logger(this.name)
+    const server = { name: this.name, runtime, sessionSettings: plan.sessionSettings, database }
+    const random = this.#world.random(`statements of ${simProcess.id}`)
+    const { dc } = this.#location
+    const connection = {
+      health,
+      scheduler,
+      simProcess,
+      dc,
+      consistency: plan.consistency,
+      random,
+      crashes,
+      injectedFaults,
+      trace: this.#world.trace,
+    }
+    const tables = new SimTables(database, plan.consistency, new Coordinator(connection))
+    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches, clock: this.clock })
+    const allocator = this.#studio.allocator(simProcess)
+    const webhooks = this.#studio.webhooks(simProcess)
+    const repository = new SessionRepository({
+      tables: this.#sabotage.tables?.(tables, server) ?? tables,
+      sessionSettings: plan.sessionSettings,
+      runtime,
+      events: noMetrics,
+      log,
+      sweep: FAST_SWEEP,
+    })
+    const client = network.client(simProcess)
+    const address = `${this.name}:${MESH_PORT}`
+    const { mesh, registry: table } = this.#world
+    const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
+    const playerTables = new SimPlayerTables(
+      this.#world.players,
+      plan.consistency,
+      new Coordinator(connection),
+    )
+    const players = new CassandraPlayerStore({ tables: playerTables, runtime, log })
+    const reportDiscard = (kind: string) => log.error('a server discarded data of its own version', { kind })
+    const openMesh: OpenMesh = (events) =>
+      openMeshNode({
+        addresses: { listen: address, advertise: address },
+        httpPort: PORT,
+        events: mesh.withRepeats(events, simProcess),
+        reportDiscard,
+        log,
+        overrides: mesh.overrides(address, simProcess, runtime),
+      })
+    const deps: ComposeDeps = {
+      matchmaking: {
+        queues: this.#studio.queues,
+        store: this.#sabotage.matches?.(matches, server) ?? matches,
+        allocator: this.#sabotage.allocator?.(allocator, server) ?? allocator,
+        webhooks: this.#sabotage.webhooks?.(webhooks, server) ?? webhooks,
+        tokenKey: 'simulated',
+      },
+      config: this.#config(),
+      version: 'simulated',
+      generation: 0,
+      runtime,
+      log,
+      store: this.#sabotage.store?.(repository, server) ?? repository,
+      players: this.#sabotage.players?.(players, server) ?? players,
+      client: this.#sabotage.client?.(client, server) ?? client,
+      registry: this.#sabotage.registry?.(registry, server) ?? registry,
+      openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
+      detectPublicUrl: async () => this.origin,
+      metrics: noMetrics,
+      reportDiscard,
+      acceptWebSocket: acceptSimSocket,
+      credentials: CLUSTER_CREDENTIALS,
+      isStopping: () => this.#running?.isStopping ?? false,
+    }
+    const composed = composeServer(deps)
+    const appDeps = this.#sabotage.app?.(composed.appDeps, server) ?? composed.appDeps
+    const http = serveInMemory(createApp(appDeps))
+    return {
+      simProcess,
+      repository,
+      composed,
+      http: this.#sabotage.http?.(http, server) ?? http,
+      isStopping: false,
+    }
+  }
+
+  #config(): ServerConfig {
+    const { region, mainUrl } = this.#location
+    const { sessionSettings, retentionMs } = this.#world.plan
+    const common = { ...COMMON_CONFIG, region, sessionSettings, retentionMs }
+    if (mainUrl === undefined) return { ...common, role: 'main' }
+    return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
+  }
+}
+
+function busy(runtime: Runtime, server: FleetServer): Runtime {
+  const random = runtime.random('turns')
+  const turnMs = () => between(random, 0, server.longestTurnMs)
+  return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
+}
+
+const CLUSTER_SECRET = new Uint8Array(32)
+const CLUSTER_CREDENTIALS = new ClusterCredentials({ current: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
+
+const COMMON_CONFIG = {
+  instance: 'default',
+  host: 'localhost',
+  port: PORT,
+  allowedHosts: [],
+  registerIntervalMs: 2_000,
+  requestTimeoutMs: 5_000,
+  shutdownTimeoutMs: 5_000,
+  storage: { kind: 'embedded', dataDir: 'virtual' },
+  placementPolicy: 'round-robin',
+  failoverAfterMs: 6_000,
+  relocationsPerSecond: 50,
+  maxWebSockets: 20_000,
+  mainAcceptsSessions: true,
+  allowsGuests: false,
+  trustedProxies: 0,
+  scoreWriters: 'players',
+  logLevel: 'debug',
+  getSecrets: () => ({}),
+} as const satisfies Partial<ServerConfig>
+
+const noMetrics: Metrics = {
+  requestFinished: () => {},
+  sessionStarted: () => {},
+  sessionExited: () => {},
+  sessionReplaced: () => {},
+  sessionRelocated: () => {},
+  sessionExpired: () => {},
+  startForwarded: () => {},
+  breakerChanged: () => {},
+  changeEventDropped: () => {},
+  dataDiscarded: () => {},
+  storeOperationFinished: () => {},
+  observe: () => {},
+  text: async () => ({ contentType: 'text/plain', text: '' }),
+}
+
+export interface SabotagedServer {
+  readonly name: string
+  readonly runtime: Runtime
+  readonly sessionSettings: SessionSettings
+  readonly database: SimDatabase
+}
+
+/** Wrappers that plant a bug in a server's dependencies. */
+export interface Sabotage {
+  runtime?(runtime: Runtime): Runtime
+  tables?(tables: SimTables, server: SabotagedServer): TablePort
+  store?(store: SessionStore, server: SabotagedServer): SessionStore
+  client?(client: RegionClient, server: SabotagedServer): RegionClient
+  players?(players: PlayerStore, server: SabotagedServer): PlayerStore
+  matches?(store: MatchStore, server: SabotagedServer): MatchStore
+  allocator?(allocator: Allocator, server: SabotagedServer): Allocator
+  webhooks?(webhooks: WebhookClient, server: SabotagedServer): WebhookClient
+  registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
+  mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
+  app?(deps: AppDeps, server: SabotagedServer): AppDeps
+  http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer
+}

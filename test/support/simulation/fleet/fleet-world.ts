@@ -1,0 +1,141 @@
+import type { Logger } from '../../../../src/base/logger-port.ts'
+import { type RandomStream, seededStream } from '../../../../src/base/rng.ts'
+import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '../../../../src/platform/http/headers.ts'
+import { parseStartBatch, START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
+import type { OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
+import { Links } from '../../../../src/lab/simulator/world/links.ts'
+import { EPOCH_MS, Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { SimNetwork } from '../world/sim-network.ts'
+import { type Counts, Tally, Trace, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
+import { CrashPlan, DatabaseHealth } from './database/faults.ts'
+import type { RegistryTable } from './database/sim-registry.ts'
+import { MatchTables } from './database/sim-matches.ts'
+import { PlayerDatabase } from './database/sim-players.ts'
+import { SimDatabase } from './database/sim-database.ts'
+import { StatementQueue } from './database/statement-queue.ts'
+import type { FleetPlan } from './fleet-plan.ts'
+import { LiveHistory } from './history/feeds.ts'
+import { History, type Input } from './history/history.ts'
+import { MeshLinks } from './mesh-links.ts'
+
+/** Encodes the operation number in the request ID. The main server preserves that ID when it forwards the request. */
+export function toRequestId(operation: number): string {
+  return `operation-${operation}`
+}
+
+function parseOperationNumber(requestId = ''): number {
+  return Number(requestId.slice('operation-'.length))
+}
+
+/**
+ * Detects a forwarded start request that has no idempotency key. Under the `allow` policy, such a request is not
+ * idempotent. HTTP forbids proxies from retrying non-idempotent requests, so the simulated network must not duplicate
+ * this one.
+ */
+function hasUnkeyedForward(request: OutgoingRequest): boolean {
+  return extractHeaders(request).some((headers) => headers[SESSION_ID_HEADER] !== undefined)
+}
+
+/** Returns the headers of each start request in a batch. For any other request, returns the request's own headers. */
+function extractHeaders({ url, headers, body = '' }: OutgoingRequest): OutgoingRequest['headers'][] {
+  if (!url.endsWith(START_BATCH_PATH)) return [headers]
+  return parseStartBatch(Buffer.from(body)).map((start) => start.headers)
+}
+
+export interface FleetResult {
+  readonly operations: number
+  readonly responded: number
+  readonly responses: Counts
+  readonly sessions: number
+  readonly deleted: number
+  readonly relocations: number
+  /** How often each entry of `SITUATIONS` occurred. */
+  readonly matchmaking: Counts
+  readonly violations: readonly Violation[]
+}
+
+/** The state that all servers and clients share: the clock, the network, the database and the run's history. */
+export class FleetWorld {
+  readonly seed: number
+  readonly plan: FleetPlan
+  readonly scheduler = new Scheduler()
+  readonly trace: Trace
+  readonly links: Links
+  readonly network: SimNetwork
+  readonly mesh: MeshLinks
+  readonly registry: RegistryTable = new Map()
+  readonly players = new PlayerDatabase(() => this.trueMs)
+  readonly matches = new MatchTables()
+  readonly database = new SimDatabase()
+  readonly queue: StatementQueue
+  readonly health: DatabaseHealth
+  readonly history = new History()
+  readonly live = new LiveHistory()
+  readonly injectedFaults = new Tally()
+  readonly crashPointsHit = new Tally()
+  /** The region that has permanently lost its only server, and the time of the loss. */
+  lost: { readonly region: string; readonly atMs: number } | undefined
+  /** Called when a client's write is acknowledged. `server` is the name of the server that performed the write. */
+  readonly writeListeners = new Set<(server: string, kind: Input['kind']) => void>()
+  /** The regions in which a server was dead, paused or partitioned at any time during the run. */
+  readonly unavailableRegions = new Set<string>()
+  readonly crashes = new CrashPlan(this.crashPointsHit)
+  /** The errors from all server logs. */
+  readonly errors: string[] = []
+
+  constructor(seed: number, plan: FleetPlan, show?: (line: string) => void) {
+    this.seed = seed
+    this.plan = plan
+    const { scheduler, injectedFaults } = this
+    this.queue = new StatementQueue(scheduler, plan.statementsPerSecond)
+    this.health = new DatabaseHealth(this.queue)
+    this.trace = new Trace(() => scheduler.nowMs, show)
+    this.links = new Links(this.random('links'), plan.links)
+    this.mesh = new MeshLinks(scheduler, this.links, this.random('mesh links'))
+    this.network = new SimNetwork({
+      scheduler,
+      links: this.links,
+      random: this.random('network'),
+      trace: this.trace,
+      injectedFaults,
+      mayRepeat: (request) => plan.sessionSettings.policy !== 'allow' || !hasUnkeyedForward(request),
+      onRepeated: (request) => {
+        for (const headers of extractHeaders(request)) {
+          const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]
+          if (operation) operation.isRepeated = true
+        }
+      },
+    })
+  }
+
+  random(name: string): RandomStream {
+    return seededStream(this.seed, name)
+  }
+
+  /** The wall-clock time without any skew. */
+  get trueMs(): number {
+    return EPOCH_MS + this.scheduler.nowMs
+  }
+
+  fault(what: string, detail = ''): void {
+    this.injectedFaults.add(what)
+    this.trace.add('world', `${what} ${detail}`)
+  }
+
+  /** Returns a logger that writes to the trace. */
+  logger(name: string): Logger {
+    const add = (level: string) => (message: string, fields?: object) => {
+      const line = `${level} ${message} ${JSON.stringify(fields)}`
+      this.trace.add(name, line)
+      if (level === 'error') this.errors.push(`${name} ${line}`)
+    }
+    const log: Logger = {
+      debug: add('debug'),
+      info: add('info'),
+      warn: add('warn'),
+      error: add('error'),
+      child: () => log,
+    }
+    return log
+  }
+}

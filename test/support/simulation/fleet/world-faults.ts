@@ -1,0 +1,266 @@
+import { between, type RandomStream } from '../../../../src/base/rng.ts'
+import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+import { HEALTHY_DATABASE } from './database/faults.ts'
+import { DATA_CENTERS, type DataCenter } from './database/sites.ts'
+import { pick, type PlannedLoss, type WorldFault } from './fleet-plan.ts'
+import type { FleetServer } from './fleet-server.ts'
+import type { FleetWorld } from './fleet-world.ts'
+
+const HOUR_MS = 3_600_000
+const SHORTEST_MS = 200
+const LONGEST_MS = 8_000
+const TUNNEL_SHARE = 0.3
+/**
+ * The maximum duration of a partition. It is long enough for each side to declare the other side dead and start a
+ * failover.
+ */
+const LONGEST_SPLIT_MS = 20_000
+/** A site fault waits at most this long for the site to acknowledge a write. */
+const WRITE_WAIT_MS = 3_000
+const WRITE_KINDS = ['start', 'start', 'exit', 'relocate', 'heartbeat'] as const
+const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
+
+interface ConnectedClient {
+  readonly name: string
+  /** The name of the server that the client's socket is connected to. */
+  readonly server: string | undefined
+}
+
+/** Injects the plan's faults into processes, clocks, links and the database, and later ends those faults. */
+export class WorldFaults {
+  readonly #world: FleetWorld
+  readonly #servers: readonly FleetServer[]
+  readonly #clients: readonly ConnectedClient[]
+  readonly #random: RandomStream
+  readonly #ends = new Set<() => void>()
+  #isHealed = false
+  /** The largest clock jump that a running server has experienced. */
+  jumpedMs = 0
+
+  constructor(
+    world: FleetWorld,
+    servers: readonly FleetServer[],
+    clients: readonly ConnectedClient[],
+    randomStream = 'world faults',
+  ) {
+    this.#world = world
+    this.#servers = servers
+    this.#clients = clients
+    this.#random = world.random(randomStream)
+  }
+
+  begin(): void {
+    const { plan, links, network, health, crashes, scheduler } = this.#world
+    links.quality = plan.links
+    network.faults = plan.requests
+    health.faults = plan.database
+    for (const { atMs, point, passes } of plan.crashes) {
+      scheduler.after(atMs, () => {
+        if (!this.#isHealed) crashes.arm(point, passes)
+      })
+    }
+    for (const fault of plan.worldFaults) this.#next(fault)
+    const { loss } = plan
+    if (loss) scheduler.after(loss.atMs, () => this.#lose(loss))
+    // Clients are outside all sites, so they can still reach the servers in an isolated site.
+    const siteOf = new Map(this.#servers.map(({ name, dc }) => [name, dc]))
+    links.cutOff = (from, to) => {
+      const [one, other] = [siteOf.get(from), siteOf.get(to)]
+      return one !== undefined && other !== undefined && !health.sites.areConnected(one, other)
+    }
+  }
+
+  /** Ends all faults. If a server's clock has jumped, the server is restarted to resynchronize the clock. */
+  heal(): void {
+    const { links, network, health, crashes } = this.#world
+    this.#isHealed = true
+    for (const end of this.#ends) end()
+    this.#ends.clear()
+    links.quality = GOOD_LINKS
+    network.faults = {}
+    health.faults = HEALTHY_DATABASE
+    crashes.disarm()
+    for (const server of this.#servers) if (server.clock.wasSet) server.simProcess?.kill()
+    this.#world.trace.add('world', 'heals')
+  }
+
+  #next(fault: WorldFault): void {
+    const { scheduler, plan } = this.#world
+    scheduler.after(between(this.#random, 0, 2 * plan.worldFaultEveryMs), () => {
+      if (this.#isHealed) return
+      this.#inject(fault)
+      this.#next(fault)
+    })
+  }
+
+  #inject(fault: WorldFault): void {
+    const server = pick(this.#random, this.#servers)
+    switch (fault) {
+      case 'crash':
+        return this.#crash(server)
+      case 'graceful restart':
+        this.#world.fault(fault, server.name)
+        return void server.stop()
+      case 'pause':
+        return this.#pause(server)
+      case 'clock jump':
+        return this.#jump(server)
+      case 'partition':
+      case 'one-way partition':
+        return this.#partition(fault, server)
+      case 'client partitioned':
+        return this.#cutOff(pick(this.#random, this.#clients))
+      case 'split':
+        return this.#split()
+      case 'site cut off':
+        return this.#afterNextWrite(server.dc, () => this.#cutOffSite(server.dc))
+      case 'database stall':
+        this.#world.fault(fault)
+        return this.#later(this.#world.queue.stall())
+      case 'database outage':
+        return this.#outage(fault, DATA_CENTERS)
+      default:
+        return this.#outage(fault, [pick(this.#random, DATA_CENTERS)])
+    }
+  }
+
+  #crash(server: FleetServer): void {
+    if (!server.simProcess) return
+    this.#world.fault('crash', server.name)
+    server.simProcess.kill()
+  }
+
+  #pause(server: FleetServer): void {
+    const { simProcess } = server
+    if (!simProcess?.isRunning) return
+    this.#world.fault('pause', server.name)
+    this.#world.unavailableRegions.add(server.region)
+    simProcess.pause()
+    this.#later(() => simProcess.resume())
+  }
+
+  /** Makes a server's clock jump. Half of the jumps are corrected later. */
+  #jump(server: FleetServer): void {
+    const ms = pick(this.#random, JUMPS_MS)
+    if (server.clock.isWrong) return
+    this.#world.fault('clock jump', `${server.name} ${ms}`)
+    server.clock.jump(ms)
+    this.jumpedMs = Math.max(this.jumpedMs, Math.abs(ms))
+    if (this.#random.next() < 0.5) this.#later(() => server.clock.correct())
+  }
+
+  #partition(fault: WorldFault, server: FleetServer): void {
+    const { links } = this.#world
+    const other = pick(this.#random, this.#servers)
+    if (other === server) return
+    this.#world.fault(fault, `${server.name} ${other.name}`)
+    for (const { region } of [server, other]) this.#world.unavailableRegions.add(region)
+    const isSymmetric = fault === 'partition'
+    links.block(server.name, other.name)
+    if (isSymmetric) links.block(other.name, server.name)
+    this.#later(() => {
+      links.unblock(server.name, other.name)
+      if (isSymmetric) links.unblock(other.name, server.name)
+    })
+  }
+
+  /**
+   * Disconnects a client from its current server or from all servers. The second case simulates a device that has lost
+   * its signal.
+   */
+  #cutOff({ name, server }: ConnectedClient): void {
+    const isInTunnel = server === undefined || this.#random.next() < TUNNEL_SHARE
+    const servers = isInTunnel ? this.#servers.map((each) => each.name) : [server]
+    this.#world.fault('client partitioned', `${name} ${servers.join(' ')}`)
+    this.#separate([name], servers, LONGEST_MS)
+  }
+
+  /** Splits the servers into two groups that cannot reach each other. Both groups can still reach the database. */
+  #split(): void {
+    const [one, other] = [new Set<string>(), new Set<string>()]
+    for (const { name, region } of this.#servers) {
+      this.#world.unavailableRegions.add(region)
+      const half = this.#random.next() < 0.5 ? one : other
+      half.add(name)
+    }
+    this.#world.fault('split', [...one].join(' '))
+    this.#separate([...one], [...other], LONGEST_SPLIT_MS)
+  }
+
+  #separate(some: readonly string[], others: readonly string[], longestMs: number): void {
+    const { links } = this.#world
+    const directions = some.flatMap((a) => others.flatMap((b) => [[a, b] as const, [b, a] as const]))
+    for (const [from, to] of directions) links.block(from, to)
+    this.#later(() => {
+      for (const [from, to] of directions) links.unblock(from, to)
+    }, longestMs)
+  }
+
+  /** Isolates a site's servers and replicas from those of the other sites. */
+  #cutOffSite(site: DataCenter): void {
+    const { health, scheduler, unavailableRegions } = this.#world
+    if (health.sites.isIsolated(site)) return
+    this.#world.fault('site cut off', site)
+    // From inside the site, all other regions look unavailable.
+    for (const { region } of this.#servers) unavailableRegions.add(region)
+    health.sites.cutOff(site, scheduler.nowMs)
+    const hintDelayMs = () => this.#random.next() * health.faults.lag.remoteMs
+    this.#later(() => health.sites.reconnect(site, scheduler.nowMs, hintDelayMs), LONGEST_SPLIT_MS)
+  }
+
+  #lose({ site }: PlannedLoss): void {
+    const { health, scheduler } = this.#world
+    if (site === undefined) {
+      this.#world.fault('server lost')
+      return this.#loseServers(this.#servers.slice(-1))
+    }
+    this.#afterNextWrite(site, () => {
+      this.#world.fault('site lost', site)
+      health.sites.lose(site, scheduler.nowMs)
+      this.#loseServers(this.#servers.filter(({ dc }) => dc === site))
+    })
+  }
+
+  /** A site has at most one main server and one regional server, so at most one region is lost. */
+  #loseServers(servers: readonly FleetServer[]): void {
+    for (const server of servers) {
+      if (!server.isMain) this.#world.lost = { region: server.region, atMs: this.#world.scheduler.nowMs }
+      server.lose()
+    }
+  }
+
+  /**
+   * Injects a fault right after the site acknowledges a write. At that moment, the write may not have reached any other
+   * site.
+   */
+  #afterNextWrite(site: DataCenter, inject: () => void): void {
+    const { writeListeners, scheduler } = this.#world
+    const injectOnce = () => {
+      if (writeListeners.delete(onWrite) && !this.#isHealed) inject()
+    }
+    const awaitedKind = pick(this.#random, WRITE_KINDS)
+    const onWrite = (writer: string, kind: string) => {
+      if (kind === awaitedKind && this.#servers.some(({ name, dc }) => name === writer && dc === site))
+        injectOnce()
+    }
+    writeListeners.add(onWrite)
+    scheduler.after(WRITE_WAIT_MS, injectOnce)
+  }
+
+  #outage(fault: WorldFault, centers: readonly DataCenter[]): void {
+    const { health } = this.#world
+    this.#world.fault(fault, centers.join(' '))
+    for (const dc of centers) health.out.add(dc)
+    this.#later(() => {
+      for (const dc of centers) health.out.delete(dc)
+    })
+  }
+
+  /** Ends a fault after a random delay, or when `heal` is called. */
+  #later(end: () => void, longestMs = LONGEST_MS): void {
+    this.#ends.add(end)
+    this.#world.scheduler.after(between(this.#random, SHORTEST_MS, longestMs), () => {
+      if (this.#ends.delete(end)) end()
+    })
+  }
+}

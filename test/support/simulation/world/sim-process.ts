@@ -1,0 +1,116 @@
+import { v4 } from 'uuid'
+import { integerBelow, type RandomStream, seededStream } from '../../../../src/base/rng.ts'
+import { type SetTimer, Deadline, type Runtime, sleep } from '../../../../src/base/runtime-port.ts'
+import { SteadyClock } from '../../../../src/base/steady-clock.ts'
+import type { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import type { SimClock } from './sim-clock.ts'
+
+/**
+ * One incarnation of a process. Every timer, response and request reaches the process through `deliver`. A dead process
+ * receives nothing, so its pending work never continues. While a process is paused, its events are queued.
+ */
+export class SimProcess {
+  readonly name: string
+  /** Unique per incarnation, so that each incarnation has its own random streams. */
+  readonly id: string
+  readonly #scheduler: Scheduler
+  readonly #onDeath = new Set<() => void>()
+  #state: 'running' | 'paused' | 'dead' = 'running'
+  #deferred: (() => void)[] = []
+
+  constructor(name: string, scheduler: Scheduler, incarnation = 0) {
+    this.name = name
+    this.id = `${name}#${incarnation}`
+    this.#scheduler = scheduler
+  }
+
+  get isAlive(): boolean {
+    return this.#state !== 'dead'
+  }
+
+  get isRunning(): boolean {
+    return this.#state === 'running'
+  }
+
+  deliver(fire: () => void): void {
+    if (this.#state === 'running') fire()
+    else if (this.#state === 'paused') this.#deferred.push(fire)
+  }
+
+  readonly arm: SetTimer = (ms, fire) => {
+    let isCanceled = false
+    const cancel = this.#scheduler.after(ms, () => {
+      this.deliver(() => {
+        if (!isCanceled) fire()
+      })
+    })
+    return () => {
+      isCanceled = true
+      cancel()
+    }
+  }
+
+  /** Returns a function that removes the listener. */
+  onDeath(listener: () => void): () => void {
+    this.#onDeath.add(listener)
+    return () => this.#onDeath.delete(listener)
+  }
+
+  /** Simulates SIGKILL. */
+  kill(): void {
+    if (this.#state === 'dead') return
+    this.#state = 'dead'
+    this.#deferred = []
+    for (const listener of this.#onDeath) listener()
+    this.#onDeath.clear()
+  }
+
+  /** Simulates SIGSTOP. */
+  pause(): void {
+    if (this.#state === 'running') this.#state = 'paused'
+  }
+
+  /** Simulates SIGCONT. Everything that arrived during the pause is delivered, each as a separate event. */
+  resume(): void {
+    if (this.#state !== 'paused') return
+    this.#state = 'running'
+    for (const fire of this.#deferred.splice(0)) this.#scheduler.after(0, () => this.deliver(fire))
+  }
+}
+
+interface SimRuntimeDeps {
+  readonly scheduler: Scheduler
+  readonly seed: number
+  readonly simProcess: SimProcess
+  readonly clock: SimClock
+}
+
+/**
+ * Creates a process's runtime. The runtime uses virtual time, and derives its randomness from the seed and the process
+ * ID.
+ */
+export function simRuntime({ scheduler, seed, simProcess, clock }: SimRuntimeDeps): Runtime {
+  const streams = new Map<string, RandomStream>()
+  const random = (name: string) => {
+    const stream = streams.get(name) ?? seededStream(seed, `${simProcess.id}/${name}`)
+    streams.set(name, stream)
+    return stream
+  }
+  const steady = new SteadyClock({
+    wallMs: () => clock.wallMs(),
+    elapsedMs: () => scheduler.nowMs,
+    onJump: () => {},
+  })
+  return {
+    wallNowMs: () => steady.nowMs(),
+    clockUncertaintyMs: () => steady.uncertaintyMs(),
+    monotonicNowMs: () => scheduler.nowMs,
+    sleep: (ms, signal) => sleep(simProcess.arm, ms, signal),
+    deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, simProcess.arm),
+    random,
+    newId: () => v4({ random: Uint8Array.from({ length: 16 }, () => integerBelow(random('ids'), 256)) }),
+    reportError(error) {
+      throw error
+    },
+  }
+}

@@ -1,0 +1,45 @@
+import type { ExitResult, SessionStore, StartResult } from '../../../../src/backend/sessions/ports.ts'
+import type { Session } from '../../../../src/backend/sessions/session.ts'
+import { inTime, runtime } from '../../cassandra/keyspaces.ts'
+
+/** Long enough for two consecutive statement timeouts of 5 s each. */
+export const DEADLINE_MS = 10_000
+const CONCURRENCY = 20
+
+export function start(
+  store: SessionStore,
+  userId = `user-${runtime.newId()}`,
+  region = 'eu',
+): Promise<StartResult> {
+  const nowMs = Math.floor(runtime.wallNowMs())
+  const command = {
+    sessionId: runtime.newId(),
+    userId,
+    region,
+    nowMs,
+    idFrom: 'here' as const,
+    mayRepeat: false,
+  }
+  return inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))
+}
+
+export function find(store: SessionStore, sessionId: string): Promise<Session | undefined> {
+  return inTime(DEADLINE_MS, (deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
+}
+
+export function exit(
+  store: SessionStore,
+  { sessionId, startedAtMs }: Session,
+): Promise<ExitResult | undefined> {
+  return inTime(DEADLINE_MS, (deadline) => store.exit(sessionId, startedAtMs + 1, deadline))
+}
+
+export async function mapConcurrently<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (let at = 0; at < items.length; at += CONCURRENCY)
+    results.push(...(await Promise.all(items.slice(at, at + CONCURRENCY).map(work))))
+  return results
+}
