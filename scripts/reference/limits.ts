@@ -1,7 +1,11 @@
-import { LIST_COST, LOG_PAGE_COST } from '../../src/backend/api/matches.ts'
-import { MAX_BODY_BYTES, MAX_MATCH_BODY_BYTES, MAX_URL_LENGTH } from '../../src/backend/api/middleware.ts'
-import { READ_COST } from '../../src/backend/api/spectators.ts'
-import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/tickets.ts'
+import { LIST_COST, LOG_PAGE_COST } from '../../src/backend/api/routes/matches.ts'
+import {
+  MAX_BODY_BYTES,
+  MAX_MATCH_BODY_BYTES,
+  MAX_URL_LENGTH,
+} from '../../src/backend/api/middleware/middleware.ts'
+import { READ_COST } from '../../src/backend/api/routes/spectators.ts'
+import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/routes/tickets.ts'
 import * as guests from '../../src/backend/auth/guest-rate-limiter.ts'
 import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
 import { BURST_UNITS, UNITS_PER_SECOND } from '../../src/backend/auth/player-rate-limiter.ts'

@@ -60,8 +60,11 @@ export class LocalMatches {
     this.#matches.get(row.matchId)?.accept(row)
   }
 
-  /** Reads a match for a request, which must not see it before an overdue timer or expiry. A nonmember changes nothing. */
-  async read(
+  /**
+   * Reads a match, and first commits a timer or an expiry that is overdue, so that a request never sees the state before
+   * it. A nonmember's read writes nothing. To read without writing, use `LocalMatch.read`.
+   */
+  async catchUpAndRead(
     matchId: string,
     level: MatchReadLevel,
     deadline: Deadline,

@@ -11,7 +11,7 @@ class ConflictError extends Error {}
 
 export interface MatchRowsDeps {
   readonly store: MatchStore
-  readonly localMatches: Pick<LocalMatches, 'read' | 'open'>
+  readonly localMatches: Pick<LocalMatches, 'catchUpAndRead' | 'open'>
   readonly runtime: Runtime
 }
 
@@ -82,7 +82,7 @@ export class Attempt {
   }
 
   readMatch(matchId: string): Promise<Match | undefined> {
-    return this.#deps.localMatches.read(matchId, this.level, this.#deadline)
+    return this.#deps.localMatches.catchUpAndRead(matchId, this.level, this.#deadline)
   }
 
   /** Returns the match with its new version. Writes nothing if `next` is the same object as `previous`. */

@@ -3,7 +3,7 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import { isRunningEpoch } from './hosting/epochs.ts'
 import type { GameServers } from './hosting/game-servers.ts'
-import type { Heartbeats } from './hosting/heartbeats.ts'
+import type { GameServerLiveness } from './hosting/game-server-liveness.ts'
 import { runOnGameServer } from './life-cycle.ts'
 import { applyLobbyUpdate, type LobbyUpdate } from './lobbies/lobby-update.ts'
 import { checkNotRematch } from './lobbies/rematch.ts'
@@ -68,7 +68,7 @@ export interface MatchServiceDeps extends RowReader {
   readonly queues: MatchConfigs
   readonly localMatches: LocalMatches
   readonly gameServers: Pick<GameServers, 'failOver'>
-  readonly heartbeats: Heartbeats
+  readonly liveness: GameServerLiveness
   readonly rules: Pick<RulesEngine, 'apply' | 'leave'>
   readonly runtime: Runtime
 }
@@ -85,7 +85,7 @@ export class MatchService {
     if (actor.kind === 'operator')
       return this.#change(matchId, actor, deadline, (match) => match, { isIdempotent: true })
 
-    const row = await this.#deps.localMatches.read(matchId, 'serial', deadline, playerId(actor))
+    const row = await this.#deps.localMatches.catchUpAndRead(matchId, 'serial', deadline, playerId(actor))
     const match = checkReader(row, matchId, actor)
     if (isRevoked(match, actor)) throw superseded()
     return match
@@ -190,7 +190,11 @@ export class MatchService {
   /** Records that the game server is alive. The returned match can be slightly stale, but a rejection never is. */
   async heartbeat(matchId: string, server: AllocatedServer, { deadline }: RequestContext): Promise<Match> {
     const readAsServer = async (level: MatchReadLevel) => {
-      const match = checkReader(await this.#deps.localMatches.read(matchId, level, deadline), matchId, server)
+      const match = checkReader(
+        await this.#deps.localMatches.catchUpAndRead(matchId, level, deadline),
+        matchId,
+        server,
+      )
       checkCurrentServer(match, server)
       return match
     }
@@ -198,7 +202,7 @@ export class MatchService {
       if (error instanceof MatchRejectedError) return readAsServer('serial')
       throw error
     })
-    await this.#deps.heartbeats.record(match, deadline)
+    await this.#deps.liveness.record(match, deadline)
     return match
   }
 
@@ -212,7 +216,7 @@ export class MatchService {
     epoch: number,
     context: RequestContext,
   ): Promise<Match> {
-    const { queues, localMatches, gameServers, heartbeats, runtime } = this.#deps
+    const { queues, localMatches, gameServers, liveness, runtime } = this.#deps
     const { deadline } = context
     const readAtMs = runtime.monotonicNowMs()
     const isAlive = async (match: Match) => {
@@ -220,10 +224,10 @@ export class MatchService {
       checkNotLeft(match, reporter)
       // A server that does not know the queue cannot replace the game server. `failOver` responds with the reason.
       const timeoutMs = queues.get(match.queue)?.serverTimeoutMs ?? 0
-      return (await heartbeats.silenceMs(match, readAtMs, deadline)) < timeoutMs
+      return (await liveness.silenceMs(match, readAtMs, deadline)) < timeoutMs
     }
     // Most reports change nothing, so they avoid a serial read, which would contend with the failover's writes.
-    const local = await localMatches.read(matchId, 'local', deadline, playerId(reporter))
+    const local = await localMatches.catchUpAndRead(matchId, 'local', deadline, playerId(reporter))
     if (
       local?.hosting &&
       isRunningEpoch(local, epoch) &&

@@ -67,13 +67,14 @@ export class LobbyService {
   /** Returns the lobby that has the code. Its status and roster can be stale. */
   async find(code: string, { deadline }: RequestContext): Promise<Match> {
     const read = (level: 'local' | 'serial') =>
-      this.#deps.localMatches.read(this.#matchId(code), level, deadline)
+      this.#deps.localMatches.catchUpAndRead(this.#matchId(code), level, deadline)
     return checkLobby((await read('local')) ?? (await read('serial')))
   }
 
   /** Returns the player's seat in an ended match, or throws the reason why the player cannot have a rematch. */
   async findInvitation(matchId: string, userId: string, { deadline }: RequestContext): Promise<Invitation> {
-    const read = (level: 'local' | 'serial') => this.#deps.localMatches.read(matchId, level, deadline, userId)
+    const read = (level: 'local' | 'serial') =>
+      this.#deps.localMatches.catchUpAndRead(matchId, level, deadline, userId)
     const local = await read('local')
     return checkInvitation(local?.status === 'ended' ? local : await read('serial'), matchId, userId)
   }
@@ -151,7 +152,7 @@ export class LobbyService {
     const { localMatches, rows, gameServers } = this.#deps
     const userId = playerId(actor)
     // Only the host may wait for the lock, or anyone could delay the match's joins and failovers.
-    const row = await localMatches.read(matchId, 'serial', deadline, userId)
+    const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
     checkHost(checkReader(row, matchId, actor), actor)
 
     const start = async (attempt: Attempt) => {

@@ -56,7 +56,7 @@ export async function readMatches(
   }
   const read = async (matchId: string, own: Deadline) => {
     const row = await localMatches.open(matchId).read('local', own)
-    return row && isUsable(row) ? row : localMatches.read(matchId, 'serial', own)
+    return row && isUsable(row) ? row : localMatches.catchUpAndRead(matchId, 'serial', own)
   }
 
   // With the request's deadline, all of these reads would skip the store limit's queue.

@@ -1,5 +1,5 @@
 import { type Deadline, within } from '../../base/runtime-port.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../storage/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import { RegionInUseError, RegionNotFoundError } from './errors.ts'
 import type { KnownServers } from './discovery/known-servers.ts'

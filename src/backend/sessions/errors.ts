@@ -1,19 +1,6 @@
 import { OperatingError } from '../../base/errors.ts'
 import { type ActiveSession, describeSettings, type SessionSettings } from './session.ts'
 
-/** The store is unreachable or rejected the operation. Nothing was written. */
-export class StoreUnavailableError extends OperatingError {
-  readonly code = 'store_unavailable'
-}
-
-/**
- * A write was sent but not acknowledged. A retry with the same idempotency key reveals whether it succeeded.
- */
-export class OutcomeUnknownError extends OperatingError {
-  readonly code = 'outcome_unknown'
-  override readonly stateChanged = 'unknown'
-}
-
 /** The session ID in a start request belongs to another user's session. */
 export class SessionIdTakenError extends OperatingError {
   readonly code = 'session_id_taken'

@@ -9,7 +9,7 @@ import { type Removal, REMOVAL_TTL_SECONDS, type StoredScore } from '../players/
 import type { ClusterValues, HasClusterValues } from '../regions/cluster-secret.ts'
 import type { HasServerRegistry, RegistryRow } from '../regions/discovery/server-registry.ts'
 import type { TrackedSession } from '../sessions/decide.ts'
-import { StoreUnavailableError } from '../sessions/errors.ts'
+import { StoreUnavailableError } from './errors.ts'
 import type { Relocation, SessionSettings } from '../sessions/session.ts'
 
 /**

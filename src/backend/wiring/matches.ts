@@ -12,7 +12,7 @@ import { Notifications } from '../matches/async/notifications.ts'
 import { BackgroundTasks } from '../matches/background-tasks.ts'
 import { FailedStarts } from '../matches/failed-starts.ts'
 import { GameServers } from '../matches/hosting/game-servers.ts'
-import { Heartbeats } from '../matches/hosting/heartbeats.ts'
+import { GameServerLiveness } from '../matches/hosting/game-server-liveness.ts'
 import { RematchNotifier } from '../matches/lobbies/rematch-notifier.ts'
 import { LocalMatches } from '../matches/local-matches.ts'
 import type { MatchConfigs } from '../matches/match-config.ts'
@@ -153,8 +153,8 @@ export function composeMatches(deps: MatchesDeps, cluster: MatchesCluster, match
   const gameServers = new GameServers({ ...deps, rows, failedStarts, tasks, regions })
   const storeAvailableSinceMs = () =>
     Math.max(regionHealth.storeAvailableSinceMs, storeLimit.lastHighShedAtMs)
-  const heartbeats = new Heartbeats({ store, storeAvailableSinceMs, runtime })
-  const service = new MatchService({ ...shared, localMatches, gameServers, heartbeats })
+  const liveness = new GameServerLiveness({ store, storeAvailableSinceMs, runtime })
+  const service = new MatchService({ ...shared, localMatches, gameServers, liveness })
 
   const rematches = new RematchNotifier({ localMatches, router, tasks })
   const resultSender = new ResultSender({ ...deps, localMatches, tasks })

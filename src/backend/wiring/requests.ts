@@ -1,6 +1,6 @@
 import { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import type { RequestEvents } from '../../platform/http/middleware/request-log.ts'
-import { Moves } from '../api/moves.ts'
+import { Moves } from '../api/handlers/moves.ts'
 import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
 import type { MatchmakingFeature } from './matchmaking.ts'

@@ -2,7 +2,7 @@ import type { PlacementPort, RegionDirectory, StartPort } from '../api/ports.ts'
 import type { GameRegionsView } from '../schemas/player.ts'
 import type { RegionalConfig } from '../config/server-config.ts'
 import { Forwarder } from '../forwarding/forwarder.ts'
-import { Heartbeat } from '../forwarding/heartbeat.ts'
+import { RegionHeartbeat } from '../forwarding/region-heartbeat.ts'
 import { StartSender } from '../forwarding/start-sender.ts'
 import { Admission } from '../regions/dispatch/admission.ts'
 import { Breakers } from '../regions/dispatch/breakers.ts'
@@ -28,7 +28,7 @@ export interface RoleFeature {
   readonly baseUrl: () => string | undefined
   readonly openMesh: OpenMesh
   /** A regional server sends heartbeats in the background. */
-  readonly jobs: readonly Heartbeat[]
+  readonly jobs: readonly RegionHeartbeat[]
   /** Only a main server has these. */
   readonly regions?: RegionDirectory
   readonly placement?: PlacementPort
@@ -118,6 +118,6 @@ function composeRegional(
       await detectBaseUrl().catch(() => {})
       return deps.openMesh(events)
     },
-    jobs: [new Heartbeat({ credentials, mainServerUrl, client, runtime, log, describe })],
+    jobs: [new RegionHeartbeat({ credentials, mainServerUrl, client, runtime, log, describe })],
   }
 }

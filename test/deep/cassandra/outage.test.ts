@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { HasNodes } from '../../../src/backend/storage/opened-store.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 import {
   BLUE,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
-import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
 import { requestContext } from '../../support/request-context.ts'
 import { playerIds, trimmedCluster } from './ranking-cluster.ts'
 

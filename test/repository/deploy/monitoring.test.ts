@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from '@jest/globals'
 import { parse } from 'yaml'
-import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
 import {
   parseRegistryRows,
   toLeasedRow,

@@ -11,6 +11,8 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/mesh/sdk/', 1.2],
   ['src/platform/', 2],
   ['src/mesh-node/', 3],
+  // Every domain's store port can throw these errors.
+  ['src/backend/storage/errors.ts', 3.9],
   ['src/backend/sessions/', 4],
   ['src/backend/players/', 4.1],
   ['src/backend/regions/', 4.1],

@@ -21,7 +21,7 @@ const EDGES: readonly RegExp[] = [
   /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses)\.ts$/,
   /^src\/backend\/live\/web-sockets\.ts$/,
   /^src\/platform\/http\/(listen|reject-connection|static-files|web-files)\.ts$/,
-  /^src\/backend\/api\/docs\.ts$/,
+  /^src\/backend\/api\/routes\/docs\.ts$/,
   /^src\/lab\/simulator\/serve\//,
 ]
 

@@ -4,7 +4,7 @@ import { type LogFields, type Logger, silentLogger } from '../../../src/base/log
 import type { RequestContext } from '../../../src/base/request-context.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/ports.ts'
-import { Moves } from '../../../src/backend/api/moves.ts'
+import { Moves } from '../../../src/backend/api/handlers/moves.ts'
 import { type AppDeps, createApp } from '../../../src/backend/app.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { GuestRateLimiter } from '../../../src/backend/auth/guest-rate-limiter.ts'

@@ -190,7 +190,7 @@ export function createCluster(
     get: async (actor?: Actor) => {
       const match = actor
         ? undefined
-        : await regional.matches.localMatches.read(matchId, 'serial', context().deadline)
+        : await regional.matches.localMatches.catchUpAndRead(matchId, 'serial', context().deadline)
       return match ?? matches.get(matchId, actor ?? { kind: 'operator' }, context())
     },
     update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>

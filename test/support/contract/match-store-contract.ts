@@ -7,7 +7,7 @@ import type {
   MatchTable,
   VersionedRow,
 } from '../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../src/backend/storage/errors.ts'
 import { OperatingError } from '../../../src/base/errors.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../src/base/runtime-port.ts'
 

@@ -13,7 +13,7 @@ import { slotAt, TrafficRecorder } from '../../../src/backend/console/traffic-re
 import { LoginServiceKeys } from '../../../src/backend/auth/login-service-keys.ts'
 import { PlayerTokens } from '../../../src/backend/auth/player-tokens.ts'
 import { FullExchange } from '../../../src/gossiper/full-exchange.ts'
-import { Heartbeat } from '../../../src/backend/forwarding/heartbeat.ts'
+import { RegionHeartbeat } from '../../../src/backend/forwarding/region-heartbeat.ts'
 import { problemCode, createProblemDocument } from '../../../src/platform/http/problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 import type { SocketListener } from '../../../src/platform/http/sockets.ts'
@@ -291,7 +291,7 @@ const targets: Record<string, Target<Main>> = {
     // No body may change a region's interval or end its heartbeats.
     const status = body.includes('"registered"') ? 200 : 400
     const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
-    const heartbeat = new Heartbeat({
+    const heartbeat = new RegionHeartbeat({
       mainServerUrl: 'http://main',
       describe: async () => ({ ...createDescriptor(id), intervalMs: 100 }),
       client: { send: respond, close: async () => {} },

@@ -121,7 +121,7 @@ export class MatchWatchers {
     const attach = async (deadline: Deadline) => {
       if (!this.#opens.tryCharge(userId, 1)) throw TOO_MANY_OPENS
 
-      const row = await localMatches.read(matchId, 'serial', deadline, userId)
+      const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
       if (!row || !mayWatch(row, userId) || !isWanted()) return
 
       const match = localMatches.open(matchId)

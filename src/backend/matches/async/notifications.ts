@@ -67,7 +67,7 @@ export class Notifications implements ReminderHandler {
 
   async #read({ matchId, version }: DueReminder, deadline: Deadline): Promise<Match | undefined> {
     const { localMatches } = this.#deps
-    const match = await localMatches.read(matchId, 'serial', deadline)
+    const match = await localMatches.catchUpAndRead(matchId, 'serial', deadline)
     if (!match) return void (await fenceMissing(localMatches, matchId, deadline))
     if (match.version >= version) return match
     return localMatches.change(matchId, { decide: (row) => fence(row, version) }, deadline)

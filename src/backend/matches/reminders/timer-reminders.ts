@@ -52,7 +52,9 @@ export class TimerReminders implements ReminderHandler {
   /** Reading the match fires its timer. The read is serial, because a stale row could end the reminders too early. */
   async check({ matchId }: DueReminder): Promise<void> {
     const { localMatches, writer, tasks } = this.#deps
-    const match = await tasks.withTimeout('low', (deadline) => localMatches.read(matchId, 'serial', deadline))
+    const match = await tasks.withTimeout('low', (deadline) =>
+      localMatches.catchUpAndRead(matchId, 'serial', deadline),
+    )
 
     const reminder = match && this.#reminderFor(match)
     if (reminder) await writer.write(reminder)

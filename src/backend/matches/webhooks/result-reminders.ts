@@ -39,7 +39,7 @@ export class ResultReminders implements ReminderHandler {
   async check({ matchId }: DueReminder): Promise<void> {
     const { store, localMatches, sender, tasks } = this.#deps
     const match = await tasks.withTimeout('normal', (deadline) =>
-      localMatches.read(matchId, 'serial', deadline),
+      localMatches.catchUpAndRead(matchId, 'serial', deadline),
     )
     if (!match) return
 

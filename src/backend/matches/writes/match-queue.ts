@@ -1,6 +1,6 @@
 import { Alarm } from '../../../base/alarm.ts'
 import { type Deadline, runGuarded } from '../../../base/runtime-port.ts'
-import { OutcomeUnknownError } from '../../sessions/errors.ts'
+import { OutcomeUnknownError } from '../../storage/errors.ts'
 import { hasRules, isRunningWithRules, type Match } from '../match.ts'
 import type { MatchReadLevel } from '../ports.ts'
 import { type Batch, reduceBatch } from './batch.ts'

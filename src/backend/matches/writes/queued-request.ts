@@ -1,5 +1,5 @@
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../storage/errors.ts'
 import type { Match } from '../match.ts'
 import type { Queued } from './limits.ts'
 

@@ -12,7 +12,7 @@ import {
 import { dirname, join, resolve } from 'node:path'
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { StoreUnavailableError } from '../../sessions/errors.ts'
+import { StoreUnavailableError } from '../errors.ts'
 import { DATA_FILE, hasStore, readFolderVersion, recordFolderVersion } from './data-file.ts'
 import { withDataFolder } from './data-folder.ts'
 import { OWNER_ONLY } from './environment.ts'

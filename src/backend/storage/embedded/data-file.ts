@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isError } from '../../../base/errors.ts'
 import { version } from '../../../platform/version.ts'
-import { StoreUnavailableError } from '../../sessions/errors.ts'
+import { StoreUnavailableError } from '../errors.ts'
 import { describeMigration, describeWriter, isLaterVersion, parseVersion } from '../writer-version.ts'
 
 /**

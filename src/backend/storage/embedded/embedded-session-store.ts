@@ -15,7 +15,8 @@ import {
   START_OUTCOMES,
   type StartCommand,
 } from '../../sessions/decide.ts'
-import { ActiveSessionExistsError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { ActiveSessionExistsError } from '../../sessions/errors.ts'
+import { StoreUnavailableError } from '../errors.ts'
 import {
   type ActiveSessionsQuery,
   type ExitResult,

@@ -1,7 +1,7 @@
 import { OverloadedError, DeadlineExceededError, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../errors.ts'
 
 /** The result of an operation. The `write` function applies the changes. It is undefined if nothing changes. */
 export interface Decision {

@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals'
 import type { Rules } from '../../../../src/backend/index.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'

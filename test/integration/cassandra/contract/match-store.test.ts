@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { connect, type Connection } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
 import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
 import { CassandraMatchStore } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'

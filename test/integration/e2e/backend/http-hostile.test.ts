@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import { MAX_BODY_BYTES } from '../../../../src/backend/api/middleware.ts'
+import { MAX_BODY_BYTES } from '../../../../src/backend/api/middleware/middleware.ts'
 import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
 import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
 import { MAX_DISCARDED_BYTES } from '../../../../src/platform/http/prepare-request.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { ENTRY_TTL_MS, type MatchStore, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
 import { withDeadline } from '../../../../src/base/runtime-port.ts'
 import {

@@ -2,7 +2,7 @@ import type { DowntimeRow } from '../../../../src/backend/matches/async/downtime
 import type { Match } from '../../../../src/backend/matches/match.ts'
 import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
-import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../src/backend/storage/errors.ts'
 import { asyncPlan } from '../fleet/async/async-fleet.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'

@@ -11,7 +11,7 @@ import type {
 import { departedUserIds } from '../../../../src/backend/matches/roster.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
 import { parseReminder } from '../../../../src/backend/matches/reminders/reminders.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'

@@ -4,7 +4,7 @@ import { ANONYMOUS, type Caller } from '../../../../src/platform/http/callers.ts
 import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
 import { NO_ROW } from '../../../../src/backend/players/player-row.ts'
 import { PlayerService } from '../../../../src/backend/players/player-service.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../../support/memory-players.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Allocation } from '../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../src/backend/storage/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { memoryMatchmaking } from '../../../support/memory-matches.ts'
 import { ALLOCATOR, createCluster, host, player, READY } from '../../../support/backend/match-cluster.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { createCode, parseCode } from '../../../../src/backend/matches/lobbies/codes.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { currentMembers, findHost, MAX_MEMBERS } from '../../../../src/backend/matches/roster.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import {
   ALLOCATOR,
   createCluster,

@@ -1,7 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../src/backend/index.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { createCluster } from '../../../support/backend/match-cluster.ts'
 

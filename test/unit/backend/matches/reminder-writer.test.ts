@@ -5,7 +5,7 @@ import {
   MAX_WRITES_IN_FLIGHT,
   ReminderWriter,
 } from '../../../../src/backend/matches/reminders/reminder-writer.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { within } from '../../../../src/base/runtime-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'

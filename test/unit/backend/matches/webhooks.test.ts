@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { matchEndedEvent } from '../../../../src/backend/schemas/match.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { within } from '../../../../src/base/runtime-port.ts'
 import { createCluster, player } from '../../../support/backend/match-cluster.ts'
 

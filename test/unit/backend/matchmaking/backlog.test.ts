@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { within } from '../../../../src/base/runtime-port.ts'

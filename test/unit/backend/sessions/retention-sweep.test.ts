@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { within } from '../../../../src/base/runtime-port.ts'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import type { RetentionQuery, RetentionStep } from '../../../../src/backend/sessions/ports.ts'
 import { RetentionSweep } from '../../../../src/backend/sessions/retention-sweep.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'

@@ -1,9 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import {
-  OutcomeUnknownError,
-  SessionIdTakenError,
-  StoreUnavailableError,
-} from '../../../../src/backend/sessions/errors.ts'
+import { SessionIdTakenError } from '../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
 import { INITIAL_LIMIT } from '../../../../src/backend/storage/adaptive-limit.ts'

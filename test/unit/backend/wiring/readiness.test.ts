@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { get } from '../../../support/backend/api-fixture.ts'
 import { newMain } from '../../../support/backend/composed-main.ts'

@@ -1,7 +1,7 @@
 import { DeadlineExceededError, OperatingError, errorMessage } from '../../../../base/errors.ts'
 import { type RandomStream, between } from '../../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../../base/runtime-port.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../errors.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 
 const INITIAL_BACKOFF_MS = 10

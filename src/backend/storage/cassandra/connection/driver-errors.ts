@@ -1,6 +1,6 @@
 import cassandra from 'cassandra-driver'
 import { errorMessage, isError } from '../../../../base/errors.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 
 const { errors, types } = cassandra

@@ -12,7 +12,7 @@ import {
   ROW_TTL_MS,
   type VersionedRow,
 } from '../../../matches/ports.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import { escapeKey, unescapeKey } from '../../keys.ts'
 import { Call, RetryBudget } from '../connection/call.ts'
 import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'

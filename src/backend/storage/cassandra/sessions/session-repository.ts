@@ -11,7 +11,7 @@ import {
   type TrackedSession,
   type StartCommand,
 } from '../../../sessions/decide.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import {
   type AcknowledgedSession,
   type ActiveSessionsQuery,

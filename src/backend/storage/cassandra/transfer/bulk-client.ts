@@ -1,6 +1,6 @@
 import type cassandra from 'cassandra-driver'
 import type { Runtime } from '../../../../base/runtime-port.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import { backoffMs, mapConcurrently } from '../connection/call.ts'
 import { describeError, mayHaveTooManyTombstones } from '../connection/driver-errors.ts'
 import type { Statement } from '../connection/statement.ts'

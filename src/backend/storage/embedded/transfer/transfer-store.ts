@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLogger } from '../../../../base/logger-port.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import type { Additions, Direction, TransferStore } from '../../transfer.ts'
 import { EmbeddedClusterValues } from '../cluster-values.ts'
 import { hasStore, IMPORT_MARK_FILE, readFolderVersion, recordFolderVersion } from '../data-file.ts'

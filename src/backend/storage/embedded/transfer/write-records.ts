@@ -1,5 +1,5 @@
 import { assertNever } from '../../../../base/errors.ts'
-import { StoreUnavailableError } from '../../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../errors.ts'
 import { fromRemovalRecord, fromScoreRecord, type StoreRecord, UNFINISHED_IMPORT } from '../../transfer.ts'
 import { SETTINGS_KEY } from '../data-folder.ts'
 import type { Environment } from '../environment.ts'

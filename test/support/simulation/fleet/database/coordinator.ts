@@ -1,5 +1,5 @@
 import { type RandomStream, between } from '../../../../../src/base/rng.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
 import type { DecisionOutcome } from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
 import { drawFault } from '../../world/sim-network.ts'

@@ -15,7 +15,7 @@ import {
   type VersionedRow,
 } from '../../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
 import type { SimClock } from '../../world/sim-clock.ts'
 import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'

@@ -5,7 +5,7 @@ import { currentMembers } from '../../../../../src/backend/matches/roster.ts'
 import type { MatchmakingMetrics } from '../../../../../src/backend/matchmaking/ports.ts'
 import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
 import { directRules } from '../../../../support/direct-rules.ts'
 import { createCluster } from '../../../../support/backend/match-cluster.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { asyncCluster, forMatches, TURN_MS, unavailable } from './fixture.ts'
 
 /** Moves go to the regional server, and the sockets to the main server. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '../../../../../src/backend/index.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { collectGarbage } from '../../../../support/collect-garbage.ts'
 import { directRules } from '../../../../support/direct-rules.ts'

@@ -1,5 +1,5 @@
 import type { MatchStore, VersionedRow } from '../../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { between } from '../../../../../src/base/rng.ts'
 import { type Deadline, type Runtime, within } from '../../../../../src/base/runtime-port.ts'
 import { memoryMatchStore } from '../../../../support/memory-matches.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../../../src/platform/system-runtime.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { GroupCommit } from '../../../../../src/backend/storage/embedded/group-commit.ts'
 
 const DEADLINE_MS = 20_000

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
 import { Call, RetryBudget } from '../../../../../../src/backend/storage/cassandra/connection/call.ts'
 import { manualRuntime } from '../../../../../support/manual-runtime.ts'
 

@@ -1,8 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import {
-  ActiveSessionExistsError,
-  OutcomeUnknownError,
-} from '../../../../../../src/backend/sessions/errors.ts'
+import { ActiveSessionExistsError } from '../../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../../src/backend/storage/errors.ts'
 import {
   EMPTY_SLOT,
   INSERT_TIMESTAMP_US,

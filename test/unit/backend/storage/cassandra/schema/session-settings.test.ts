@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
 import type { SessionSettings } from '../../../../../../src/backend/sessions/session.ts'
 import { SETTINGS_CHECK_MS } from '../../../../../../src/backend/storage/cassandra/schema/session-settings.ts'
 import { recordingLogger } from '../../../../../support/recording-logger.ts'

@@ -1,4 +1,4 @@
-import { StoreUnavailableError } from '../../../../../../src/backend/sessions/errors.ts'
+import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
 import {
   type AuthorityRow,
   type Decision,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { OutcomeUnknownError } from '../../../../../../src/backend/sessions/errors.ts'
+import { OutcomeUnknownError } from '../../../../../../src/backend/storage/errors.ts'
 import type { SessionSettings } from '../../../../../../src/backend/sessions/session.ts'
 import { SimDatabase } from '../../../../../support/simulation/fleet/database/sim-database.ts'
 import { FaultyTables } from './faulty-tables.ts'

@@ -1,0 +1,44 @@
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { TokenBuckets } from '../../../base/token-buckets.ts'
+import type { Caller } from '../../../platform/http/callers.ts'
+import { RequestRejectedError } from '../../../platform/http/problems.ts'
+import { MOVES_PER_SECOND } from '../../matches/rules/moves.ts'
+
+const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
+const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
+
+/**
+ * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips the
+ * load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog first,
+ * on its sender's clock. A flood therefore gets at most five moves per account and second ahead of the others.
+ */
+export class MoveGate {
+  readonly #attempts: TokenBuckets
+  readonly #movingUserIds = new Set<string>()
+
+  constructor(runtime: Runtime) {
+    this.#attempts = new TokenBuckets(runtime, LIMITS)
+  }
+
+  /** If the move has not waited for the load shedder yet, `apply` receives a function that does. */
+  async run<T>(
+    caller: Caller,
+    waitForShedder: (skipsBacklog: boolean) => Promise<void>,
+    apply: (admit?: () => Promise<void>) => Promise<T>,
+  ): Promise<T> {
+    // The studio's backend moves for many players, so it has no limit.
+    if (caller.kind !== 'player') return apply(() => waitForShedder(true))
+
+    const { userId } = caller
+    const isAllowed = this.#attempts.tryCharge(userId, 1)
+    if (isAllowed && !this.#movingUserIds.has(userId)) {
+      this.#movingUserIds.add(userId)
+      return apply(() => waitForShedder(true)).finally(() => this.#movingUserIds.delete(userId))
+    }
+
+    // A rejection waits too, because thousands of immediate responses would delay reading the other players' moves.
+    await waitForShedder(false)
+    if (!isAllowed) throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
+    return apply()
+  }
+}

@@ -1,0 +1,155 @@
+import cors from 'cors'
+import type { Request, RequestHandler, Response } from 'express'
+import type { Caller, Role } from '../../../platform/http/callers.ts'
+import {
+  type Auth,
+  type Authenticator,
+  authorize,
+  createAuth,
+} from '../../../platform/http/middleware/auth.ts'
+import { jsonBody, jsonBytes } from '../../../platform/http/middleware/body.ts'
+import type { ExtendProblem } from '../../../platform/http/middleware/error-handler.ts'
+import type { LoadShedder } from '../../../platform/http/middleware/load-shedding.ts'
+import type { AllowedHosts } from '../../../platform/http/origins.ts'
+import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../../platform/http/problems.ts'
+import { isUpgrade } from '../../../platform/http/sockets.ts'
+import type { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
+import { parsingCost, type PlayerRateLimiter } from '../../auth/player-rate-limiter.ts'
+import { MatchRejectedError } from '../../matches/errors.ts'
+import { MAX_MOVE_BYTES, MAX_STATE_BYTES } from '../../matches/match-config.ts'
+import { TicketRejectedError } from '../../matchmaking/errors.ts'
+import { RegionNotFoundError } from '../../regions/errors.ts'
+import { type MatchViewer, stateView, ticketView } from '../../schemas/match-views.ts'
+import { MAX_LISTED_REGIONS } from '../../schemas/problem.ts'
+import { ActiveSessionExistsError } from '../../sessions/errors.ts'
+
+/** This limit is many times the size of any valid body. */
+export const MAX_BODY_BYTES = 16 * 1024
+/** Large enough for the largest match state, plus the other fields and whitespace. */
+export const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
+export const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
+/**
+ * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
+ */
+export const MAX_URL_LENGTH = 4096
+
+/** Per-route middleware. A route applies the middleware it needs in the order listed here. */
+export interface Middleware extends Auth {
+  /** Like `allow`, but if the caller sends a token, its role is checked even when authentication is off. */
+  readonly allowStrictly: (...roles: Role[]) => RequestHandler
+  /** Parses a JSON object of up to 16 KiB into `req.body`. */
+  readonly json: RequestHandler
+  /** Like `json`, but leaves the bytes in `req.body`. Use it if the body can contain arbitrary JSON. */
+  readonly jsonBytes: RequestHandler
+  /** Like `jsonBytes`, but with a higher size limit that fits a match's state. */
+  readonly matchBytes: RequestHandler
+  /** Like `matchBytes`, but with a lower size limit, because a move is parsed before the load shedder. */
+  readonly moveBytes: RequestHandler
+  /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
+  readonly shedLoad: RequestHandler
+  /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
+  readonly charge: (caller: Caller, units: number) => void
+}
+
+/**
+ * Returns the rate limit cost of a match request's body. Only a quarter of the bytes are counted. At that rate, a
+ * player who sends five maximum-size updates per second uses half of the rate limit.
+ */
+function matchBodyCost(bytes: number): number {
+  return parsingCost(bytes / 4)
+}
+
+export interface MiddlewareDeps {
+  readonly access: Authenticator
+  readonly rateLimiter: PlayerRateLimiter
+  readonly guestLimiter: GuestRateLimiter
+  readonly loadShedder: LoadShedder
+}
+
+export function createMiddleware({
+  access,
+  rateLimiter,
+  guestLimiter,
+  loadShedder,
+}: MiddlewareDeps): Middleware {
+  const charge = (caller: Caller, units: number) => {
+    if (caller.kind === 'player') rateLimiter.charge(caller.userId, units)
+    guestLimiter.charge(caller, units)
+  }
+  const bodyOptions = {
+    maxBytes: MAX_BODY_BYTES,
+    onRead: (res: Response, bytes: number) => charge(res.locals.caller, parsingCost(bytes)),
+  }
+  const auth = createAuth(access, (caller) => charge(caller, 1))
+  return {
+    ...auth,
+    allowStrictly(...roles) {
+      const allow = auth.allow(...roles)
+      return async (req, res, next) => {
+        await allow(req, res, () => {})
+        if (res.locals.caller.kind !== 'anonymous') authorize(res.locals.caller, roles, req.method)
+        next()
+      }
+    },
+    json: jsonBody(bodyOptions),
+    jsonBytes: jsonBytes(bodyOptions),
+    matchBytes: jsonBytes({
+      maxBytes: MAX_MATCH_BODY_BYTES,
+      onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
+    }),
+    moveBytes: jsonBytes({ ...bodyOptions, maxBytes: MAX_MOVE_BODY_BYTES }),
+    shedLoad: loadShedder.middleware,
+    charge,
+  }
+}
+
+/**
+ * CORS allows every origin, because access is checked elsewhere. With authentication on, requests need a bearer token.
+ * With authentication off, `Access.identify` prevents CSRF by rejecting cross-site requests.
+ */
+const CORS_OPTIONS: cors.CorsOptions = {
+  origin: '*',
+  allowedHeaders: 'authorization, content-type, idempotency-key, x-request-id, traceparent, tracestate',
+  exposedHeaders: 'retry-after, x-request-id',
+  maxAge: 7200,
+}
+
+/** Lets browser games call the API. Requests without an `Origin` header get no CORS headers. */
+export const gameCors: RequestHandler = cors<Request>((req, done) =>
+  done(null, req.headers.origin === undefined ? { origin: false } : CORS_OPTIONS),
+)
+
+export function allowedHosts(names: readonly string[]): AllowedHosts {
+  return { names, allowsLocalNames: true, remedy: 'to allow this host name, add it to ALLOWED_HOSTS' }
+}
+
+export const requireWebSocket: RequestHandler = (req, _res, next) => {
+  if (!isUpgrade(req))
+    throw new RequestRejectedError('upgrade_required', 'this path requires a WebSocket connection', {
+      headers: { upgrade: 'websocket' },
+    })
+  next()
+}
+
+/** Adds the fields that help a client recover from a rejected session start. */
+export const sessionProblemDetails: ExtendProblem = (error) => {
+  if (error instanceof ActiveSessionExistsError)
+    return { session_id: error.session.sessionId, region: error.session.region }
+  if (error instanceof RegionNotFoundError)
+    return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
+  return undefined
+}
+
+/** Adds the fields that help a client recover from any error. */
+export function problemDetails(viewer: MatchViewer): ExtendProblem {
+  return (error) => {
+    if (!(error instanceof MatchRejectedError)) return sessionProblemDetails(error)
+    const { match, userId } = error.current
+    const ticket = error instanceof TicketRejectedError ? error.ticket : undefined
+    return {
+      detail: error.message.slice(0, MAX_DETAIL_LENGTH),
+      ...(ticket && { ticket: ticketView(ticket, viewer) }),
+      ...(match && stateView(match, userId === undefined ? match.stateJson : viewer.state(match, userId))),
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import type { Router } from 'express'
+import { parseBigIntJson } from '../../../base/exact-json.ts'
+import { type Caller, checkUser } from '../../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
+import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
+import { RequestRejectedError } from '../../../platform/http/problems.ts'
+import { readingCost } from '../../auth/player-rate-limiter.ts'
+import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '../../auth/score-access.ts'
+import { toState } from '../../players/player-row.ts'
+import type { PlayerService } from '../../players/player-service.ts'
+import type { Middleware } from '../middleware/middleware.ts'
+import {
+  bestPlayersQuery,
+  playerJson,
+  playerParams,
+  playerRequest,
+  rankingJson,
+} from '../../schemas/player.ts'
+import { noQuery, validate } from '../validation/validate.ts'
+
+export interface PlayersRouterDeps {
+  readonly players: Omit<PlayerService, 'erase'>
+  readonly scoreWriters: ScoreWriters
+}
+
+/**
+ * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`,
+ * which would round them.
+ */
+export function playersRouter(
+  { players, scoreWriters }: PlayersRouterDeps,
+  { allow, jsonBytes, shedLoad, charge }: Middleware,
+): Router {
+  const router = createRouter()
+
+  router
+    .route('/game/players')
+    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
+      const { limit } = validate(bestPlayersQuery, req.query)
+      charge(res.locals.caller, readingCost(limit))
+      res.type('json').send(rankingJson(await players.cachedBest(limit, res.locals.context)))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/players/:player_id')
+    .put(allow('player', 'game-server', 'operator'), noQuery, jsonBytes, shedLoad, async (req, res) => {
+      const id = (res.locals.userId = validate(playerParams, req.params).player_id)
+      checkUser(res.locals.caller, id)
+      const update = parseUpdate(req.body, res.locals.caller, scoreWriters)
+      const { score, protected_metadata: protectedMetadata } = update
+      const metadata = 'metadata' in update ? { text: update.metadata } : 'keep'
+      const { context } = res.locals
+      if ('protected_metadata' in update) await players.writeProtectedMetadata(id, protectedMetadata, context)
+      const state =
+        score === undefined
+          ? (await players.read([id], context)).get(id)
+          : toState(await players.write(id, { score, metadata }, context))
+      res.type('json').send(playerJson(id, state, protectedMetadata))
+    })
+    .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
+      const id = (res.locals.userId = validate(playerParams, req.params).player_id)
+      const { caller, context } = res.locals
+      const [states, protectedMetadata] = await Promise.all([
+        players.read([id], context),
+        canReadProtectedMetadata(caller, id) ? players.readProtectedMetadata(id, context) : undefined,
+      ])
+      if (!states.has(id) && protectedMetadata === undefined)
+        throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
+      res.type('json').send(playerJson(id, states.get(id), protectedMetadata))
+    })
+    .delete(allow('game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
+      const id = (res.locals.userId = validate(playerParams, req.params).player_id)
+      await players.removeScore(id, res.locals.context)
+      res.status(204).end()
+    })
+    .all(methodNotAllowed)
+
+  return router
+}
+
+/** Returns the metadata as strings, so that the request does not hold parsed JSON while it waits for the store. */
+function parseUpdate(bytes: Uint8Array, caller: Caller, writers: ScoreWriters) {
+  const body = parseJsonObject(bytes, parseBigIntJson)
+  const error = scoreWriteError(caller, writers, body)
+  if (error) throw error
+  return validate(playerRequest, body)
+}

@@ -1,0 +1,14 @@
+import { OperatingError } from '../../base/errors.ts'
+
+/** The store is unreachable or rejected the operation. Nothing was written. */
+export class StoreUnavailableError extends OperatingError {
+  readonly code = 'store_unavailable'
+}
+
+/**
+ * A write was sent but not acknowledged. A retry with the same idempotency key reveals whether it succeeded.
+ */
+export class OutcomeUnknownError extends OperatingError {
+  readonly code = 'outcome_unknown'
+  override readonly stateChanged = 'unknown'
+}
