@@ -185,10 +185,10 @@ describe('the client', () => {
       socket.send('{"type":"pong"}')
       socket.close(1011)
     }
+    const startMs = performance.now()
     await play()
-    await sleep(500)
-    expect(feeds(server)).toBeGreaterThan(1)
-    expect(feeds(server)).toBeLessThan(10)
+    await eventually('five connections', () => feeds(server) >= 5)
+    expect(performance.now() - startMs).toBeGreaterThan(300)
   })
 
   it.each([1009, 4403])(

@@ -1,107 +1,149 @@
-// Tests how the client selects a server, using real sockets.
+// Tests how the client selects a server, in virtual time.
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { sleep } from '../../../src/client/http.ts'
 import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../../src/client/index.ts'
-import { eventually } from '../../support/eventually.ts'
-import { StubServer } from './stub-server.ts'
 import { enableMockTimers } from '../../support/mock-timers.ts'
+import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+import type { Reply } from './virtual-player.ts'
 
 const REGIONS = 'GET /game/regions'
 const START = 'POST /game/start'
 const EXIT = 'POST /game/exit'
+const STEP_MS = 10
 
-let main: StubServer
-let eu: StubServer
-let us: StubServer
+let main: VirtualServer
+let eu: VirtualServer
+let us: VirtualServer
 let regions: { region: string; url?: string }[]
 const sessions: GameSession[] = []
 
-/** The main server is as near as eu, and us is far away. */
-beforeEach(async () => {
-  ;[main, eu, us] = await Promise.all([StubServer.open(), StubServer.open(), StubServer.open()])
-  us.delayMs = 400
-  regions = [
-    { region: 'us', url: us.url },
-    { region: 'eu', url: eu.url },
-  ]
-  for (const [region, server] of Object.entries({ main, eu, us })) {
-    server.responses = {
-      [REGIONS]: () => [200, { regions, ...(server !== main && { server_region: region }) }],
-      [START]: () => [201, { session_id: 'a-session', user_id: 'ann', region, status: 'active' }],
-      [EXIT]: () => [200, { status: 'exited' }],
+class VirtualServer {
+  readonly url: string
+  latencyMs: number
+  /** A frozen server accepts requests, but responds to none. */
+  state: 'up' | 'frozen' | 'down' = 'up'
+  readonly responses: Record<string, Reply>
+  /** The method and path of each request. */
+  readonly requests: string[] = []
+  /** The idempotency key of each start. */
+  readonly keys: unknown[] = []
+
+  constructor(region: string, latencyMs: number) {
+    this.url = `http://${region}`
+    this.latencyMs = latencyMs
+    this.responses = {
+      [REGIONS]: [200, { regions, ...(region !== 'main' && { server_region: region }) }],
+      [START]: [201, { session_id: 'a-session', user_id: 'ann', region, status: 'active' }],
+      [EXIT]: [200, { status: 'exited' }],
     }
+  }
+
+  async respond(path: string, { method = 'GET', headers, signal }: RequestInit): Promise<Response> {
+    const request = `${method} ${path}`
+    this.requests.push(request)
+    if (request === START) this.keys.push(new Headers(headers).get('idempotency-key'))
+    await sleep(this.state === 'frozen' ? 60_000 : this.latencyMs, signal ?? undefined)
+    signal?.throwIfAborted()
+    const [status, body] = this.responses[request] ?? [404, { code: 'not_found' }]
+    return Response.json(body, { status })
+  }
+}
+
+useFakeSockets()
+
+/** The main server is as near as eu, and us is far away. */
+beforeEach(() => {
+  enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'], now: 1 })
+  jest.spyOn(performance, 'now').mockImplementation(() => Date.now())
+  jest.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
+    const timeout = new AbortController()
+    setTimeout(() => timeout.abort(), ms)
+    return timeout.signal
+  })
+  regions = []
+  main = new VirtualServer('main', 10)
+  eu = new VirtualServer('eu', 10)
+  us = new VirtualServer('us', 400)
+  regions.push({ region: 'us', url: us.url }, { region: 'eu', url: eu.url })
+  globalThis.fetch = async (input, init = {}) => {
+    const { origin, pathname } = new URL(input as string)
+    const server = [main, eu, us].find(({ url, state }) => url === origin && state !== 'down')
+    if (!server) throw new TypeError('connection refused')
+    return server.respond(pathname, init)
   }
 })
 
 afterEach(() => {
   for (const session of sessions.splice(0)) session.disconnect()
-  for (const server of [main, eu, us]) server.close()
   mock.timers.reset()
-  jest.restoreAllMocks()
 })
 
+/** Advances time until the promise settles. */
+async function settle<T>(promise: Promise<T>): Promise<T> {
+  const settled = Promise.allSettled([promise])
+  for (let passedMs = 0; passedMs < 60_000; passedMs += STEP_MS) {
+    if (await Promise.race([settled, nextTurn()])) return promise
+    mock.timers.tick(STEP_MS)
+  }
+  throw new Error('The promise is still pending after a minute.')
+}
+
+const pass = (ms: number) => settle(sleep(ms, undefined))
+
 async function start(client: Gamemesh, options: StartOptions = {}): Promise<GameSession> {
-  const session = await client.start('ann', options)
+  const session = await settle(client.start('ann', options))
   sessions.push(session)
   return session
 }
 
-async function connectAndMeasure(): Promise<Gamemesh> {
-  const client = await connect(main.url)
-  await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs) || undefined)
+async function connectAndMeasure(urls = [main.url]): Promise<Gamemesh> {
+  const client = await settle(connect(urls))
+  await pass(1_000)
   return client
 }
 
-function outdateMeasurement(): void {
-  const now = performance.now.bind(performance)
-  jest.spyOn(performance, 'now').mockImplementation(() => now() + 16_000)
-}
+const outdateMeasurement = () => mock.timers.setTime(Date.now() + 16_000)
 
 describe('connect', () => {
-  it('[SITE-30] needs only one address that responds', async () => {
-    const dead = await StubServer.open()
-    const deadUrl = dead.url
-    dead.close()
-    main.isFrozen = eu.isFrozen = true
-    const startMs = performance.now()
-    const client = await connect([deadUrl, main.url, `${us.url}/wrong-path`, eu.url, us.url])
-    expect(performance.now() - startMs).toBeLessThan(4_500)
+  it('[SITE-30] needs only one address that responds, and does not wait for the others to time out', async () => {
+    main.state = eu.state = 'frozen'
+    const urls = ['http://down', main.url, `${us.url}/wrong-path`, eu.url, us.url]
+    const client = await settle(connect(urls))
+    expect(Date.now()).toBeLessThan(2_000)
     expect((await start(client)).region).toBe('us')
     expect(eu.keys).toEqual([])
   })
 
   it("[SITE-30] does not wait for the slowest region, and reports that region's latency later", async () => {
-    us.delayMs = 1_200
-    const client = await connect(main.url)
+    const client = await settle(connect(main.url))
     expect(client.regions).toEqual([
-      { region: 'eu', url: eu.url, latencyMs: expect.any(Number) },
+      { region: 'eu', url: eu.url, latencyMs: 10 },
       { region: 'us', url: us.url },
     ])
     await start(client)
-    await eventually('the new order', () => eu.messages.find(({ nearest }) => nearest === 'eu,us'))
+    const socket = FakeSocket.newest
+    socket.onSend = () => queueMicrotask(() => socket.receive())
+    await socket.open()
+    await pass(10_000)
+    expect(socket.sent.map(({ text }) => JSON.parse(text).nearest)).toContain('eu,us')
   })
 
   it('[SITE-30] ignores invalid names and URLs in responses', async () => {
-    us.delayMs = 0
-    regions = [
-      { region: 'BAD NAME', url: us.url },
-      { region: 'sa', url: `${us.url}/?query` },
-      { region: 'eu', url: eu.url },
-    ]
-    main.responses[REGIONS] = () => [200, { regions, server_region: 'BAD NAME' }]
+    regions.splice(0, 1, { region: 'BAD NAME', url: us.url }, { region: 'sa', url: `${us.url}/?query` })
+    main.responses[REGIONS] = [200, { regions, server_region: 'BAD NAME' }]
     const client = await connectAndMeasure()
     expect(client.regions.map(({ region }) => region)).toEqual(['eu'])
     await start(client)
-    expect(await eventually('a socket', () => eu.requests.find((line) => line.startsWith('LIVE')))).toMatch(
-      /nearest=eu$/,
-    )
+    expect(FakeSocket.newest.url).toMatch(/^ws:\/\/eu\/.*nearest=eu$/)
     expect(us.requests).toEqual([])
   })
 
   it('[SITE-30] contacts at most 64 servers', async () => {
-    regions = Array.from({ length: 100 }, (_, index) => ({ region: 'eu', url: `${eu.url}/${index}` }))
-    await connect(main.url)
-    await eventually('the requests', () => eu.requests.length >= 63 || undefined)
+    regions.length = 0
+    for (let index = 0; index < 100; index++) regions.push({ region: 'eu', url: `${eu.url}/${index}` })
+    await connectAndMeasure()
     expect(eu.requests).toHaveLength(63)
   })
 
@@ -110,46 +152,48 @@ describe('connect', () => {
   )
 
   it('[SITE-30] stops waiting for unresponsive servers when it is aborted', async () => {
-    main.isFrozen = true
-    const signal = AbortSignal.timeout(50)
-    await expect(connect(main.url, { signal })).rejects.toMatchObject({ name: 'TimeoutError' })
+    main.state = 'frozen'
+    const connecting = connect(main.url, { signal: AbortSignal.timeout(50) })
+    await expect(settle(connecting)).rejects.toMatchObject({ name: 'AbortError' })
+    expect(Date.now()).toBeLessThan(100)
   })
 })
 
 describe('a request', () => {
   it('[SITE-30] goes to the nearest region, not to the main server', async () => {
-    await (await start(await connect(main.url))).exit()
+    const session = await start(await settle(connect(main.url)))
+    await settle(session.exit())
     expect(eu.requests).toEqual(expect.arrayContaining([START, EXIT]))
     expect(new Set([...main.requests, ...us.requests])).toEqual(new Set([REGIONS]))
   })
 
   it('[SITE-30] avoids an unresponsive site until the site has recovered', async () => {
     const client = await connectAndMeasure()
-    main.isFrozen = eu.isFrozen = true
-    const startMs = performance.now()
+    main.state = eu.state = 'frozen'
+    const startMs = Date.now()
     const session = await start(client)
-    expect(performance.now() - startMs).toBeLessThan(4_500)
+    expect(Date.now() - startMs).toBeLessThan(2_500)
     expect(us.keys).toEqual(eu.keys)
-    await session.exit()
+    await settle(session.exit())
     expect((await start(client)).region).toBe('us')
     expect([eu.keys.length, main.keys.length, eu.requests.includes(EXIT)]).toEqual([1, 0, false])
 
-    eu.isFrozen = false
+    eu.state = 'up'
     outdateMeasurement()
     expect((await start(client)).region).toBe('eu')
   })
 
   it.each(['region_full', 'region_draining'])('[SITE-30] goes to the next region after %s', async (code) => {
-    const client = await connect(main.url)
-    eu.responses[START] = () => [429, { code }]
+    const client = await connectAndMeasure()
+    eu.responses[START] = [429, { code }]
     expect((await start(client, { region: 'eu' })).region).toBe('us')
-    us.responses[START] = () => [429, { code }]
+    us.responses[START] = [429, { code }]
     expect((await start(client)).region).toBe('main')
   })
 
   it('[SITE-30] is not retried elsewhere after a rejection', async () => {
-    eu.responses[START] = () => [403, { code: 'rejected' }]
-    await expect(start(await connect(main.url))).rejects.toMatchObject({ code: 'rejected' })
+    eu.responses[START] = [403, { code: 'rejected' }]
+    await expect(start(await connectAndMeasure())).rejects.toMatchObject({ code: 'rejected' })
     expect([...main.keys, ...us.keys]).toEqual([])
   })
 })
@@ -160,33 +204,34 @@ describe('a start request', () => {
     const client = await connectAndMeasure()
     regions.push(...drained)
     outdateMeasurement()
-    const started = await Promise.all([start(client), start(client)])
+    const started = await settle(Promise.all([client.start('ann'), client.start('ann')]))
+    sessions.push(...started)
     expect(started.map(({ region }) => region)).toEqual(['eu', 'eu'])
   })
 
   it('[SITE-30] waits only for the first region list if that list has no new servers', async () => {
     const client = await connectAndMeasure()
-    us.isFrozen = true
+    us.state = 'frozen'
     outdateMeasurement()
-    // Without timers, a wait for the complete measurement would never end.
-    enableMockTimers({ apis: ['setTimeout'] })
+    const startMs = Date.now()
     expect((await start(client)).region).toBe('eu')
+    expect(Date.now() - startMs).toBe(2 * eu.latencyMs)
   })
 
   it('[CLIENT-1] goes to the requested region, through the main server if necessary', async () => {
     regions.push({ region: 'asia' })
-    const client = await connect([eu.url, main.url])
+    const client = await connectAndMeasure([eu.url, main.url])
     expect((await start(client, { region: 'us' })).region).toBe('us')
     expect((await start(client, { region: 'asia' })).region).toBe('main')
-    us.close()
+    us.state = 'down'
     expect((await start(client, { region: 'us' })).region).toBe('main')
   })
 
   it('[CLIENT-1] goes to the main server if the placement policy is not based on latency', async () => {
-    main.responses[REGIONS] = () => [200, { regions, central_placement: true }]
-    const client = await connect(main.url)
+    main.responses[REGIONS] = [200, { regions, central_placement: true }]
+    const client = await connectAndMeasure()
     expect((await start(client)).region).toBe('main')
-    main.close()
+    main.state = 'down'
     expect((await start(client)).region).toBe('eu')
   })
 })

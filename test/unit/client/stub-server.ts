@@ -21,12 +21,6 @@ export class StubServer {
   }
   /** Rejects handshakes, as a proxy without a backend does. */
   rejectsSockets = false
-  /** Delays HTTP responses. */
-  delayMs = 0
-  /** A frozen server accepts connections, but responds to nothing. */
-  isFrozen = false
-  /** The idempotency key of each start. */
-  readonly keys: unknown[] = []
   readonly #server = createServer((request, response) => this.#respond(request, response))
   readonly #sockets = new WebSocketServer({ noServer: true })
 
@@ -36,8 +30,7 @@ export class StubServer {
       stub.requests.push(`LIVE ${request.url}`)
       // Ignore connection resets from clients that have disconnected.
       socket.on('error', () => {})
-      if (stub.isFrozen) socket.resume().on('end', () => socket.destroy())
-      else if (stub.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
+      if (stub.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
       else stub.#sockets.handleUpgrade(request, socket, head, (accepted) => stub.#listen(accepted))
     })
     await once(stub.#server.listen(0, '127.0.0.1'), 'listening')
@@ -72,21 +65,17 @@ export class StubServer {
     socket.on('message', (data: Buffer) => {
       const message = JSON.parse(data.toString()) as Message
       this.messages.push(message)
-      if (!this.isFrozen) this.onMessage(socket, message)
+      this.onMessage(socket, message)
     })
   }
 
-  #respond({ method, url, headers }: IncomingMessage, response: ServerResponse): void {
+  #respond({ method, url }: IncomingMessage, response: ServerResponse): void {
     const request = `${method} ${url}`
     this.requests.push(request)
-    if (url === '/game/start') this.keys.push(headers['idempotency-key'])
-    if (this.isFrozen) return
     const [status, body] = this.responses[request]?.() ?? [
       404,
       { code: 'not_found', detail: 'nothing is here' },
     ]
-    const send = () => response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body))
-    if (this.delayMs > 0) setTimeout(send, this.delayMs).unref()
-    else send()
+    response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body))
   }
 }

@@ -1,15 +1,18 @@
 // Tests the live feed on real sockets, including misbehaving clients.
 import { connect, type Socket } from 'node:net'
-import { once } from 'node:events'
+import { on, once } from 'node:events'
+import { mock } from 'node:test'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
+import { enableMockTimers } from '../../../support/mock-timers.ts'
 import { Wire } from '../../../support/e2e/http-wire.ts'
 import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 
 const KEY = 'the secret of the login service 01'
 const UNKNOWN = '550e8400-e29b-41d4-a716-446655440000'
+const CLOSE_CODE_4400 = Buffer.from([0x11, 0x30])
 const bearer = (userId: string) => ({ authorization: `Bearer ${signPlayerToken(KEY, userId)}` })
 
 const cluster = new InProcessCluster({ PLAYER_KEY: KEY })
@@ -24,6 +27,11 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 const urlOf = (index: number) => `http://127.0.0.1:${main.port + index}`
+
+async function countFeeds(url: string): Promise<number> {
+  const metrics = await (await fetch(`${url}/metrics`)).text()
+  return Number(/^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1])
+}
 
 describe('the handshake', () => {
   it('[LIVE-5] is rejected for the same reasons as any other request', async () => {
@@ -155,19 +163,24 @@ describe('a misbehaving client', () => {
     good.socket.close()
   })
 
-  it('[LIVE-6] is disconnected within seconds if it ignores the close frame', async () => {
-    const client = new FeedClient(main.url, sessionId, { headers: bearer('alice') })
+  it('[LIVE-6] is disconnected after five seconds if it ignores the close frame', async () => {
+    // Has its own server, because the timers that start in virtual time are lost afterward.
+    await using own = new InProcessCluster()
+    const { url } = await own.addServer()
+    const client = new FeedClient(url, await startSession(url, 'alice'))
     await client.next('session')
-    const feeds = async () => {
-      const metrics = await (await fetch(`${main.url}/metrics`)).text()
-      return /^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1]
+    expect(await countFeeds(url)).toBe(1)
+
+    enableMockTimers({ apis: ['setTimeout'] })
+    try {
+      client.socket.send('nonsense')
+      const raw = rawSocketOf(client).removeAllListeners('data')
+      for await (const [frames] of on(raw, 'data')) if (frames.includes(CLOSE_CODE_4400)) break
+      mock.timers.tick(5_000)
+    } finally {
+      mock.timers.reset()
     }
-    await eventually('only this feed is left', async () => (await feeds()) === '1')
-    rawSocketOf(client).pause()
-    client.socket.send('nonsense')
-    const closedAtMs = performance.now()
-    await eventually('no feed is left', async () => (await feeds()) === '0')
-    expect(performance.now() - closedAtMs).toBeLessThan(15_000)
+    await eventually('no feed is left', async () => (await countFeeds(url)) === 0)
     client.socket.terminate()
   })
 
@@ -181,10 +194,7 @@ describe('a misbehaving client', () => {
       await Promise.all(clients.map((client) => client.next('session')))
       for (const client of clients) client.socket.terminate()
     }
-    await eventually('no feed is left', async () => {
-      const metrics = await (await fetch(`${main.url}/metrics`)).text()
-      return /^gamemesh_live_feeds\S* 0$/m.test(metrics)
-    })
+    await eventually('no feed is left', async () => (await countFeeds(main.url)) === 0)
   })
 })
 
