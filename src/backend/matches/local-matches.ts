@@ -2,9 +2,8 @@ import { type Deadline, every, runGuarded } from '../../base/runtime-port.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { LocalMatch, type LocalMatchDeps } from './local-match.ts'
 import { isRunningOnGameServer, type Match } from './match.ts'
-import type { MatchReadLevel } from './ports.ts'
+import type { MatchReadLevel, Players } from './ports.ts'
 import { isCurrentMember, isNonmember } from './roster.ts'
-import { readRow, type Versioned } from './versioned-rows.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
 import { tooManyQueued } from './writes/limits.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
@@ -13,13 +12,10 @@ const TICK_MS = 500
 /** A server that is cut off disconnects this share of its matches per tick, so that they do not all reconnect at once. */
 const DISCONNECT_SHARE = 1 / 3
 
-/** The part of a ticket that names its player's matches. */
-interface Claim extends Versioned {
-  readonly matchId?: string
-  readonly history?: { readonly openMatchIds?: readonly string[] }
+export type LocalMatchesDeps = LocalMatchDeps & {
+  readonly peers: Pick<PeerMonitor, 'summary'>
+  readonly players: Pick<Players, 'hasTicketFor'>
 }
-
-export type LocalMatchesDeps = LocalMatchDeps & { readonly peers: Pick<PeerMonitor, 'summary'> }
 
 /** The matches that this server has open. Requests reach a match through here. */
 export class LocalMatches {
@@ -114,8 +110,7 @@ export class LocalMatches {
     try {
       if (isListed(await this.open(matchId).read('local', deadline))) return true
       // A local read can miss a new member, but a ticket names its match before the player is seated.
-      const ticket = await readRow<Claim>(this.#deps.store, 'tickets', userId, 'serial', deadline)
-      return ticket?.matchId === matchId || (ticket?.history?.openMatchIds?.includes(matchId) ?? false)
+      return await this.#deps.players.hasTicketFor(userId, matchId, deadline)
     } finally {
       this.#screenedUserIds.delete(userId)
     }

@@ -158,6 +158,8 @@ export interface MatchFeed {
 /** The players on this server, including those who are not attached to their match yet. */
 export interface Players {
   hasSocket(member: Member): boolean
+  /** Reads the player's ticket serially, and returns true if it names the match. */
+  hasTicketFor(userId: string, matchId: string, deadline: Deadline): Promise<boolean>
   /** Reports the versions that a player's ticket and match have reached. */
   seatChanged(...change: TicketChange): void
   /** Offers a match's free seats to the players in its queue. */

@@ -5,7 +5,7 @@ import { UnsupportedRowError } from '../matches/errors.ts'
 import type { Attempt } from '../matches/match-rows.ts'
 import type { Match } from '../matches/match.ts'
 import type { MatchStore } from '../matches/ports.ts'
-import { type RowWrite, tryWriteRow } from '../matches/versioned-rows.ts'
+import { readRow, type RowWrite, tryWriteRow } from '../matches/versioned-rows.ts'
 import type { TicketListener } from './ports.ts'
 import { claimTicket, closeTicket, hasOutlivedMatch, reasonToClose } from './ticket-commands.ts'
 import { isSupportedTicket, type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
@@ -46,6 +46,12 @@ export class TicketRows {
 
     this.#reportDiscard('ticket', { record: recordName('tickets', userId) })
     throw new UnsupportedRowError('ticket')
+  }
+
+  /** Returns true if the match has claimed the player's ticket, or is among the player's open asynchronous matches. */
+  async namesMatch(userId: string, matchId: string, deadline: Deadline): Promise<boolean> {
+    const ticket = await readRow<Ticket>(this.#store, 'tickets', userId, 'serial', deadline)
+    return ticket?.matchId === matchId || (ticket?.history?.openMatchIds?.includes(matchId) ?? false)
   }
 
   async write(attempt: Attempt, previous: Ticket | undefined, next: Ticket): Promise<TicketState> {

@@ -56,6 +56,8 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   const matches = composeMatches(deps, cluster, {
     matchChanged: (match, previous) => monitor.matchChanged(match, previous),
     hasSocket: (member): boolean => followedTickets.hasSocket(member),
+    hasTicketFor: (userId, matchId, deadline): Promise<boolean> =>
+      ticketRows.namesMatch(userId, matchId, deadline),
     seatChanged: (userId, position): void => followedTickets.changed(userId, position),
     offerSeats: (offer, isWithdrawn): void => offers.add({ offer, isWithdrawn }),
     isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
