@@ -42,7 +42,7 @@ export interface UnreadableRecord {
 
 export type ScannedRecord = StoreRecord | UnreadableRecord
 
-const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
+export const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
   settings: true,
   cluster_values: true,
   region_states: true,

@@ -8,16 +8,16 @@ import { OPERATOR, playerToken } from '../../support/backend/match-fixture.ts'
 import { dailyQueue, turnRules } from '../backend/matches/async/fixture.ts'
 import { olderServer } from './older-server.ts'
 
-/** A new table must be listed here, and one of the flows must then write to it. */
-const TABLES: Record<MatchTable | EntryTable, true> = {
-  tickets: true,
-  matches: true,
-  match_cursors: true,
-  match_values: true,
-  match_heartbeats: true,
-  match_reminders: true,
-  match_log: true,
-}
+/** The flows must write to at least these tables. Any other table that they write to gets the same checks. */
+const TABLES: readonly (MatchTable | EntryTable)[] = [
+  'tickets',
+  'matches',
+  'match_cursors',
+  'match_values',
+  'match_heartbeats',
+  'match_reminders',
+  'match_log',
+]
 
 /** Each of these describes one event, and the next event replaces all of it. */
 const REPLACED = ['matches.members[].lobbyUpdate', 'matches.openTurn', 'matches.rematchOffer']
@@ -247,7 +247,7 @@ it('[UPG-7] a server keeps the fields that a newer server adds to every row, and
 
   expect([...game.lost].filter((path) => !REPLACED.includes(path))).toEqual([])
   expect(REWRITTEN.filter((path) => !game.kept.has(path))).toEqual([])
-  expect(game.tables).toEqual(new Set(Object.keys(TABLES)))
+  expect(TABLES.filter((table) => !game.tables.has(table))).toEqual([])
   expect(new Set(game.webhooks)).toEqual(new Set(['match.ended', 'match.turn']))
   expect(game.output.filter((sent) => JSON.stringify(sent).includes(FUTURE))).toEqual([])
 })

@@ -6,7 +6,7 @@ import { checkUnreleased, fixtureFolder } from '../../../../scripts/release/fixt
 import { readVersion } from '../../../../scripts/release/version.ts'
 import { openApiDocument } from '../../../../src/backend/api/openapi/openapi.ts'
 import { withEmbeddedTransfer } from '../../../../src/backend/storage/embedded/transfer/transfer-store.ts'
-import type { StoreRecord } from '../../../../src/backend/storage/transfer.ts'
+import { RECORD_KINDS } from '../../../../src/backend/storage/transfer.ts'
 import { errorMessage } from '../../../../src/base/errors.ts'
 import { ROOT } from '../../../support/project-files.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -28,24 +28,6 @@ const DOWNTIME_MS = 120_000
 const SECRETS = {
   secret: 'this-cluster-secret-is-for-tests-only-000000',
   server_token_key: 'this-token-key-is-for-tests-only',
-}
-
-/** The compiler demands each new kind here. Add it to the export in `before-export.ts`. */
-const RECORD_KINDS: Record<StoreRecord['kind'], true> = {
-  settings: true,
-  cluster_values: true,
-  region_states: true,
-  sessions: true,
-  scores: true,
-  erasures: true,
-  protected_metadata: true,
-  tickets: true,
-  matches: true,
-  match_cursors: true,
-  match_values: true,
-  match_heartbeats: true,
-  match_reminders: true,
-  match_log: true,
 }
 
 async function main(): Promise<void> {
@@ -111,7 +93,8 @@ async function record(folder: string): Promise<Recording> {
 
 function checkExport(content: string): void {
   const missing = Object.keys(RECORD_KINDS).filter((kind) => !content.includes(`"kind":"${kind}"`))
-  if (missing.length > 0) throw new Error(`the export has no ${missing.join(', ')}`)
+  if (missing.length > 0)
+    throw new Error(`the export has no ${missing.join(', ')}; write some in before-export.ts`)
   if (content.includes('timer by')) throw new Error('a timer fired before the export; try again')
 }
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { LONG_TTL_MS } from '../../../../src/backend/matches/async/async-match.ts'
 import { reminderKey } from '../../../../src/backend/matches/reminders/reminders.ts'
-import type { StoreRecord } from '../../../../src/backend/storage/transfer.ts'
+import { RECORD_KINDS, type StoreRecord } from '../../../../src/backend/storage/transfer.ts'
 import { SeededRandom } from '../../../../src/base/rng.ts'
 import { parseExactly } from '../properties.ts'
 import { Client, History } from './client.ts'
@@ -28,24 +28,6 @@ const STRING_KINDS: Readonly<Record<string, RegExp>> = {
   'a delimiter': /[ :/|]/,
   'a character outside the BMP': /[\u{10000}-\u{10ffff}]/u,
   'at least 64 characters': /^.{64}/s,
-}
-
-/** The type check fails if a kind is missing, so a new table needs a scenario. */
-const RECORD_KINDS: Readonly<Record<StoreRecord['kind'], true>> = {
-  settings: true,
-  cluster_values: true,
-  region_states: true,
-  sessions: true,
-  scores: true,
-  erasures: true,
-  protected_metadata: true,
-  tickets: true,
-  matches: true,
-  match_cursors: true,
-  match_values: true,
-  match_heartbeats: true,
-  match_reminders: true,
-  match_log: true,
 }
 
 export interface AftermathCampaign {
@@ -97,6 +79,7 @@ export function fuzzAftermath({ title, seed, rounds, createStore }: AftermathCam
         ...sessions.entries().map((session) => rowName('sessions', ...session)),
         ...scores.entries().map(([id, metadata]) => rowName('scores', id, JSON.stringify(metadata))),
       ])
+      // A new table needs a scenario that writes to it.
       expect(new Set(records.map(({ kind }) => kind))).toEqual(new Set(Object.keys(RECORD_KINDS)))
     })
 

@@ -182,7 +182,7 @@ export class MatchHistory {
   constructor(world: FleetWorld) {
     this.#world = world
     world.matches.onCommit = (table, key, row) => {
-      if (table === 'match_cursors') return
+      if (table !== 'tickets' && table !== 'matches') return
       const value = row && { ...JSON.parse(row.data), version: row.version }
       if (table === 'tickets') this.#ticketCommitted(key, value)
       else this.#matchCommitted(value)
