@@ -54,14 +54,16 @@ describe('a player who knows only the match ID', () => {
   })
 
   it('can still join by the code, and act before the local replica has the new roster', async () => {
-    const { lobby, faults, memory, context } = createCluster()
+    const { main, lobby, faults, memory, context } = createCluster()
     const match = await lobby('ann')
-    await expect(match.get(player('bob'))).rejects.toMatchObject({ code: 'match_not_found' })
+    // Bob joins through the other server, so this one still has the old row in memory.
+    const readOnMain = () => main.appDeps.matches.get(match.matchId, player('bob'), context())
+    await expect(readOnMain()).rejects.toMatchObject({ code: 'match_not_found' })
     const oldRow = await memory.read('matches', match.matchId, 'local', context().deadline)
     await match.join('bob')
 
     faults.store.read = async (table, key, level, deadline) =>
       table === 'matches' && level === 'local' ? oldRow : memory.read(table, key, level, deadline)
-    expect((await match.get(player('bob'))).members).toHaveLength(2)
+    expect((await readOnMain()).members).toHaveLength(2)
   })
 })
