@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { uptime } from 'node:os'
+// oxlint-disable-next-line no-restricted-imports -- this file implements the Runtime port
 import { v4 } from 'uuid'
 import { InvariantError } from '../base/errors.ts'
 import { type Logger, logUnexpected } from '../base/logger-port.ts'

@@ -1,5 +1,3 @@
-import type { Import } from './import-graph.ts'
-
 /** A file may import from its own area or from one with a lower rank. The longest matching prefix wins. */
 const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['package.json', -1],
@@ -46,32 +44,14 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/vite/', 8],
 ]
 
-interface Area {
-  readonly name: string
-  readonly rank: number
+function findArea(path: string): (typeof AREAS)[number] {
+  const [area] = AREAS.filter(([prefix]) => path.startsWith(prefix)).sort(([a], [b]) => b.length - a.length)
+  if (!area) throw new Error(`${path} is in no area; list it in test/repository/tidy/areas.ts`)
+  return area
 }
 
-export function findArea(path: string): Area | undefined {
-  const matches = AREAS.filter(([prefix]) => path.startsWith(prefix))
-  const [name, rank] = matches.toSorted(([a], [b]) => b.length - a.length)[0] ?? []
-  return name === undefined || rank === undefined ? undefined : { name, rank }
-}
-
-export function directionViolations(imports: readonly Import[]): string[] {
-  return imports.flatMap(({ from, to, internal }) => {
-    if (!internal) return []
-    const violation = check(from, to)
-    return violation === undefined ? [] : [`${from} imports ${to}: ${violation}`]
-  })
-}
-
-function check(from: string, to: string): string | undefined {
-  const source = findArea(from)
-  const target = findArea(to)
-  if (!source || !target)
-    return `${source ? to : from} is in no area; list it in test/repository/tidy/areas.ts`
-  if (source.name === target.name || target.rank < source.rank) return undefined
-  return source.rank === target.rank
-    ? 'these areas must stay independent'
-    : `${target.name} is above ${source.name}`
+export function mayImportFile(from: string, to: string): boolean {
+  const [source, sourceRank] = findArea(from)
+  const [target, targetRank] = findArea(to)
+  return source === target || targetRank < sourceRank
 }

@@ -1,5 +1,3 @@
-import type { Import } from './import-graph.ts'
-
 /**
  * Where each package may be imported, including type-only imports. Confining a package to one place makes it easy to
  * replace. Packages that are not listed cannot be imported at all.
@@ -35,25 +33,9 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
 /** Domain logic gets everything through ports, and the client and the mesh engine also run in browsers. */
 const WITHOUT_NODE = /^src\/(base|client|backend\/(sessions|players|regions)|mesh(?!\/(transport|sdk)))\//
 
-/** The UUID versions that use randomness or the clock. */
-const RANDOM_UUID = /\b(v1|v4|v6|v7)\b|\*/
-const MAY_GENERATE_UUIDS = /^src\/platform\//
+export function mayImportPackage(from: string, specifier: string): boolean {
+  if (specifier.startsWith('node:')) return !WITHOUT_NODE.test(from)
 
-export function packageViolations(imports: readonly Import[]): string[] {
-  return imports.flatMap((entry) => {
-    const violation = entry.internal ? undefined : checkImport(entry)
-    return violation === undefined ? [] : [`${entry.from} imports ${entry.to}: ${violation}`]
-  })
-}
-
-function checkImport({ from, to, clause }: Import): string | undefined {
-  if (to.startsWith('node:')) return WITHOUT_NODE.test(from) ? 'no Node modules here' : undefined
-  const allowed = ALLOWED_IMPORTERS[to]
-  if (!allowed) return 'no place is listed for this package in test/repository/tidy/packages.ts'
-  if (!allowed.test(from)) return `it may be imported only in ${allowed.source}`
-  if (to === 'vite' && !/^\s*type\b/.test(clause)) return 'it is not a dependency, so import only its types'
-  if (to === 'uuid' && RANDOM_UUID.test(clause) && !MAY_GENERATE_UUIDS.test(from)) {
-    return 'ids are drawn through the Runtime port'
-  }
-  return undefined
+  const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/')
+  return ALLOWED_IMPORTERS[name]?.test(from) ?? false
 }

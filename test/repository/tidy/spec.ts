@@ -1,5 +1,5 @@
+import { parseSync } from 'rolldown/utils'
 import type { Sources } from '../../support/project-files.ts'
-import { readSource } from './source-text.ts'
 
 /**
  * Matches `[SES-1]` or `[SES-1, SES-4]` anywhere in a test title. IDs without brackets, such as RFC-9457, are ignored.
@@ -12,17 +12,14 @@ export function parseRuleIds(spec: string): string[] {
   return [...spec.matchAll(RULE)].map((match) => match[1] ?? '')
 }
 
-/**
- * Returns the rule IDs that test titles cite. It searches all string literals, because only titles contain bracketed
- * IDs.
- */
+/** Returns the rule IDs that test titles cite. Outside comments, only titles contain bracketed IDs. */
 export function findReferencedRules(tests: Sources): Map<string, string> {
   const referenced = new Map<string, string>()
   for (const [path, source] of tests) {
-    for (const literal of readSource(source).strings) {
-      for (const [, ids = ''] of literal.matchAll(RULE_REFERENCE)) {
-        for (const id of ids.split(/,\s*/)) referenced.set(id, path)
-      }
+    const { comments } = parseSync(path, source)
+    for (const { 1: ids = '', index } of source.matchAll(RULE_REFERENCE)) {
+      if (comments.some(({ start, end }) => start <= index && index < end)) continue
+      for (const id of ids.split(/,\s*/)) referenced.set(id, path)
     }
   }
   return referenced

@@ -51,6 +51,7 @@ export class Scheduler {
  */
 function drainMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
+    // oxlint-disable-next-line no-restricted-globals -- the order of ticks is deterministic
     process.nextTick(resolve)
   })
 }

@@ -10,12 +10,7 @@ import {
 } from '../../../sessions/decide.ts'
 import { ActiveSessionExistsError } from '../../../sessions/errors.ts'
 import type { StartResult } from '../../../sessions/ports.ts'
-import {
-  type ActiveSession,
-  type EndedSession,
-  type Session,
-  type SessionSettings,
-} from '../../../sessions/session.ts'
+import type { ActiveSession, EndedSession, Session, SessionSettings } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { writeOwners } from './session-owners.ts'
