@@ -171,7 +171,7 @@ jobs:
       # Includes development dependencies, because some of them are bundled into the console and the server.
       - run: npm audit --audit-level=high
 
-  # Checks the deployment files with the real tools, which `npm test` does not require.
+  # Tests the alerts with promtool, which `npm test` does not require.
   deploy:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -179,8 +179,6 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: Build the Kubernetes overlays
-        run: for overlay in deploy/kubernetes/overlays/*; do kubectl kustomize "$overlay"; done
       - name: Test the alerts
         run: >-
           docker run --rm --volume "$PWD:/gamemesh:ro" --entrypoint promtool prom/prometheus:v3.5.0

@@ -18,6 +18,7 @@ const NEEDS = {
   'permission to mount': () => succeeds('unshare', '--mount', 'true'),
   Godot: () => succeeds('godot', '--version'),
   curl: () => succeeds('curl', '--version'),
+  kubectl: () => succeeds('kubectl', 'version', '--client'),
   nginx: () => succeeds('nginx', '-v'),
   openssl: () => succeeds('openssl', 'version'),
   strace: () => succeeds('strace', '-f', '-o', '/dev/null', 'true'),

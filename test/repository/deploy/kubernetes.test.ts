@@ -1,11 +1,13 @@
+import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
+import { parseAllDocuments } from 'yaml'
 import { meshAddresses } from '../../../src/backend/startup/mesh-node.ts'
 import { post } from '../../support/backend/api-fixture.ts'
 import { newMain } from '../../support/backend/composed-main.ts'
-import { kustomize, type Resource } from './kustomize.ts'
+import { itNeeding } from '../../support/needs.ts'
 import {
   PLAYER_KEY,
   parseConfig,
@@ -35,7 +37,10 @@ interface Container {
   readonly lifecycle: { readonly preStop: { readonly sleep: { readonly seconds: number } } }
 }
 
-interface Manifest extends Resource {
+interface Manifest {
+  readonly kind: string
+  readonly metadata: { readonly name: string }
+  readonly data?: Readonly<Record<string, string>>
   readonly spec: {
     readonly type?: string
     readonly loadBalancerSourceRanges?: readonly string[]
@@ -67,10 +72,21 @@ interface PolicyPeer {
 
 const PRIVATE_RANGES = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16']
 
-const sites = readdirSync(OVERLAYS).map((site) => ({
-  site,
-  manifests: kustomize(join(OVERLAYS, site)) as Manifest[],
-}))
+const SITES = readdirSync(OVERLAYS)
+const MAIN = { site: 'eu', name: 'gamemesh-main' }
+const REGIONS = SITES.map((site) => ({ site, name: 'gamemesh-region' }))
+const SERVERS = [MAIN, ...REGIONS]
+
+const it = itNeeding('kubectl')
+const overlays = new Map<string, Manifest[]>()
+
+/** Builds an overlay on first use, so that this file also loads on a machine without kubectl. */
+function manifestsOf(site: string): Manifest[] {
+  return overlays.getOrInsertComputed(site, () => {
+    const yaml = execFileSync('kubectl', ['kustomize', join(OVERLAYS, site)], { encoding: 'utf8' })
+    return parseAllDocuments(yaml).map((document) => document.toJS())
+  })
+}
 
 function find(manifests: readonly Manifest[], kind: string, name: string): Manifest {
   const found = manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name)
@@ -94,87 +110,87 @@ function resolveEnvironment(manifests: readonly Manifest[], { envFrom, env }: Co
   return environment
 }
 
-const servers = sites.flatMap(({ site, manifests }) =>
-  manifests
-    .filter(({ kind }) => kind === 'Deployment')
-    .map(({ metadata: { name }, spec: { template } }) => {
-      const environment = resolveEnvironment(manifests, template.spec.containers[0])
-      return { site, name, manifests, template, environment, config: parseConfig(environment) }
-    }),
-)
-const regions = servers.filter(({ config }) => config.role === 'regional')
-const main = servers.find(({ config }) => config.role === 'main')
-if (!main) throw new Error('no overlay runs the main server')
+function readServer({ site, name }: { site: string; name: string }) {
+  const manifests = manifestsOf(site)
+  const { template } = find(manifests, 'Deployment', name).spec
+  const environment = resolveEnvironment(manifests, template.spec.containers[0])
+  return { manifests, template, environment, config: parseConfig(environment) }
+}
 
 const schema = JSON.parse(readFileSync(join(import.meta.dirname, 'schemas/kubernetes.schema.json'), 'utf8'))
 const ajv = new Ajv2020({ strict: false, allErrors: true, validateFormats: false }).addSchema(schema, 'api')
 
-function schemaErrors(manifest: Resource): unknown[] {
+function schemaErrors(manifest: Manifest): unknown[] {
   return ajv.validate(`api#/$defs/${manifest.kind}`, manifest) ? [] : (ajv.errors ?? [])
 }
 
 describe('the Kubernetes overlays', () => {
-  it.each(sites)('[OPS-3] $site is valid for the Kubernetes API and contains no Secret', ({ manifests }) => {
+  it('[OPS-3] are valid for the Kubernetes API and contain no Secret', () => {
+    const manifests = SITES.flatMap(manifestsOf)
     expect(manifests.map(({ kind }) => kind)).not.toContain('Secret')
     expect(manifests.flatMap(schemaErrors)).toEqual([])
   })
 
   it('[OPS-3] fail validation if a field is misspelled', () => {
-    const deployment = find(main.manifests, 'Deployment', main.name)
+    const deployment = find(manifestsOf(MAIN.site), 'Deployment', MAIN.name)
     const misspelled = { ...deployment, spec: { ...deployment.spec, replica: 1 } }
     expect(schemaErrors(misspelled)).toHaveLength(1)
   })
 
   it('[OPS-3] run one region per site, and a main server in eu that uses latency-based placement', () => {
-    expect(servers.map(({ site, config }) => `${site}: ${config.region}`).toSorted()).toEqual([
-      'asia: asia',
-      'eu: eu',
-      'eu: main',
-      'us: us',
-    ])
-    expect(main.config.placementPolicy).toBe('latency')
-    expect(new Set(regions.map(({ config }) => config.location?.longitude)).size).toBe(sites.length)
+    const deployed = SITES.flatMap((site) =>
+      manifestsOf(site)
+        .filter(({ kind }) => kind === 'Deployment')
+        .map(({ metadata: { name } }) => `${site}: ${readServer({ site, name }).config.region}`),
+    )
+    expect(deployed.toSorted()).toEqual(['asia: asia', 'eu: eu', 'eu: main', 'us: us'])
+    expect(readServer(MAIN).config).toMatchObject({ role: 'main', placementPolicy: 'latency' })
+    expect(new Set(REGIONS.map(readServer).map(({ config }) => config.location?.longitude)).size).toBe(
+      SITES.length,
+    )
   })
 
   it('[OPS-3] select different nodes at each site', () => {
-    const nodeRegions = servers.map(
+    const nodeRegions = SERVERS.map(readServer).map(
       ({ template }) => template.spec.nodeSelector?.['topology.kubernetes.io/region'],
     )
     expect(nodeRegions).not.toContain(undefined)
-    expect(new Set(nodeRegions).size).toBe(sites.length)
+    expect(new Set(nodeRegions).size).toBe(SITES.length)
   })
 
-  it.each(regions)('[OPS-3] let $site register its pod address with main', async ({ config }) => {
-    const { app } = newMain({ allowedHosts: main.config.allowedHosts })
-    const registration = { region: config.region, base_url: config.publicUrl }
-    const { host } = new URL(config.mainServerUrl ?? '')
-    expect(await post(app, '/api/regions/register', registration, { host })).toMatchObject({
-      status: 200,
-      body: { base_url: `http://${POD_IP}:8080` },
-    })
+  it('[OPS-3] let each region register its pod address with main', async () => {
+    for (const { config } of REGIONS.map(readServer)) {
+      const { app } = newMain({ allowedHosts: readServer(MAIN).config.allowedHosts })
+      const registration = { region: config.region, base_url: config.publicUrl }
+      const { host } = new URL(config.mainServerUrl ?? '')
+      expect(await post(app, '/api/regions/register', registration, { host })).toMatchObject({
+        status: 200,
+        body: { base_url: `http://${POD_IP}:8080` },
+      })
+    }
   })
 
   it('[OPS-3] expose the private routes of main to private networks only', () => {
-    const exposed = sites.flatMap(({ manifests }) =>
-      manifests.filter((each) => each.kind === 'Service' && each.spec.type),
-    )
+    const exposed = SITES.flatMap(manifestsOf).filter((each) => each.kind === 'Service' && each.spec.type)
     expect(exposed.map(({ spec }) => spec)).toMatchObject([
       {
         type: 'LoadBalancer',
-        selector: main.template.metadata.labels,
+        selector: readServer(MAIN).template.metadata.labels,
         loadBalancerSourceRanges: PRIVATE_RANGES,
       },
     ])
   })
 })
 
-describe.each(servers)('$name in $site', ({ site, name, manifests, template, environment, config }) => {
+describe.each(SERVERS)('$name in $site', ({ site, name }) => {
   it('[OPS-3] has a valid environment and is named after its pod', () => {
+    const { environment, config } = readServer({ site, name })
     expect(unknownVariables(environment)).toEqual(['POD_IP'])
     expect(config).toMatchObject({ instance: POD_NAME, port: 8080 })
   })
 
   it('[OPS-3] expires and deletes sessions, with the TTL that the guide states', () => {
+    const { config } = readServer({ site, name })
     const guide = readFileSync(join(import.meta.dirname, '../../../docs/operate/kubernetes.md'), 'utf8')
     const [, seconds] = /base configuration sets `SESSION_TTL_SECONDS=(\d+)`/.exec(guide) ?? []
     expect(config.sessionSettings.ttlMs).toBe(Number(seconds) * 1000)
@@ -182,14 +198,17 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
   })
 
   it('[OPS-3] does not start without PLAYER_KEY', () => {
+    const { environment } = readServer({ site, name })
     expect(wrongVariables({ ...environment, PLAYER_KEY: '' })).toEqual(['PLAYER_KEY'])
   })
 
   it('[ACC-662] trusts the ingress controller, and leaves guest login off', () => {
+    const { config } = readServer({ site, name })
     expect(config).toMatchObject({ trustedProxies: 1, allowsGuests: false })
   })
 
   it('[OPS-3] has probes and enough time to shut down', () => {
+    const { template, environment } = readServer({ site, name })
     const [{ livenessProbe, readinessProbe, lifecycle }] = template.spec.containers
     expect([livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.path)).toEqual(['/health', '/ready'])
     const longestMs = lifecycle.preStop.sleep.seconds * 1000 + longestStopMs(environment)
@@ -197,15 +216,18 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
   })
 
   it('[OPS-3] uses the local data center of a keyspace that is replicated to every site', () => {
+    const { config } = readServer({ site, name })
     expect(config.storage).toMatchObject({ consistency: 'LOCAL_QUORUM', localDataCenter: site })
-    for (const other of sites) expect(config.storage).toHaveProperty(['replication', other.site])
+    for (const other of SITES) expect(config.storage).toHaveProperty(['replication', other])
   })
 
   it('[OPS-3] joins the mesh at its pod address, on a fixed port', () => {
+    const { config } = readServer({ site, name })
     expect(meshAddresses(config)).toEqual({ listen: '0.0.0.0:7946', advertise: `${POD_IP}:7946` })
   })
 
   it('[OPS-21] is limited to HTTP, the mesh, Cassandra, DNS and public HTTPS by a network policy', () => {
+    const { manifests, template, environment, config } = readServer({ site, name })
     const { spec } = find(manifests, 'NetworkPolicy', 'gamemesh')
     expect(spec).toMatchObject({
       policyTypes: ['Ingress', 'Egress'],
@@ -244,6 +266,7 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
   })
 
   it('[OPS-3] exposes only /game/ to players, over TLS, on a hostname that the server accepts and advertises', () => {
+    const { manifests, template, config } = readServer({ site, name })
     const host = config.role === 'main' ? config.allowedHosts[0] : new URL(config.playerUrl ?? '').host
     expect(find(manifests, 'Ingress', name).spec).toMatchObject({
       tls: [{ hosts: [host] }],
