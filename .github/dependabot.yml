@@ -4,7 +4,7 @@ version: 2
 updates:
   - package-ecosystem: npm
     # The template and the chess example are missing, because they depend on tarballs that Git does not have.
-    directories: [/, /site, /scripts/tools/*, /examples/colyseus, /examples/ratings]
+    directories: [/, /site, /scripts/tools/*, /examples/colyseus]
     schedule:
       interval: monthly
     cooldown:
