@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Server, ServerOptions } from '../../src/backend/index.ts'
 import { localServers } from '../../src/cli/up/local-servers.ts'
+import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 import { SUPERVISED } from '../../src/platform/config/env.ts'
 import { type CliResult, callCli } from './cli.ts'
 import { eventually } from './eventually.ts'
@@ -103,7 +104,8 @@ export class ProcessCluster extends Cluster<ServerProcess> {
 
   constructor(settings: Settings = {}, { nodeFlags = [], parentFolder, script }: ProcessClusterOptions = {}) {
     super(settings, parentFolder)
-    this.#args = [...nodeFlags, ...(script ? [script] : [ENTRY, 'serve'])]
+    // A server that sets these flags itself cannot share the compile cache with other processes, and starts much slower.
+    this.#args = [...SERVER_V8_FLAGS, ...nodeFlags, ...(script ? [script] : [ENTRY, 'serve'])]
   }
 
   /** To restart a server, pass its `env`. */

@@ -1,6 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { type Server, createServer } from 'node:net'
 import { requestStop, untilEnded } from '../../../src/cli/up/child-process.ts'
+import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 import { ENTRY } from '../server-process.ts'
 
 /** On Windows, every signal kills immediately, so tests request a graceful shutdown over IPC instead. */
@@ -36,7 +37,9 @@ export interface RunOptions {
 /** Runs `gamemesh` with these arguments. */
 export function runGamemesh(argv: readonly string[], options: RunOptions): Running {
   const { folder, environment = {}, under = [], nodeFlags = [] } = options
-  const [program = '', ...args] = [...under, process.execPath, ...nodeFlags, ENTRY, ...argv]
+  // As in `ProcessCluster`, these flags keep the compile cache usable.
+  const v8Flags = argv[0] === 'serve' ? SERVER_V8_FLAGS : []
+  const [program = '', ...args] = [...under, process.execPath, ...v8Flags, ...nodeFlags, ENTRY, ...argv]
   const { PATH, NODE_COMPILE_CACHE } = process.env
   const child = spawn(program, args, {
     cwd: folder,
