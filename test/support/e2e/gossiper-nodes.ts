@@ -1,16 +1,55 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Lifecycle } from '../../../src/base/lifecycle.ts'
+import { readCommandLine } from '../../../src/cli/flags.ts'
+import { GOSSIPER } from '../../../src/cli/gossiper.ts'
+import { gossiperConfig } from '../../../src/gossiper/config.ts'
+import { openGossiper } from '../../../src/gossiper/context.ts'
+import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { eventually } from '../eventually.ts'
 import { type Running, runGamemesh } from './gamemesh-process.ts'
 import { freePorts } from '../ports.ts'
+import { recordingLogger } from '../recording-logger.ts'
 
 export type Players = Readonly<Record<string, { readonly score: number; readonly timestamp: number }>>
 
-/** Manages the gossiper processes and data directory for one test. */
+/** Manages the gossipers and data directory for one test. */
 export class GossiperNodes {
   readonly folder = mkdtempSync(join(tmpdir(), 'gossiper-'))
   readonly #running = new Set<Running>()
+  readonly #lifecycles: Lifecycle[] = []
+
+  /** Starts a gossiper in this process, which is far cheaper than `run`. Resolves when it is serving. */
+  async open(args: readonly string[]) {
+    const config = gossiperConfig(readCommandLine(GOSSIPER, args).flags)
+    const tls = config.tls && {
+      cert: readFileSync(config.tls.certFile, 'utf8'),
+      key: readFileSync(config.tls.keyFile, 'utf8'),
+      ...(config.tls.caFile && { ca: readFileSync(config.tls.caFile, 'utf8') }),
+    }
+    const { log, lines } = recordingLogger()
+    const lifecycle = new Lifecycle(log)
+    this.#lifecycles.push(lifecycle)
+    const fatal: string[] = []
+    const onFatal = (reason: string) => fatal.push(reason)
+    await openGossiper({
+      config,
+      ...(tls && { tls }),
+      runtime: systemRuntime({ log }),
+      log,
+      lifecycle,
+      onFatal,
+    })
+    return { lines, fatal }
+  }
+
+  /** Opens gossipers that are all peers of each other, and returns their ports. */
+  async openCluster(count: number, extra: readonly string[]): Promise<number[]> {
+    const cluster = await clusterOf(count, extra)
+    for (const { args } of cluster) await this.open(args)
+    return cluster.map(({ port }) => port)
+  }
 
   run(args: readonly string[]): Running {
     const running = runGamemesh(['gossiper', ...args], { folder: this.folder })
@@ -27,6 +66,7 @@ export class GossiperNodes {
   async stopAll(): Promise<void> {
     for (const running of this.#running) running.signal('SIGKILL')
     await Promise.all([...this.#running].map(({ finished }) => finished))
+    await Promise.all(this.#lifecycles.map((lifecycle) => lifecycle.close()))
     rmSync(this.folder, { recursive: true, force: true })
   }
 }

@@ -10,12 +10,15 @@ import { eventually } from '../eventually.ts'
 import { type Running, runGamemesh } from './gamemesh-process.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
+/** Nodes gossip often, but wait seconds for a probe, so that a busy machine does not make them suspect each other. */
+const PATIENT_TIMING = ['--preset=wan', '--gossip-interval=200']
 
 export interface Member {
   readonly name: string
   readonly address: string
   readonly state: string
   readonly generation: number
+  readonly rtt_ms: number | null
 }
 
 export interface MeshNode extends Running {
@@ -36,6 +39,12 @@ export interface MeshNode extends Running {
 export class MeshNodes {
   readonly folder = mkdtempSync(join(tmpdir(), 'gamemesh-mesh-'))
   readonly #running: Running[] = []
+  readonly #timing: readonly string[]
+
+  /** `timing` has flags for the nodes that `seed` and `node` start. */
+  constructor(timing = PATIENT_TIMING) {
+    this.#timing = timing
+  }
 
   run(args: readonly string[]): Running {
     const running = runGamemesh(args, { folder: this.folder })
@@ -80,13 +89,14 @@ export class MeshNodes {
 
   seed(name: string, port: number, ...more: readonly string[]): Promise<MeshNode> {
     const address = `localhost:${port}`
-    return this.start(name, address, ['node', '-mode=seed', `-name=${name}`, `-nodeAddr=${address}`, ...more])
+    const args = ['node', '-mode=seed', `-name=${name}`, `-nodeAddr=${address}`]
+    return this.start(name, address, [...args, ...this.#timing, ...more])
   }
 
   node(name: string, port: number, routes: string, ...more: readonly string[]): Promise<MeshNode> {
     const address = `localhost:${port}`
     const args = ['node', '-mode=node', `-name=${name}`, `-nodeAddr=${address}`, `-routes=${routes}`]
-    return this.start(name, address, [...args, ...more])
+    return this.start(name, address, [...args, ...this.#timing, ...more])
   }
 
   async stopAll(): Promise<void> {

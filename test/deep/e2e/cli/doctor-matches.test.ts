@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { ProcessCluster } from '../../../support/cluster.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
 import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { readEmbeddedRows } from '../../../support/stored-rows.ts'
 
@@ -18,7 +18,7 @@ export function reduce(state, event) {
   return { state }
 }`
 
-const cluster = new ProcessCluster()
+const cluster = new InProcessCluster()
 let files = 0
 /** A live queue and an asynchronous one, which share these rules. */
 function queuesWith(source: string) {
@@ -38,9 +38,7 @@ async function startMatch(url: string, queue: string): Promise<string> {
   return match.match_id
 }
 
-const doctor = (MATCH_QUEUES: object) =>
-  runGamemesh(['doctor'], { folder: cluster.folder, environment: cluster.environment({ MATCH_QUEUES }) })
-    .finished
+const doctor = (MATCH_QUEUES: object) => cluster.run(['doctor'], { MATCH_QUEUES })
 
 const current = queuesWith(RULES)
 const ids = { live: '', daily: '' }
@@ -60,7 +58,10 @@ it('[UPG-100, UPG-102] doctor passes rules that accept the running matches', asy
 })
 
 it('[UPG-100] doctor reports where new rules fail, without their console output or control characters', async () => {
-  const { status, stdout, stderr } = await doctor(queuesWith(BROKEN_RULES))
+  // Only a separate process shows everything that the rules' thread could print.
+  const environment = cluster.environment({ MATCH_QUEUES: queuesWith(BROKEN_RULES) })
+  const { status, stdout, stderr } = await runGamemesh(['doctor'], { folder: cluster.folder, environment })
+    .finished
   for (const [queue, id] of Object.entries(ids)) {
     const failure = (call: string, reason: string) =>
       new RegExp(
@@ -91,14 +92,13 @@ it('[UPG-101] without MATCH_QUEUES, doctor notes that it has not checked the ope
 })
 
 it('[UPG-102] doctor changes no row, although the timers that it tries end their matches', async () => {
-  await using own = new ProcessCluster({ MATCH_QUEUES: current })
+  await using own = new InProcessCluster({ MATCH_QUEUES: current })
   const server = await own.addServer()
   for (const queue of Object.keys(current)) await startMatch(server.url, queue)
-  await server.kill()
+  await server.close()
 
   const before = await readEmbeddedRows(own.dataDir)
-  const { stdout } = await runGamemesh(['doctor'], { folder: own.folder, environment: own.environment() })
-    .finished
+  const { stdout } = await own.run(['doctor'])
   expect(stdout.match(/ran the rules on 1$/gm)).toHaveLength(2)
   expect(await readEmbeddedRows(own.dataDir)).toEqual(before)
 })

@@ -1,4 +1,5 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
@@ -16,29 +17,20 @@ const dataDir = join(root, 'elsewhere')
 let cluster: Running
 let url: string
 
-async function startCluster(
-  workingDirectory: string,
-  flags: string[],
-  environment: Record<string, string> = {},
-) {
-  const port = await freePorts(3)
-  const running = runGamemesh(['start', '--port', String(port), ...flags], {
-    folder: workingDirectory,
-    environment,
-  })
-  await eventually('the servers run', () => running.written().stdout.includes('Ctrl-C'))
-  return { running, url: `http://127.0.0.1:${port}` }
-}
-
 beforeAll(async () => {
   mkdirSync(folder)
-  const started = await startCluster(folder, ['--data-dir', dataDir], {
-    PLAYER_KEY,
-    SESSION_TTL_SECONDS: '90',
-    SESSION_RETENTION_DAYS: '7',
+  const port = await freePorts(3)
+  url = `http://127.0.0.1:${port}`
+  cluster = runGamemesh(['start', '--port', String(port), '--data-dir', dataDir], {
+    folder,
+    environment: {
+      PLAYER_KEY,
+      SESSION_TTL_SECONDS: '90',
+      SESSION_RETENTION_DAYS: '7',
+      REQUEST_TIMEOUT_SECONDS: '60',
+    },
   })
-  cluster = started.running
-  url = started.url
+  await eventually('the servers run', () => cluster.written().stdout.includes('Ctrl-C'))
 })
 
 afterAll(async () => {
@@ -70,12 +62,12 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
   })
 
   it('[CLI-25, CLI-21] doctor detects the TTL and the retention period, and notes only that it has no queue file', async () => {
-    expect(await run('doctor')).toMatchObject({
-      status: 0,
-      stdout: expect.stringMatching(
-        /^(ok .*\n){7}note +the open matches were not checked.*\n +set MATCH_QUEUES.*\n$/,
-      ),
+    // On a busy machine, the servers can suspect each other for a moment.
+    const { stdout } = await eventually('doctor passes', async () => {
+      const result = await run('doctor')
+      return result.status === 0 && !/^warn/m.test(result.stdout) && result
     })
+    expect(stdout).toMatch(/^(ok .*\n){7}note +the open matches were not checked.*\n +set MATCH_QUEUES.*\n$/)
   })
 
   it("[CLI-25] the cluster's discovery file does not contain PLAYER_KEY", () => {
@@ -118,14 +110,14 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
 it('[CLI-25] the data of a stopped or crashed cluster is used only on request', async () => {
   const stopped = join(root, 'stopped')
   mkdirSync(stopped)
-  const { running } = await startCluster(stopped, [])
-  cpSync(join(stopped, RUNNING_FILE), join(root, 'announcement'))
-  running.signal('SIGTERM')
-  await running.finished
-  expect(readdirSync(stopped)).toEqual(['data'])
+  await run('token me', { STORAGE: 'embedded' }, stopped)
+  // A crash leaves this file behind, with the ID of a process that has ended.
+  const { pid } = spawnSync(process.execPath, ['--version'])
+  writeFileSync(
+    join(stopped, RUNNING_FILE),
+    JSON.stringify({ pid, variables: { DATA_DIR: join(stopped, 'data') } }),
+  )
 
-  // A crash leaves this file behind.
-  cpSync(join(root, 'announcement'), join(stopped, RUNNING_FILE))
   const rejected = await run('secret --renew', {}, stopped)
   expect(rejected).toMatchObject({ status: 1, stdout: '' })
   expect(rejected.stderr).toMatch(/^gamemesh: no cluster found: [^]*STORAGE=embedded[^]*CASSANDRA_HOSTS/)

@@ -49,11 +49,11 @@ async function freezeMainBetweenWrites(): Promise<void> {
 describe('gamemesh regions', () => {
   it('[CLI-27] drains a region, waits until it is empty, and undrains it', async () => {
     await startIn('eu', 'ann')
-    const before = await run('list')
-    expect(before).toMatchObject({ status: 0, stderr: '' })
-    expect(before.stdout).toMatch(
-      /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +[1-9] +-\nmain +available/,
-    )
+    const table = /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +[1-9] +-\nmain +available/
+    await eventually('the session is listed', async () => {
+      expect(await run('list')).toMatchObject({ status: 0, stdout: expect.stringMatching(table), stderr: '' })
+      return true
+    })
 
     expect(await run('drain eu --wait')).toMatchObject({
       status: 0,

@@ -11,13 +11,12 @@ import { CommandError } from '../../../../src/cli/terminal.ts'
 import { verifyExportFile, writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
 import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
 import { samplePlayers } from '../../../support/sample-players.ts'
 import { readEmbeddedRows } from '../../../support/stored-rows.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
-/** Enough for several batches. */
-const MANY_PLAYERS = 30_000
+/** Enough for more than one batch. */
+const MANY_PLAYERS = 10_000
 
 let cluster: InProcessCluster
 const inFolder = (name: string) => join(cluster.folder, name)
@@ -29,9 +28,13 @@ beforeEach(async () => {
 })
 afterEach(() => cluster.close())
 
-async function killWhen(args: string[], isDue: () => boolean): Promise<void> {
-  const command = runGamemesh(args, { folder: cluster.folder, environment: cluster.environment() })
-  await eventually('the command is writing', isDue).finally(() => command.signal('SIGKILL'))
+/** An import reads its file first to verify it, and then to write it. An export reads its file before it renames it. */
+async function killInStream(args: string[], stream: number): Promise<void> {
+  const command = runGamemesh(args, {
+    folder: cluster.folder,
+    environment: cluster.environment({ KILL_IN_STREAM: String(stream) }),
+    nodeFlags: ['--import', new URL('kill-while-reading.ts', import.meta.url).href],
+  })
   expect(await command.finished).toMatchObject({ signal: 'SIGKILL' })
 }
 
@@ -59,21 +62,21 @@ describe('export and import', () => {
 
   it('[OPS-701] [OPS-703] leave nothing usable when they are killed, and can be repeated', async () => {
     await writeExportFile(inFolder('large'), samplePlayers(MANY_PLAYERS))
-    await withDataFolder(cluster.dataDir, silentLogger, (environment) =>
-      killWhen(['import', 'large'], () => {
-        environment.refresh()
-        return environment.tables.players.getCount() > 0
-      }),
+    await killInStream(['import', 'large'], 2)
+    const imported = await withDataFolder(cluster.dataDir, silentLogger, ({ tables }) =>
+      tables.players.getCount(),
     )
+    expect(imported).toBeGreaterThan(0)
+    expect(imported).toBeLessThan(MANY_PLAYERS)
 
     await expect(cluster.addServer()).rejects.toThrow('run "gamemesh import" again')
     for (const args of [['export', 'file'], ['token', 'ann'], ['doctor']])
       expect(JSON.stringify(await cluster.run(args))).toContain('an import into this store is not complete')
     expect(await cluster.run(['import', 'small'])).toEqual(failure('unfinished import of another file'))
-    expect((await cluster.run(['import', 'large'])).stdout).toContain('sessions: 30,000\n  scores: 30,000')
+    expect((await cluster.run(['import', 'large'])).stdout).toContain('sessions: 10,000\n  scores: 10,000')
 
-    await killWhen(['export', 'file'], () => statSync(inFolder('file.unfinished')).size > 0)
-    expect(existsSync(inFolder('file'))).toBe(false)
+    await killInStream(['export', 'file'], 1)
+    expect(readdirSync(cluster.folder).filter((name) => name.startsWith('file'))).toEqual(['file.unfinished'])
     expect(await cluster.run(['export', 'file'])).toMatchObject({ status: 0 })
     expect(readdirSync(cluster.folder).filter((name) => name.startsWith('file'))).toEqual(['file'])
 

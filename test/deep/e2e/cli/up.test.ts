@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   type Running,
+  type RunOptions,
   closed,
   listenOn,
   pidOf,
@@ -34,14 +35,19 @@ afterEach(async () => {
   rmSync(folder, { recursive: true })
 })
 
-function up(environment: Record<string, string> = {}): Running {
-  const gamemesh = runGamemesh(['up', '--port', String(port)], { folder, environment })
+function run(command: string, options: Partial<RunOptions> = {}): Running {
+  const environment = { REQUEST_TIMEOUT_SECONDS: '60', ...options.environment }
+  const gamemesh = runGamemesh([...command.split(' '), '--port', String(port)], {
+    ...options,
+    folder,
+    environment,
+  })
   running.push(gamemesh)
   return gamemesh
 }
 
-async function upAndReady(environment?: Record<string, string>): Promise<Running> {
-  const gamemesh = up(environment)
+async function runUntilReady(command: string, options?: Partial<RunOptions>): Promise<Running> {
+  const gamemesh = run(command, options)
   await eventually('the addresses are shown', () => gamemesh.written().stdout.includes('Ctrl-C'))
   return gamemesh
 }
@@ -96,8 +102,8 @@ async function sendSampleRequest(gamemesh: Running): Promise<SessionBody> {
 const it = itNeeding('Linux')
 
 describe('gamemesh up', () => {
-  it("[CLI-2, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, and keeps the session across a restart", async () => {
-    const gamemesh = await upAndReady()
+  it("[CLI-2, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, keeps the session, and stops all servers if it is killed", async () => {
+    const gamemesh = await runUntilReady('up')
     const session = await sendSampleRequest(gamemesh)
     expect(session).toMatchObject({ user_id: 'alice', region: 'eu', status: 'active' })
     const pids = serverPids(gamemesh.pid)
@@ -106,66 +112,79 @@ describe('gamemesh up', () => {
     expect(await gamemesh.finished).toMatchObject({ status: 0, stderr: expect.stringContaining('stopped') })
     expect(pids.filter(isAlive)).toEqual([])
     for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
+    expect(readdirSync(folder)).toEqual(['data'])
     expect(readdirSync(join(folder, 'data', 'logs'))).toEqual([
       `eu-${port + 1}.log`,
       `main-${port}.log`,
       `us-${port + 2}.log`,
     ])
 
-    await upAndReady()
+    const restarted = await runUntilReady('up')
     expect(await post('/game/start', { user_id: 'alice', region: 'eu' })).toEqual(session)
+    const orphans = serverPids(restarted.pid)
+    restarted.signal('SIGKILL')
+    await restarted.finished
+    try {
+      await eventually('the servers end', () => orphans.every((pid) => !isAlive(pid)))
+      for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
+    } finally {
+      for (const pid of orphans.filter(isAlive)) process.kill(pid, 'SIGKILL')
+    }
   })
 
-  it('[CLI-2] includes a token in the sample request if the cluster is protected', async () => {
-    const gamemesh = await upAndReady({
-      PLAYER_KEY: 'the secret of the login service 01',
-      DATA_DIR: 'protected data',
+  it('[CLI-2, CLI-8] under "npm start", ignores STORAGE, adds a token to the sample request, and stops if a signal kills npm', async () => {
+    const npmsShell = await runUntilReady('start', {
+      environment: {
+        npm_lifecycle_event: 'start',
+        STORAGE: 'cassandra',
+        PLAYER_KEY: 'the secret of the login service 01',
+        DATA_DIR: 'protected data',
+      },
+      under: ['/bin/sh', '-c', '"$@"; exit $?', 'sh'],
     })
+    expect(npmsShell.written().stderr).toContain('STORAGE is set, but')
     await expect(post('/game/start', { user_id: 'alice', region: 'eu' })).rejects.toThrow('401')
-    expect(await sendSampleRequest(gamemesh)).toMatchObject({
-      user_id: 'alice',
-      region: 'eu',
-      status: 'active',
-    })
+    expect(await sendSampleRequest(npmsShell)).toMatchObject({ user_id: 'alice', status: 'active' })
+
+    npmsShell.signal('SIGTERM')
+    // The output stream closes when the last process that shares it exits.
+    expect((await npmsShell.finished).stderr).toContain('gamemesh: stopped')
   })
 
-  it('[CLI-7] restarts a killed server with its data', async () => {
-    const gamemesh = await upAndReady()
-    const session = await post('/game/start', { user_id: 'carol', region: 'eu' })
-    const killed = pidOf(gamemesh.pid, 'eu')
-    process.kill(killed, 'SIGKILL')
-    await eventually('the restart is printed', () => /eu is running again/.test(gamemesh.written().stderr))
-    expect(gamemesh.written().stderr).toContain('eu exited (killed by SIGKILL); restarting')
-    expect(await post('/game/exit', { session_id: session.session_id }, 1)).toMatchObject({
-      status: 'exited',
-    })
-    expect(pidOf(gamemesh.pid, 'eu')).not.toBe(killed)
-  })
-
-  it('[CLI-2] keeps eu stopped while eu.down exists, and keeps it running if that file cannot be written', async () => {
-    const gamemesh = await upAndReady()
+  it('[CLI-2, CLI-7] restarts a killed server with its data, except while its .down file exists', async () => {
+    const gamemesh = await runUntilReady('up')
+    const waitForNotice = (text: string) => eventually(text, () => gamemesh.written().stderr.includes(text))
     const [data, moved] = [join(folder, 'data'), join(folder, 'moved')]
     renameSync(data, moved)
     await post('/api/demo', { do: 'kill', region: 'eu' })
-    await eventually('the reason is printed', () => /cannot kill eu: ENOENT/.test(gamemesh.written().stderr))
+    await waitForNotice('cannot kill eu: ENOENT')
     renameSync(moved, data)
-    expect(await post('/game/start', { user_id: 'fay', region: 'eu' })).toMatchObject({ region: 'eu' })
+    const inEu = await post('/game/start', { user_id: 'dora' }, 1)
+    const inUs = await post('/game/start', { user_id: 'carol' }, 2)
+    expect([inEu.region, inUs.region]).toEqual(['eu', 'us'])
 
-    const session = await post('/game/start', { user_id: 'dora', region: 'eu' })
-    const file = join(folder, 'data', 'eu.down')
+    const file = join(data, 'eu.down')
     writeFileSync(file, '')
-    await eventually('eu is killed', () => /eu was killed/.test(gamemesh.written().stderr))
+    await waitForNotice('eu was killed')
     await eventually('the port of eu is free', () => portIsFree(port + 1))
     expect(await post('/game/start', { user_id: 'emil', region: 'eu' })).toMatchObject({ status: 'active' })
-    expect(gamemesh.written().stderr).not.toContain('eu is running again')
+
+    const killed = pidOf(gamemesh.pid, 'us')
+    process.kill(killed, 'SIGKILL')
+    await waitForNotice('us is running again')
+    expect(gamemesh.written().stderr).toContain('us exited (killed by SIGKILL); restarting')
+    expect(await post('/game/exit', { session_id: inUs.session_id }, 2)).toMatchObject({ status: 'exited' })
+    expect(pidOf(gamemesh.pid, 'us')).not.toBe(killed)
+
+    expect(serverPids(gamemesh.pid)).toHaveLength(2)
     rmSync(file)
-    await eventually('eu is back', () => /eu is running again/.test(gamemesh.written().stderr))
-    expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(session)
+    await waitForNotice('eu is running again')
+    expect(await post('/game/start', { user_id: 'dora', region: 'eu' }, 1)).toEqual(inEu)
   })
 
   it('[CLI-2] reports a busy port, stops all its processes, and exits with status 1', async () => {
     const blocker = await listenOn(port + 1)
-    const finished = await up().finished
+    const finished = await run('up').finished
     await closed(blocker)
     expect(finished).toMatchObject({ status: 1, stdout: '' })
     expect(finished.stderr.trim().split('\n')).toEqual([
@@ -225,7 +244,7 @@ describe('gamemesh up', () => {
     mkdirSync(dataDir)
     writeFileSync(join(dataDir, 'data-v2.mdb'), 'sessions')
     const before = snapshotFolder(dataDir)
-    const rejected = await up().finished
+    const rejected = await callCli(['up', '--port', String(port)], { folder })
     expect(rejected.status).toBe(1)
     expect(rejected.stderr).toMatch(/^gamemesh: .* another version of Gamemesh .* To keep the data, .*\n$/)
     expect(snapshotFolder(dataDir)).toEqual(before)
@@ -233,60 +252,29 @@ describe('gamemesh up', () => {
 
   it('[CLI-12] reports an unwritable log file, suggests a fix, and exits with status 1', async () => {
     mkdirSync(join(folder, 'data', 'logs', `main-${port}.log`), { recursive: true })
-    const rejected = await up().finished
+    const rejected = await callCli(['up', '--port', String(port)], { folder })
     expect(rejected).toMatchObject({ status: 1, stdout: '' })
     expect(rejected.stderr).toMatch(
       /^gamemesh: the data folder cannot be used: EISDIR.*; choose another with --data-dir\n$/,
     )
   })
 
-  it('warns that the local servers ignore STORAGE=cassandra', async () => {
-    const gamemesh = runGamemesh(['start'], {
-      folder,
-      environment: { STORAGE: 'cassandra', PORT: String(port) },
-    })
-    running.push(gamemesh)
-    await eventually('the servers run', () => gamemesh.written().stdout.includes('Ctrl-C'))
-    expect(gamemesh.written().stderr).toContain('STORAGE is set, but')
-    gamemesh.signal('SIGINT')
-    expect((await gamemesh.finished).status).toBe(0)
-  })
-
-  it('[CLI-8] stops all servers if the supervisor is killed', async () => {
-    const gamemesh = await upAndReady()
-    const pids = serverPids(gamemesh.pid)
-    gamemesh.signal('SIGKILL')
-    await gamemesh.finished
-    try {
-      await eventually('the servers end', () => pids.every((pid) => !isAlive(pid)))
-      for (const index of [0, 1, 2]) expect(await portIsFree(port + index)).toBe(true)
-    } finally {
-      for (const pid of pids.filter(isAlive)) process.kill(pid, 'SIGKILL')
-    }
-  })
-
-  it('[CLI-8] stops if a signal kills the npm process that started it', async () => {
-    const npmsShell = runGamemesh(['up', '--port', String(port)], {
-      folder,
-      environment: { npm_lifecycle_event: 'start' },
-      under: ['/bin/sh', '-c', '"$@"; exit $?', 'sh'],
-    })
-    running.push(npmsShell)
-    await eventually('the addresses', () => npmsShell.written().stdout.includes('Ctrl-C'))
-    npmsShell.signal('SIGTERM')
-    // The output stream closes when the last process that shares it exits.
-    expect((await npmsShell.finished).stderr).toContain('gamemesh: stopped')
-  })
-
   it('[CLI-8] stops all its processes if it is interrupted during startup', async () => {
-    const gamemesh = up()
-    const pids = await eventually('the first server is launched', () => {
-      const found = serverPids(gamemesh.pid).filter((pid) => pid > 0)
-      return found.length > 0 ? found : undefined
-    })
+    // This server never becomes ready. It runs until the supervisor closes its IPC channel.
+    writeFileSync(
+      join(folder, 'server.js'),
+      "process.on('message', () => {}); console.log(String(process.pid))",
+    )
+    const readLog = (name: string) => readFileSync(join(folder, 'data', 'logs', `${name}.log`), 'utf8')
+    const gamemesh = run('up server.js')
+    const pid = await eventually(
+      'the first server is launched',
+      () => Number(readLog(`main-${port}`)) || undefined,
+    )
+
     gamemesh.signal('SIGINT')
     expect((await gamemesh.finished).status).toBe(0)
-    expect(pids.filter(isAlive)).toEqual([])
-    expect(readFileSync(join(folder, 'data', 'logs', `us-${port + 2}.log`), 'utf8')).toBe('')
+    expect(isAlive(pid)).toBe(false)
+    expect(readLog(`us-${port + 2}`)).toBe('')
   })
 })

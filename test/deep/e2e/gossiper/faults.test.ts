@@ -37,22 +37,55 @@ const writeScore = (port: number, playerId: string) =>
   )
 
 describe.each(MODES)('gossipers with %s', (_mode, more) => {
-  it('[GSP-16] keep running while one node is frozen, and converge when it resumes', async () => {
-    const cluster = await clusterOf(3, [FAST, ...more])
-    const running = cluster.map(({ args }) => nodes.run(args))
-    const [one = 0, two = 0, three = 0] = cluster.map(({ port }) => port)
-    for (const port of [one, two, three]) await isServing(port)
-    await writeScore(three, 'early')
-    await agreed([one, two, three], ({ early }) => early !== undefined)
+  /** Starts the node that will fail as a process, and then its two peers. They all know its first write. */
+  async function startWithVictim() {
+    const [victim, ...peers] = await clusterOf(3, [FAST, ...more])
+    if (!victim) throw new Error('the cluster has no nodes')
+    const running = nodes.run(victim.args)
+    await isServing(victim.port)
+    await writeScore(victim.port, 'early')
+    for (const { args } of peers) await nodes.open(args)
+    const [one = 0, two = 0] = peers.map(({ port }) => port)
+    const ports = [one, two, victim.port]
+    await agreed(ports, ({ early }) => early !== undefined)
+    return { victim, running, one, two, ports }
+  }
 
-    running[2]?.signal('SIGSTOP')
+  it('[GSP-16] keep running while one node is frozen, and converge when it resumes', async () => {
+    const { victim, running, one, two, ports } = await startWithVictim()
+    running.signal('SIGSTOP')
     await writeScore(one, 'a')
     await writeScore(two, 'b')
     await agreed([one, two], ({ a, b }) => a !== undefined && b !== undefined)
-    running[2]?.signal('SIGCONT')
-    await writeScore(three, 'c')
-    const state = await agreed([one, two, three], (players) => Object.keys(players).length === 4)
+
+    running.signal('SIGCONT')
+    await writeScore(victim.port, 'c')
+    const state = await agreed(ports, (players) => Object.keys(players).length === 4)
     expect(state.match(new RegExp(`"score":${EXACT},"timestamp":\\d{19}}`, 'g'))).toHaveLength(4)
+  })
+
+  it("[GSP-12, GSP-16] keep a killed node's players, and resync the node when it restarts empty", async () => {
+    const { victim, running, one, two, ports } = await startWithVictim()
+    const waitForMembers = async (state: string, count: number) => {
+      // Only gossipers with --delta track their members.
+      for (const port of more.length > 0 ? [one, two] : [])
+        await eventually(
+          `${count} members are ${state}`,
+          async () => (await metric(port, 'gamemesh_gossiper_members', state)) === count,
+        )
+    }
+    await waitForMembers('alive', 3)
+    await nodes.kill(running)
+    await waitForMembers('dead', 1)
+    await Promise.all([update(one, 'a', 2), update(two, 'b', 3)])
+    await agreed([one, two], (players) => Object.keys(players).length === 3)
+
+    const { lines } = await nodes.open(victim.args)
+    await agreed(ports, (players) => Object.keys(players).length === 3)
+    await update(victim.port, 'early', 777)
+    await agreed(ports, ({ early }) => early?.score === 777)
+    await waitForMembers('alive', 3)
+    expect(lines.join('\n')).not.toMatch(/"level":"(warn|error)"/)
   })
 
   it('[GSP-16] accept writes on both sides of a partition and converge exactly after it heals', async () => {
@@ -108,9 +141,8 @@ async function behindProxy(more: readonly string[]) {
     const peers = numbers.filter((to) => to !== index).map((to) => `localhost:${proxyPort(index, to)}`)
     const args = [`--id=node${index}`, `--addr=localhost:${first + index}`, `--peers=${peers.join(',')}`]
     const reached = isDelta ? [`--advertise=localhost:${proxyPort(0, index)}`] : []
-    nodes.run([...args, FAST, ...more, ...reached])
+    await nodes.open([...args, FAST, ...more, ...reached])
   }
-  for (const port of ports) await isServing(port)
   const part = async (port: number) => {
     proxy.part([isDelta ? proxyPort(0, port - first) : port])
     const series = 'gamemesh_gossiper_exchange_failures_total'
@@ -121,12 +153,11 @@ async function behindProxy(more: readonly string[]) {
 }
 
 const WRITERS = 8
-const ENOUGH = 400
+const WRITES_EACH = 25
 
 /** Increases scores until the node is killed. Returns the last acknowledged score for each player. */
 async function updateUntilKilled(port: number, kill: () => Promise<void>) {
   const acknowledged = new Map<string, number>()
-  let count = 0
   let killed: Promise<void> | undefined
   const write = async (player: string) => {
     for (let score = 1; ; score++) {
@@ -136,7 +167,8 @@ async function updateUntilKilled(port: number, kill: () => Promise<void>) {
       )
       if (!isAcknowledged) return
       acknowledged.set(player, score)
-      if (++count === ENOUGH) killed = kill()
+      const isEnough = acknowledged.size === WRITERS && Math.min(...acknowledged.values()) >= WRITES_EACH
+      if (isEnough) killed ??= kill()
     }
   }
   await Promise.all(Array.from({ length: WRITERS }, (_, index) => write(`p${index}`)))

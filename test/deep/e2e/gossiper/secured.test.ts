@@ -6,15 +6,19 @@ import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import type { Running } from '../../../support/e2e/gamemesh-process.ts'
 import { GossiperNodes, clusterOf } from '../../../support/e2e/gossiper-nodes.ts'
 import { eventually } from '../../../support/eventually.ts'
+import { freePorts } from '../../../support/ports.ts'
 
-const TEST_MS = 120_000
 const CERTIFICATES = fileURLToPath(
   new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
 )
 const at = (name: string) => `${CERTIFICATES}${name}.pem`
+const tls = (name: string, authority = 'authority') => [
+  `--tls-cert=${at(name)}`,
+  `--tls-key=${at(`${name}-key`)}`,
+  `--tls-ca=${at(authority)}`,
+]
 const TOKEN = 'authorization: Bearer s3cret'
 
 /** Runs curl and returns the HTTP status and body. The status is 0 if the connection failed. */
@@ -31,21 +35,13 @@ let nodes: GossiperNodes
 beforeEach(() => {
   nodes = new GossiperNodes()
 })
-afterEach(() => nodes.stopAll(), TEST_MS)
+afterEach(() => nodes.stopAll())
 
 async function startPair(extra: readonly string[]) {
-  const pair = await clusterOf(2, [
-    '--gossip-interval=100ms',
-    '--token=s3cret',
-    `--tls-ca=${at('authority')}`,
-  ])
-  for (const [index, { args }] of pair.entries()) {
-    const name = index === 0 ? 'one' : 'two'
-    nodes.run([...args, ...extra, `--tls-cert=${at(name)}`, `--tls-key=${at(`${name}-key`)}`])
-  }
+  const pair = await clusterOf(2, ['--gossip-interval=100ms', '--token=s3cret', ...extra])
+  for (const [index, { args }] of pair.entries())
+    await nodes.open([...args, ...tls(index === 0 ? 'one' : 'two')])
   const [one = '', two = ''] = pair.map(({ port }, index) => `https://${index === 0 ? 'one' : 'two'}:${port}`)
-  for (const url of [one, two])
-    await eventually('it serves', async () => (await curl('-H', TOKEN, `${url}/state`)).status === 200)
   return { one, two }
 }
 
@@ -108,64 +104,49 @@ function servedCertificate(port: number): Promise<string> {
 const fingerprint = (name: string) => new X509Certificate(readFileSync(at(name))).fingerprint256
 
 describe('gossipers whose certificates change', () => {
-  const place = (node: string, file: string) => join(nodes.folder, `${node}-${file}.pem`)
-  const install = (node: string, name: string, authority: string) => {
-    copyFileSync(at(name), place(node, 'cert'))
-    copyFileSync(at(`${name}-key`), place(node, 'key'))
-    copyFileSync(at(authority), place(node, 'ca'))
+  const place = (file: string) => join(nodes.folder, `${file}.pem`)
+  const install = (name: string, authority: string) => {
+    copyFileSync(at(name), place('cert'))
+    copyFileSync(at(`${name}-key`), place('key'))
+    copyFileSync(at(authority), place('ca'))
   }
-  const waitForLog = (running: Running, text: string, times = 1) =>
-    eventually(`it says ${text}`, () => running.written().stdout.split(text).length > times)
-  const state = async (port: number) =>
-    (await curl('-k', `https://localhost:${port}/state`)).body.includes('"new"')
 
   it.each([[[]], [['--delta']]])(
     '[TLS-2] reload the certificates on SIGHUP for new connections, and ignore invalid files (%j)',
     async (extra) => {
-      install('a', 'one', 'authority')
-      install('b', 'two', 'authority')
-      const pair = await clusterOf(2, ['--gossip-interval=100ms', ...extra])
-      const [a, b] = pair.map(({ args }, index) => {
-        const file = (kind: string) => place(index === 0 ? 'a' : 'b', kind)
-        const tls = [`--tls-cert=${file('cert')}`, `--tls-key=${file('key')}`, `--tls-ca=${file('ca')}`]
-        return nodes.run([...args, ...tls])
-      })
-      const [portA = 0, portB = 0] = pair.map(({ port }) => port)
-      if (!a || !b) throw new Error('two nodes')
-      for (const port of [portA, portB]) await eventually('it serves', () => servedCertificate(port))
-      expect(await servedCertificate(portA)).toBe(fingerprint('one'))
+      const port = await freePorts(2)
+      const peer = `localhost:${port + 1}`
+      const common = ['--gossip-interval=100ms', ...extra]
+      // The peer already has the new CA and calls nobody, so gossip needs the node's new client certificate.
+      await nodes.open(['--id=peer', `--addr=${peer}`, ...common, ...tls('foreign', 'other-authority')])
+      install('one', 'authority')
+      const files = [`--tls-cert=${place('cert')}`, `--tls-key=${place('key')}`, `--tls-ca=${place('ca')}`]
+      const node = nodes.run([`--addr=localhost:${port}`, `--peers=${peer}`, ...common, ...files])
+      const waitForLog = (text: string) =>
+        eventually(`it logs ${text}`, () => node.written().stdout.includes(text))
+      await waitForLog('serving')
+      expect(await servedCertificate(port)).toBe(fingerprint('one'))
 
-      writeFileSync(place('a', 'cert'), 'no certificate')
-      a.signal('SIGHUP')
-      await waitForLog(a, 'could not reload the TLS files')
-      expect(await servedCertificate(portA)).toBe(fingerprint('one'))
+      writeFileSync(place('cert'), 'no certificate')
+      node.signal('SIGHUP')
+      await waitForLog('could not reload the TLS files')
+      expect(await servedCertificate(port)).toBe(fingerprint('one'))
 
-      for (const [node, running] of [
-        ['a', a],
-        ['b', b],
-      ] as const) {
-        install(node, 'foreign', 'other-authority')
-        running.signal('SIGHUP')
-        await waitForLog(running, 'reloaded the TLS files')
-      }
-      expect([await servedCertificate(portA), await servedCertificate(portB)]).toEqual([
-        fingerprint('foreign'),
-        fingerprint('foreign'),
-      ])
-      expect(await curl('-k', `https://localhost:${portA}/update?playerId=new&score=1`)).toMatchObject({
+      install('foreign', 'other-authority')
+      node.signal('SIGHUP')
+      await waitForLog('reloaded the TLS files')
+      expect(await servedCertificate(port)).toBe(fingerprint('foreign'))
+      expect(await curl('-k', `https://localhost:${port}/update?playerId=new&score=1`)).toMatchObject({
         status: 200,
       })
-      await eventually('they gossip by the new authority', () => state(portB))
+      await eventually('the peer has the player', async () =>
+        (await curl('-k', `https://${peer}/state`)).body.includes('"new"'),
+      )
     },
   )
 })
 
 describe('an unauthorized gossiper', () => {
-  const tls = (name: string, authority = 'authority') => [
-    `--tls-cert=${at(name)}`,
-    `--tls-key=${at(`${name}-key`)}`,
-    `--tls-ca=${at(authority)}`,
-  ]
   const caller = (port: number, flags: readonly string[]) => {
     const scheme = flags.some((flag) => flag.startsWith('--tls-cert')) ? 'https' : 'http'
     const token = flags.flatMap((flag) => /^--token=(.*)$/.exec(flag)?.[1] ?? [])
@@ -179,21 +160,18 @@ describe('an unauthorized gossiper', () => {
     ['a certificate from another CA', ['--token=s3cret', ...tls('foreign')]],
     ['another token', ['--token=wrong', ...tls('two')]],
   ])('[GSP-9] can neither send nor receive players: %s', async (_what, flags) => {
-    const [inside, outside] = await clusterOf(2, ['--gossip-interval=100ms', '--log-level=debug'])
+    const [inside, outside] = await clusterOf(2, ['--gossip-interval=100ms'])
     if (!inside || !outside) throw new Error('two nodes')
     const clusterFlags = ['--token=s3cret', ...tls('one')]
-    const running = [nodes.run([...inside.args, ...clusterFlags]), nodes.run([...outside.args, ...flags])]
+    const running = [
+      await nodes.open([...inside.args, ...clusterFlags]),
+      await nodes.open([...outside.args, ...flags]),
+    ]
     const [member, stranger] = [caller(inside.port, clusterFlags), caller(outside.port, flags)]
-    for (const [request, player] of [
-      [member, 'ours'],
-      [stranger, 'theirs'],
-    ] as const)
-      await eventually(
-        'it takes its own players',
-        async () => (await request(`/update?playerId=${player}&score=1`)).status === 200,
-      )
+    expect(await member('/update?playerId=ours&score=1')).toMatchObject({ status: 200 })
+    expect(await stranger('/update?playerId=theirs&score=1')).toMatchObject({ status: 200 })
     for (const node of running) {
-      const failed = () => node.written().stdout.split('gossip with a peer failed').length
+      const failed = () => node.lines.filter((line) => line.includes('gossip with a peer failed')).length
       const before = failed()
       await eventually('gossip fails', () => failed() > before + 2)
     }

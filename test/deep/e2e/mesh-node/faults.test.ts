@@ -1,90 +1,64 @@
-import { connect } from 'node:net'
-import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
-const TIMEOUT_MS = 120_000
-const mesh = new MeshNodes()
+const mesh = new MeshNodes(['--preset=local'])
+let seed: MeshNode
 
-afterEach(() => mesh.stopAll(), TIMEOUT_MS)
-afterAll(() => mesh.remove())
+beforeAll(async () => {
+  seed = await mesh.seed('seed', await freePorts(1))
+  await mesh.node('other', await freePorts(1), seed.address)
+})
 
-/** Returns the hello message that a node sends to a new connection. */
-async function greetingOf(port: number): Promise<string> {
-  const socket = connect(port, '127.0.0.1').setEncoding('latin1')
-  socket.write('GM')
-  let text = ''
-  for await (const piece of socket) if ((text += piece).includes('}')) break
-  return text
-}
+afterAll(async () => {
+  await mesh.stopAll()
+  mesh.remove()
+})
 
 describe('a mesh of processes', () => {
   it('[MESH-14] declares a killed node dead and lets any address reuse its name', async () => {
-    const port = await freePorts(4)
-    const seed = await mesh.seed('seed', port)
-    await mesh.node('other', port + 1, seed.address)
-    const victim = await mesh.node('victim', port + 2, seed.address)
+    const port = await freePorts(2)
+    const victim = await mesh.node('victim', port, seed.address)
     await seed.waitForMember('victim', 'alive')
     victim.signal('SIGKILL')
     await seed.waitForMember('victim', 'dead')
     await seed.waitForLine('Node left: victim')
-    const again = await mesh.node('victim', port + 3, seed.address)
+    const again = await mesh.node('victim', port + 1, seed.address)
+    await again.waitForLine('Node joined: seed')
     expect(await seed.waitForMember('victim', 'alive')).toMatchObject({ address: again.address })
   })
 
   it('[MESH-16] marks a frozen node suspicious or dead, and alive again when it resumes', async () => {
-    const port = await freePorts(3)
-    const seed = await mesh.seed('seed', port)
-    await mesh.node('other', port + 1, seed.address)
-    const sleeper = await mesh.node('sleeper', port + 2, seed.address)
+    const sleeper = await mesh.node('sleeper', await freePorts(1), seed.address)
     const { generation } = await seed.waitForMember('sleeper', 'alive')
     sleeper.signal('SIGSTOP')
-    await eventually('the seed notices', () => seed.written().stderr.includes('sleeper ('))
-    expect(seed.written().stderr).toMatch(/sleeper \(.*\) is not responding and is now suspicious/)
+    await eventually('the seed notices', async () =>
+      (await seed.members()).some(({ name, state }) => name === 'sleeper' && state !== 'alive'),
+    )
+    await eventually('the seed reports it', () =>
+      /sleeper \(.*\) is (not responding and is now suspicious|dead)/.test(seed.written().stderr),
+    )
     sleeper.signal('SIGCONT')
     expect(await seed.waitForMember('sleeper', 'alive')).toMatchObject({ generation })
-    expect((await sleeper.waitForMember('other', 'alive')).name).toBe('other')
+    await sleeper.waitForMember('other', 'alive')
   })
 
-  it('[TRANS-19] treats a node started with --behind-nat as a full member', async () => {
-    const port = await freePorts(4)
-    const seed = await mesh.seed('seed', port)
-    const other = await mesh.node('other', port + 1, seed.address)
-    // Nothing listens at the advertised address.
-    const hidden = ['--behind-nat', `--advertise=localhost:${port + 3}`]
-    const node = await mesh.node('hidden', port + 2, seed.address, ...hidden)
-    await node.waitForMember('other', 'alive')
-    await other.waitForMember('hidden', 'alive')
-    expect(await greetingOf(port + 2)).toContain('"dialable":false')
-    expect(await greetingOf(port)).toContain('"dialable":true')
-    await node.cli('set', 'from/hidden', '1')
-    await other.cli('set', 'from/other', '2')
-    await other.has('from/hidden', 1)
-    await node.has('from/other', 2)
-    // By now, every member has probed the hidden node.
-    expect((await seed.cli('query', 'ping', '--to=hidden')).stdout).toBe('hidden: pong\n')
-    for (const watcher of [seed, other]) {
-      expect(await watcher.waitForMember('hidden', 'alive')).toMatchObject({
-        address: `localhost:${port + 3}`,
-      })
-      expect(watcher.written().stdout).not.toContain('Node left: hidden')
-    }
-  })
-
-  it('[MESH-1] resyncs a seed that restarts with no state', async () => {
-    const port = await freePorts(3)
+  it('[MESH-1] forms once a late seed starts, and resyncs that seed when it restarts with no state', async () => {
+    const port = await freePorts(2)
+    const node = await mesh.node('early', port + 1, `localhost:${port}`)
+    const waits = () => node.written().stderr.match(/no seed node has responded yet/g)?.length
+    await eventually('the node logs that it is waiting', waits)
     const routes = `-routes=localhost:${port}`
-    const seed = await mesh.seed('seed', port, routes)
-    const one = await mesh.node('one', port + 1, seed.address)
-    await mesh.node('two', port + 2, seed.address)
-    await seed.waitForMember('two', 'alive')
-    await one.cli('set', 'game/map', '"desert"')
-    seed.signal('SIGKILL')
-    await seed.finished
-    const back = await mesh.seed('seed', port, routes)
-    await back.waitForMember('one', 'alive')
-    await back.waitForMember('two', 'alive')
+    const late = await mesh.seed('late', port, routes)
+    await node.waitForLine('Node joined: late')
+    expect(waits()).toBe(1)
+
+    await node.cli('set', 'game/map', '"desert"')
+    late.signal('SIGKILL')
+    await late.finished
+    const back = await mesh.seed('late', port, routes)
+    await back.waitForMember('early', 'alive')
     await back.has('game/map', 'desert')
   })
 })

@@ -1,18 +1,17 @@
-import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { afterAll, describe, expect, it } from '@jest/globals'
 import { freePorts } from '../../../support/ports.ts'
 import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 import { PartitionProxy } from './partition-proxy.ts'
 
 const NODES = 4
-const mesh = new MeshNodes()
-let proxy = new PartitionProxy()
+const mesh = new MeshNodes(['--preset=local'])
+const proxy = new PartitionProxy()
 
-afterEach(async () => {
+afterAll(async () => {
   await mesh.stopAll()
   await proxy.close()
-  proxy = new PartitionProxy()
+  mesh.remove()
 })
-afterAll(() => mesh.remove())
 
 describe('a partitioned mesh of processes', () => {
   it('[MESH-17] keeps running on both sides, and converges on the latest value of each key after healing', async () => {

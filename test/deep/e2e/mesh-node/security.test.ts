@@ -3,20 +3,21 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
-import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { callCli } from '../../../support/cli.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
-const TIMEOUT_MS = 90_000
 const CERTIFICATES = fileURLToPath(
   new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
 )
 const mesh = new MeshNodes()
 
-afterEach(() => mesh.stopAll(), TIMEOUT_MS)
-afterAll(() => mesh.remove())
+afterAll(async () => {
+  await mesh.stopAll()
+  mesh.remove()
+})
 
 function secret(name: string, text: string): readonly string[] {
   const file = join(mesh.folder, name)
@@ -33,8 +34,14 @@ function certificates(name: string, authority = 'authority'): readonly string[] 
   ]
 }
 
-async function rejection(port: number, seed: string, ...more: readonly string[]): Promise<string> {
-  const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port}`, `-routes=${seed}`, ...more]
+async function rejection(seed: MeshNode, ...more: readonly string[]): Promise<string> {
+  const args = [
+    'node',
+    '-name=stranger',
+    `-nodeAddr=localhost:${await freePorts(1)}`,
+    `-routes=${seed.address}`,
+    ...more,
+  ]
   const { status, stderr, stdout } = await mesh.run(args).finished
   expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
   return stderr
@@ -64,43 +71,44 @@ describe('a node without a secret or certificates', () => {
   })
 })
 
+/** Starts a seed, and a node that joins it. */
+async function startPair(seedFlags: readonly string[], nodeFlags: readonly string[]): Promise<MeshNode> {
+  const seed = await mesh.seed('seed', await freePorts(1), ...seedFlags)
+  await mesh.node('node', await freePorts(1), seed.address, ...nodeFlags)
+  await seed.waitForMember('node', 'alive')
+  return seed
+}
+
+const memberNames = async (node: MeshNode) => (await node.members()).map(({ name }) => name)
+
 describe('a cluster with a secret', () => {
-  it('[TLS-1] rejects plaintext, certificates and other clusters, and reports the reason', async () => {
-    const port = await freePorts(2)
-    const right = secret('right', 'a secret of the whole cluster')
-    const seed = await mesh.seed('seed', port, ...right)
-    for (const flags of [[], certificates('one'), [...right, '--cluster=other']]) {
-      const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port + 1}`, `-routes=${seed.address}`]
-      const stranger = mesh.run([...args, ...flags])
-      await Promise.race([
-        stranger.finished,
-        eventually('the warning is logged', () =>
-          stranger.written().stderr.includes('no seed node has responded'),
-        ),
-      ])
-      stranger.signal('SIGKILL')
-      expect((await stranger.finished).stdout).toBe('')
-    }
-    for (const reason of ['not_tls', 'tls_failed', 'wrong_cluster'])
-      await waitForLog(seed, `rejected a connection: ${reason}`)
-    expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
+  const right = secret('right', 'a secret of the whole cluster')
+  const wrong = secret('wrong', 'another secret altogether')
+  let seed: MeshNode
+
+  beforeAll(async () => {
+    seed = await startPair(right, right)
   })
 
-  it('[TLS-1] accepts a node with the right secret, and a node with the wrong secret exits with status 1', async () => {
-    const port = await freePorts(3)
-    const right = secret('right', 'a secret of the whole cluster')
-    const seed = await mesh.seed('seed', port, ...right)
-    const node = await mesh.node('node', port + 1, seed.address, ...right)
-    await node.waitForMember('seed', 'alive')
-    const wrong = secret('wrong', 'another secret altogether')
-    expect(await rejection(port + 2, seed.address, ...wrong)).toContain('uses a different cluster secret')
-    expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
+  it('[TLS-1] rejects plaintext, certificates and other clusters, and reports the reason', async () => {
+    const stranger = await mesh.node('stranger', await freePorts(1), seed.address)
+    for (const flags of [certificates('one'), [...right, '--cluster=other']])
+      expect(await seed.cli('members', ...flags)).toMatchObject({ status: 1, stdout: '' })
+
+    for (const reason of ['not_tls', 'tls_failed', 'wrong_cluster'])
+      await waitForLog(seed, `rejected a connection: ${reason}`)
+    await waitForLog(stranger, 'no seed node has responded yet')
+    stranger.signal('SIGKILL')
+    expect((await stranger.finished).stdout).toBe('')
+    expect(await memberNames(seed)).toEqual(['node', 'seed'])
+  })
+
+  it('[TLS-1] rejects a node with the wrong secret, which exits with status 1', async () => {
+    expect(await rejection(seed, ...wrong)).toContain('uses a different cluster secret')
+    expect(await memberNames(seed)).toEqual(['node', 'seed'])
   })
 
   it('[CTL-1] requires the secret even for local commands, and names the missing flag', async () => {
-    const port = await freePorts(1)
-    const right = secret('right', 'a secret of the whole cluster')
-    const seed = await mesh.seed('seed', port, ...right)
     expect(await seed.cli('set', 'key', '1', ...right)).toMatchObject({ status: 0 })
     expect(await seed.cli('get', 'key', ...right)).toMatchObject({ status: 0, stdout: '1\n' })
     for (const args of [['get', 'key'], ['set', 'key', '2'], ['leave'], ['watch']]) {
@@ -108,49 +116,40 @@ describe('a cluster with a secret', () => {
       expect(without).toMatchObject({ status: 1, stdout: '' })
       expect(without.stderr).toContain('this node requires a secret; pass --secret-file FILE')
     }
-    const wrong = await seed.cli('get', 'key', ...secret('wrong', 'another secret altogether'))
-    expect(wrong).toMatchObject({ status: 1, stdout: '' })
-    expect(wrong.stderr).toContain('uses a different cluster secret')
+    const stderr = expect.stringContaining('uses a different cluster secret')
+    expect(await seed.cli('get', 'key', ...wrong)).toMatchObject({ status: 1, stdout: '', stderr })
   })
 })
 
 describe('a cluster with certificates', () => {
-  it('[TLS-1] accepts certificates from its CA and rejects other CAs, secrets and plaintext', async () => {
-    const port = await freePorts(3)
-    const seed = await mesh.seed('seed', port, ...certificates('one'))
-    const node = await mesh.node('node', port + 1, seed.address, ...certificates('two'))
-    await node.waitForMember('seed', 'alive')
-    // The client trusts the cluster's CA, but the cluster does not trust the client, which sees only a disconnect.
-    for (const flags of [certificates('foreign'), []]) {
-      const stranger = await mesh.node('stranger', port + 2, seed.address, ...flags)
-      await eventually('the client is rejected', () =>
-        stranger.written().stderr.includes('no seed node has responded yet'),
-      )
-      stranger.signal('SIGKILL')
-      await stranger.finished
-      expect(stranger.written().stdout).toBe('')
-    }
-    expect(seed.written().stderr).toContain('rejected a connection: foreign_certificate')
-    expect(seed.written().stderr).toContain('rejected a connection: not_tls')
-    const distrustful = certificates('foreign', 'other-authority')
-    expect(await rejection(port + 2, seed.address, ...distrustful)).toContain(
-      "rejected this node's certificate",
-    )
-    expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
+  let seed: MeshNode
+
+  beforeAll(async () => {
+    seed = await startPair(certificates('one'), certificates('two'))
+  })
+
+  it('[TLS-1] accepts certificates from its CA, and rejects other CAs', async () => {
     expect((await seed.cli('members', '--lines', ...certificates('two'))).stdout).toContain('Member: node')
+    // This client trusts the cluster's CA, but the cluster does not trust the client.
+    expect(await seed.cli('members', ...certificates('foreign'))).toMatchObject({ status: 1, stdout: '' })
+    await waitForLog(seed, 'rejected a connection: foreign_certificate')
+
+    const distrustful = certificates('foreign', 'other-authority')
+    expect(await rejection(seed, ...distrustful)).toContain("rejected this node's certificate")
+    expect(await memberNames(seed)).toEqual(['node', 'seed'])
   })
 
   it('[TLS-1] rejects a client without a certificate and reports the reason', async () => {
-    const port = await freePorts(1)
-    const seed = await mesh.seed('seed', port, ...certificates('one'))
     const ca = readFileSync(join(CERTIFICATES, 'authority.pem'))
+    const port = Number(seed.address.split(':')[1])
     expect(await tryHandshake(port, { ca })).toMatch(/certificate required|closed|ECONNRESET/i)
     await waitForLog(seed, 'rejected a connection: no_certificate')
-    expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
   })
+})
 
+describe('a node whose certificates change', () => {
   it('[TLS-2] reloads certificates on SIGHUP for new links, and ignores invalid files', async () => {
-    const port = await freePorts(3)
+    const port = await freePorts(2)
     const local = (kind: string) => join(mesh.folder, `own-${kind}.pem`)
     const install = (name: string, authority: string) => {
       copyFileSync(join(CERTIFICATES, `${name}.pem`), local('cert'))
@@ -174,9 +173,7 @@ describe('a cluster with certificates', () => {
     const moved = certificates('foreign', 'other-authority')
     const node = await mesh.node('node', port + 1, seed.address, ...moved)
     await node.waitForMember('seed', 'alive')
-    expect(await rejection(port + 2, seed.address, ...certificates('two'))).toContain(
-      "rejected this node's certificate",
-    )
+    expect((await seed.cli('status', ...certificates('two'))).status).toBe(1)
   })
 })
 

@@ -1,34 +1,17 @@
 import { afterEach, expect, it } from '@jest/globals'
-import { Lifecycle } from '../../../../src/base/lifecycle.ts'
-import { readCommandLine } from '../../../../src/cli/flags.ts'
-import { GOSSIPER } from '../../../../src/cli/gossiper.ts'
-import { openGossiper } from '../../../../src/gossiper/context.ts'
-import { gossiperConfig } from '../../../../src/gossiper/config.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { GossiperNodes } from '../../../support/e2e/gossiper-nodes.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { failingEngines, isFrameWith } from '../../../support/failing-engine.ts'
 import { freePorts } from '../../../support/ports.ts'
-import { recordingLogger } from '../../../support/recording-logger.ts'
 
 const plantBug = failingEngines()
-const lifecycles: Lifecycle[] = []
-afterEach(() => Promise.all(lifecycles.splice(0).map((lifecycle) => lifecycle.close())))
+const nodes = new GossiperNodes()
+afterEach(() => nodes.stopAll())
 
 async function gossiper(id: string, ...flags: string[]) {
   const address = `127.0.0.1:${await freePorts(1)}`
   const args = [`--id=${id}`, `--addr=${address}`, '--delta', '--gossip-interval=100ms', ...flags]
-  const config = gossiperConfig(readCommandLine(GOSSIPER, args).flags)
-  const { log, lines } = recordingLogger()
-  const lifecycle = new Lifecycle(log)
-  lifecycles.push(lifecycle)
-  const fatal: string[] = []
-  await openGossiper({
-    config,
-    runtime: systemRuntime({ log }),
-    log,
-    lifecycle,
-    onFatal: (reason) => fatal.push(reason),
-  })
+  const { lines, fatal } = await nodes.open(args)
   const get = async (path: string) => (await fetch(`http://${address}${path}`)).text()
   return {
     address,
