@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { cpSync } from 'node:fs'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withDataFolder } from '../../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
@@ -15,6 +16,8 @@ import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts
 const MATCH_QUEUES = { solo: { teams: 1, team_size: 1, rules: SECRET_RULES, async: true } }
 const DAMAGED = '{"damag'
 
+/** Has the damaged store, of which each test gets a copy. */
+const original = new InProcessCluster({ MATCH_QUEUES })
 let cluster: InProcessCluster
 let token: string
 /** Ann's records are damaged, and bob's are not. */
@@ -32,10 +35,9 @@ async function startSession(server: InProcessServer, userId: string): Promise<st
   return (await call(server, 'POST /game/start', { user_id: userId })).body.session_id
 }
 
-beforeEach(async () => {
-  cluster = new InProcessCluster({ MATCH_QUEUES })
-  const server = await cluster.addServer()
-  token = await cluster.operatorToken()
+beforeAll(async () => {
+  const server = await original.addServer()
+  token = await original.operatorToken()
   ids = {
     annSession: await startSession(server, 'ann'),
     bobSession: await startSession(server, 'bob'),
@@ -46,7 +48,7 @@ beforeEach(async () => {
   await call(server, 'PUT /game/players/bob', { score: 1 })
   await server.close()
 
-  await editFolder(cluster.dataDir, (table) => {
+  await editFolder(original.dataDir, (table) => {
     const sessionId = Buffer.from(ids.annSession.replaceAll('-', ''), 'hex')
     for (const list of [table('users', 'binary'), table('regions', 'binary')])
       for (const key of Array.from(list.getKeys()))
@@ -64,6 +66,12 @@ beforeEach(async () => {
     'scores/ann',
     `sessions/${ids.annSession}`,
   ]
+})
+afterAll(() => original.close())
+
+beforeEach(() => {
+  cluster = new InProcessCluster({ MATCH_QUEUES })
+  cpSync(original.dataDir, cluster.dataDir, { recursive: true })
 })
 afterEach(() => cluster.close())
 

@@ -44,15 +44,13 @@ describe.each([
     return process.memoryUsage().heapUsed
   }
 
-  // Copying any of these objects would allocate 12 KB, which is over 700 times its size.
-  it.each(['{"999":0}', String.raw`{"999":0,"\n":0}`, String.raw`{"\u003999":0}`])(
-    '[HTTP-46] is proportional to the size of a list of %s',
-    (item) => {
-      const json = `[${String.raw`{"\n":0}`}${`,${item}`.repeat(10_000)}]`
-      const before = heapBytes()
-      const value = read(json)
-      expect((heapBytes() - before) / json.length).toBeLessThan(100)
-      expect(value).toHaveLength(10_001)
-    },
-  )
+  it('[HTTP-46] is proportional to the size of a list of objects with a large index as a key', () => {
+    // Copying any one of these three objects would allocate 12 KB, which is over 250 times their total size.
+    const items = String.raw`,{"999":0},{"999":0,"\n":0},{"\u003999":0}`
+    const json = `[${String.raw`{"\n":0}`}${items.repeat(3_000)}]`
+    const before = heapBytes()
+    const value = read(json)
+    expect((heapBytes() - before) / json.length).toBeLessThan(100)
+    expect(value).toHaveLength(9_001)
+  })
 })

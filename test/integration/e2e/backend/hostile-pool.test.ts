@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { callApi } from '../../../support/call-api.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
+import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { SECRET_RULES } from '../../../support/queues.ts'
 import { editFolder } from '../../../support/raw-folder.ts'
@@ -25,13 +25,14 @@ async function expectWorksAfterExpiry(cluster: ProcessCluster): Promise<void> {
 
 it('[KEY-1] a pool with control characters breaks neither the export nor the expiry of its row', async () => {
   await using cluster = newCluster()
-  const server = await cluster.addServer({ CLOCK_OFFSET_MS: '0' })
+  await using today = new InProcessCluster({ MATCH_QUEUES, DATA_DIR: cluster.dataDir })
+  const server = await today.addServer()
   await callApi(server, 'PUT /game/players/ann/ticket', { queue: 'daily', pool: POOL })
   await eventually('ann waits in a lobby', async () => {
     const { body } = await callApi(server, 'GET /game/players/ann/ticket')
     return body.match?.status === 'lobby'
   })
-  await server.stop()
+  await server.close()
 
   const exported = await cluster.run(['export', 'file'])
   expect(exported).toMatchObject({ status: 0, stdout: expect.not.stringContaining('unreadable') })

@@ -21,8 +21,8 @@ function serve(environment: Record<string, string>, command = 'serve') {
 }
 
 /** A server with valid settings changes V8's flags and handles signals, so it needs its own process. */
-function serveInChild(environment: Record<string, string>) {
-  return runGamemesh(['serve'], { folder, environment }).finished
+function serveInChild(environment: Record<string, string>, nodeFlags: readonly string[] = []) {
+  return runGamemesh(['serve'], { folder, environment, nodeFlags }).finished
 }
 
 describe('gamemesh serve with an invalid configuration', () => {
@@ -97,12 +97,13 @@ describe('gamemesh serve with an invalid configuration', () => {
   })
 
   it('[CFG-3] reports an unreachable store in one line and exits with status 1', async () => {
-    const { status, stderr } = await serveInChild({
-      HOST: '127.0.0.1',
-      PORT: '0',
-      CASSANDRA_HOSTS: '127.0.0.1:1',
-      CASSANDRA_TIMEOUT_SECONDS: '0.5',
-    })
+    // The server would otherwise wait ten seconds for Cassandra.
+    const shortenTimers = `const { setTimeout } = globalThis;
+      globalThis.setTimeout = (fire, ms, ...args) => setTimeout(fire, Math.min(ms, 1000), ...args)`
+    const { status, stderr } = await serveInChild(
+      { HOST: '127.0.0.1', PORT: '0', CASSANDRA_HOSTS: '127.0.0.1:1' },
+      [`--import=data:text/javascript,${encodeURIComponent(shortenTimers)}`],
+    )
     expect(stderr.trim().split('\n')).toEqual([expect.stringMatching(/^gamemesh: .*127\.0\.0\.1:1/)])
     expect(status).toBe(1)
   })
@@ -125,7 +126,7 @@ describe('the gamemesh command', () => {
 })
 
 it('[CFG-3] loadConfig does not read process.env, print output or exit', async () => {
-  const module = new URL('../../../../src/backend/config/server-config.ts', import.meta.url)
+  const module = new URL('../../../../dist/backend/config/server-config.js', import.meta.url)
   const script = `
       const { loadConfig } = await import(${JSON.stringify(module)})
       try { loadConfig({ PORT: 'abc' }) } catch {}

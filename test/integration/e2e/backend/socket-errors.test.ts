@@ -36,8 +36,12 @@ async function openFeed(userId: string): Promise<FeedClient> {
 async function closeCodeOfConsole(act: (socket: WebSocket) => void): Promise<unknown> {
   const socket = new WebSocket(`${server.url.replace('http', 'ws')}/api/console`)
   await once(socket, 'open')
+  const closed = once(socket, 'close')
   act(socket)
-  const [code] = await once(socket, 'close')
+  // A server does not read the rest of a flood, so the closing handshake would last until its timeout.
+  await eventually('the close frame arrives', () => socket.readyState !== WebSocket.OPEN)
+  socket.terminate()
+  const [code] = await closed
   return code
 }
 

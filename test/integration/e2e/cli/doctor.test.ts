@@ -74,7 +74,7 @@ it('[CLI-21] doctor notes that the session TTL and retention are off, and still 
 
 it('[CLI-21] doctor fails while a region has no server, until the region is drained or removed', async () => {
   await using own = new InProcessCluster()
-  await own.addLocalServers()
+  await own.addServer()
 
   // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
   const options = { dataDir: own.dataDir, sessionSettings: DEFAULT_SESSION_SETTINGS }

@@ -21,7 +21,11 @@ async function supervise(behavior: string, stopTimeoutMs = 20_000): Promise<Star
   const url = `http://127.0.0.1:${port}`
   const notices: string[] = []
   const output: string[] = []
-  const environment = { PORT: String(port), BEHAVIOR: behavior }
+  const environment = {
+    PORT: String(port),
+    BEHAVIOR: behavior,
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+  }
   const launch = () => launchServer(SCRIPT, [], environment, (line) => output.push(line))
   const server = new SupervisedServer({
     name: 'eu',

@@ -3,7 +3,7 @@ import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { SERVER_V8_FLAGS } from '../../../../src/cli/v8-flags.ts'
 
-const MODULE = new URL('../../../../src/cli/v8-flags.ts', import.meta.url)
+const MODULE = new URL('../../../../dist/cli/v8-flags.js', import.meta.url)
 const SET_FLAGS = `(await import(${JSON.stringify(MODULE)})).setMissingV8Flags()`
 /**
  * Retains every object from one allocation site, and then prints the generation in which optimized code allocates the
@@ -47,7 +47,7 @@ it('new objects start in the young generation, even if earlier objects from the 
 it('a server sets the flags, because its Docker image does not', async () => {
   // The server stops at once, because its data folder is a file.
   const environment = { STORAGE: 'embedded', DATA_DIR: import.meta.filename, PORT: '0', LOG_LEVEL: 'error' }
-  const serve = `const { runOneServer } = await import(${JSON.stringify(new URL('serve.ts', MODULE))})
+  const serve = `const { runOneServer } = await import(${JSON.stringify(new URL('serve.js', MODULE))})
     await runOneServer(${JSON.stringify({ environment, invalidLines: [] })})`
 
   expect(await runNode(`${serve};${ALLOCATE}`)).toMatchObject({ stdout: 'young\n' })

@@ -7,8 +7,8 @@ import { readGlomersCommand } from '../../../../src/cli/glomers/options.ts'
 import { runOnce } from '../../../../src/cli/glomers/run.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { itNeeding } from '../../../support/needs.ts'
+import { ENTRY } from '../../../support/server-process.ts'
 
-const COMMAND = join(import.meta.dirname, 'glomers', 'run-glomers.ts')
 const NODE = join(import.meta.dirname, 'glomers', 'node.js')
 
 const folder = mkdtempSync(join(tmpdir(), 'glomers-test-'))
@@ -42,7 +42,7 @@ function glomers(
   onLog: (text: string, stop: (signal: NodeJS.Signals) => void) => void = () => undefined,
 ) {
   const temporary = mkdtempSync(join(folder, 'tmp-'))
-  const child = spawn(process.execPath, [COMMAND, ...args], {
+  const child = spawn(process.execPath, [ENTRY, 'glomers', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, TMPDIR: temporary, TEMP: temporary },
   })
@@ -158,7 +158,7 @@ describe('gamemesh glomers', () => {
   })
 
   it('exits with status 0 when stdout is closed', async () => {
-    const child = spawn(process.execPath, [COMMAND, 'list'], { stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(process.execPath, [ENTRY, 'glomers', 'list'], { stdio: ['ignore', 'pipe', 'pipe'] })
     child.stdout.destroy()
     const status = await new Promise((resolve) => child.once('close', resolve))
     expect(status).toBe(0)

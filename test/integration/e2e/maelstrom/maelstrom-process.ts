@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { ENTRY } from '../../../support/server-process.ts'
 
-const ENTRY = fileURLToPath(new URL('./maelstrom-entry.ts', import.meta.url))
 /** The timeout is generous because only a failing test reaches it. */
 const WAIT_MS = 30_000
 
@@ -24,7 +23,7 @@ export class MaelstromProcess {
   #stderr = ''
 
   constructor(...args: readonly string[]) {
-    this.#child = spawn(process.execPath, [ENTRY, ...args], { stdio: ['pipe', 'pipe', 'pipe'] })
+    this.#child = spawn(process.execPath, [ENTRY, 'maelstrom', ...args], { stdio: ['pipe', 'pipe', 'pipe'] })
     this.#child.stdin.on('error', () => {})
     this.#child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.#stdout += text

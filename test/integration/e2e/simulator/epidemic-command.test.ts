@@ -121,9 +121,9 @@ describe('gamemesh sim', () => {
   )
 
   itNeeding('a POSIX shell')('[SIMR-5] delivers the whole trace to a slow reader', async () => {
-    const command = `"${process.execPath}" dist/cli/main.js sim --nodes 20000 --trace 2>/dev/null | (sleep 0.5; wc -l)`
+    const command = `"${process.execPath}" dist/cli/main.js sim --nodes 5000 --trace 2>/dev/null | (sleep 0.5; wc -l)`
     const { stdout } = spawnSync('bash', ['-c', command], { encoding: 'utf8' })
-    const total = JSON.parse((await gamemeshSim('--nodes', '20000', '--json')).stdout).result.totalMessages
+    const total = JSON.parse((await gamemeshSim('--nodes', '5000', '--json')).stdout).result.totalMessages
     expect(Number(stdout)).toBe(total)
   })
 

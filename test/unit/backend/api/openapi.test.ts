@@ -18,9 +18,11 @@ beforeEach(() => {
 })
 
 describe('GET /openapi.json', () => {
+  const validator = new Validator()
+
   it.each(['main', 'regional'] as const)('[HTTP-31] is valid OpenAPI 3.1 on a %s server', async (role) => {
     const { text } = await get(fixture(role).app, '/openapi.json')
-    const result = await new Validator().validate(JSON.parse(text))
+    const result = await validator.validate(JSON.parse(text))
     expect(result).toMatchObject({ valid: true })
   })
 
@@ -120,7 +122,9 @@ describe('GET /openapi.json', () => {
   ])('[HTTP-31] agrees with the server on whether the base_url %j is valid: %s', async (url, isValid) => {
     const { body } = await get(main.app, '/openapi.json')
     const described = at(body, 'components', 'schemas', 'RegisterRequest', 'properties', 'base_url') as object
-    expect(new Ajv2020({ formats: { uri: true } }).validate(described, url)).toBe(isValid)
+    expect(
+      new Ajv2020({ formats: { uri: true }, validateSchema: false, meta: false }).validate(described, url),
+    ).toBe(isValid)
     const response = await post(main.app, '/api/regions/register', { region: 'asia', base_url: url })
     expect(response.status).toBe(isValid ? 200 : 400)
   })
