@@ -99,6 +99,9 @@ describe('gamemesh sim bench', () => {
       'strategies',
       '--nodes',
       '100',
+      // Each row forces two garbage collections, which are slow in a worker that has run other tests.
+      '--sizes',
+      '100',
       '--seeds',
       '5',
     )

@@ -130,8 +130,7 @@ it('[DOC-873] an ended match is replayed from the start or from a version', asyn
   second.match.on('log', ({ stateVersion }) => versions.push(stateVersion))
   await first.match.move(1)
   await second.match.move(2)
-  await first.match.leave()
-  await new Promise((resolve) => second.match.on('ended', resolve))
+  await Promise.all([new Promise((resolve) => second.match.on('ended', resolve)), first.match.leave()])
 
   await replay(second.match)
   expect(shown.splice(0)).toEqual([played(first.userId, 1), played(second.userId, 2), DREW])

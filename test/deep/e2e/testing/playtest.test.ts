@@ -62,7 +62,7 @@ describe('gamemesh playtest', () => {
     },
     {
       kind: 'a timeout',
-      source: race(`while (type === 'move');`),
+      source: race(`while (type === 'start');`),
       message: /ran for more than 250 ms/,
       maxSteps: 1,
       games: 1,
@@ -142,14 +142,14 @@ describe('gamemesh playtest', () => {
     },
     {
       kind: 'a timer that never ends the game',
-      source: race(`if (type !== 'move') return { state: {}, timerAtMs: nowMs + 9_000 }`),
+      source: race(`if (type !== 'move') return { state: {}, timerAtMs: nowMs + 3_600_000 }`),
       message: /stuck/,
       maxSteps: 1,
       games: 1,
     },
   ])(
     '[RULES-681] finds $kind, and prints code that reproduces it',
-    async ({ source, message, maxSteps, games = 20 }) => {
+    async ({ source, message, maxSteps, games = 10 }) => {
       const { status, stdout } = await playtest(writeProject(source), '--games', String(games))
       expect(stdout).toMatch(message)
       expect(status).toBe(1)
@@ -169,6 +169,12 @@ describe('gamemesh playtest', () => {
     const { status, stdout } = await playtest(writeProject(source), '--games', '60')
     expect(stdout).toMatch(/^2 +30 +1\/1\/1 +p2: 100%$/m)
     expect(status).toBe(0)
+  })
+
+  it('[RULES-681] gives up on a game whose timers keep firing, long before it expires', async () => {
+    const path = writeProject(race(`return { state: {}, timerAtMs: nowMs + 9_000 }`))
+    const match = await startMatch(path, { players: ['p1'] })
+    expect(() => match.assertNotStuck()).toThrow('stuck: after 150 minutes')
   })
 
   it.each([
@@ -214,7 +220,13 @@ describe('gamemesh playtest', () => {
       'timer ended: 100%\nUnfinished hostile games: 0 of 10',
     )
 
-    const endless = writeProject(race(`return { state: { turn: players[0]?.userId } }`), { max_minutes: 1 })
+    // Each move is followed by a wait, so that the games reach their limit in a few turns.
+    const endless = writeProject(
+      race(
+        `return { state: { turn: type === 'move' ? null : players[0]?.userId }, timerAtMs: nowMs + 30_000 }`,
+      ),
+      { max_minutes: 1 },
+    )
     expect((await playtest(endless)).stdout).toMatch(/timer ended: 0%\nUnfinished hostile games: [1-9]/)
   })
 

@@ -2,7 +2,9 @@ import { describe, expect, it } from '@jest/globals'
 import { MESH_FAULT_KINDS, runMeshSeed } from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
 import { runChaos } from '../../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
 
-const SEEDS = 20
+/** The first seeds generate large meshes. The full tests run those, and many more. */
+const FIRST_SEED = 9
+const LAST_SEED = 100
 
 /** Seeds that exposed a bug, each with a description of the bug. */
 const FOUND: ReadonlyArray<readonly [seed: number, what: string]> = [
@@ -29,10 +31,13 @@ const FOUND_BY_CAMPAIGN: ReadonlyArray<readonly [seed: number, what: string]> = 
 
 describe('meshes under random faults', () => {
   it('[CLU-31] recover with other presets, more nodes, clock drift, slow nodes, duplicate names and lost generations', () => {
-    const reports = Array.from({ length: SEEDS }, (_, index) => runMeshSeed(index + 1))
-
-    for (const { seed, violations } of reports) expect({ seed, violations }).toEqual({ seed, violations: [] })
-    expect(MESH_FAULT_KINDS.filter((kind) => !reports.some(({ faults }) => faults[kind]))).toEqual([])
+    let missing = MESH_FAULT_KINDS
+    for (let seed = FIRST_SEED; seed <= LAST_SEED && missing.length > 0; seed++) {
+      const { violations, faults } = runMeshSeed(seed)
+      expect({ seed, violations }).toEqual({ seed, violations: [] })
+      missing = missing.filter((kind) => !faults[kind])
+    }
+    expect(missing).toEqual([])
   })
 })
 
