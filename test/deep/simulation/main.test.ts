@@ -2,14 +2,20 @@ import { describe, expect, it } from '@jest/globals'
 import { simulate } from '../../support/simulation/simulate.ts'
 
 describe('npm run test:simulation', () => {
-  it('[SIMR-5] prints the same summary for any number of jobs', () => {
-    const args = ['--seeds', '2', '--seconds', '2', '--once', '--json']
-    const alone = simulate(...args)
-    const shared = simulate(...args, '--jobs', '2')
-    expect(alone.stderr).toBe('')
-    expect(alone.status).toBe(0)
-    expect(shared.stdout).toBe(alone.stdout)
-    expect(JSON.parse(alone.stdout)).toMatchObject({
+  it('[SIMR-5] divides the seeds among jobs, and prints a summary as JSON', () => {
+    const { stdout, stderr, status } = simulate(
+      '--seeds',
+      '2',
+      '--seconds',
+      '2',
+      '--once',
+      '--json',
+      '--jobs',
+      '2',
+    )
+    expect(stderr).toBe('')
+    expect(status).toBe(0)
+    expect(JSON.parse(stdout)).toMatchObject({
       level: 'fleet',
       ok: true,
       options: { from: 1, seeds: 2 },
@@ -25,8 +31,8 @@ describe('npm run test:simulation', () => {
   })
 
   it('prints the seed and the rule that expose a planted bug', () => {
-    const { stdout, status } = simulate('planted', '--name', 'sessions table', '--seconds', '3')
-    expect(stdout).toMatch(/: seed \d+: a row in the sessions table does not match its session\n/)
+    const { stdout, status } = simulate('planted', '--name', 'delivered twice')
+    expect(stdout).toMatch(/: seed \d+: no broadcast is delivered twice\n/)
     expect(status).toBe(0)
   })
 

@@ -11,10 +11,7 @@ it.each(['src', 'web'])(
 )
 
 it('finds the planted bugs of the backend and the mesh in their own folder', () => {
-  expect(filesWithPlantedBugs(import.meta.dirname)).toEqual(
-    expect.arrayContaining([
-      '../../support/simulation/planted/backend-bugs.ts',
-      '../../support/simulation/planted/engine-bugs.ts',
-    ]),
+  expect(filesWithPlantedBugs(join(ROOT, 'test/support/simulation/planted'))).toEqual(
+    expect.arrayContaining(['backend-bugs.ts', 'engine-bugs.ts']),
   )
 })

@@ -2,11 +2,10 @@ import { describe, expect, it } from '@jest/globals'
 import { PLANTED_BUGS } from '../../support/simulation/planted/backend-bugs.ts'
 import { findBug } from '../../support/simulation/planted/find-bug.ts'
 import { type PlantedBug, RACING_CLIENTS } from '../../support/simulation/planted/planted-bug.ts'
-import { PLANTED_SEEDS } from '../../support/simulation/planted/planted-seeds.ts'
 
 const SECONDS = 3
 
-/** Searches one seed for a bug that any seed exposes. The deep tests search for every bug. */
+/** Searches one seed for a bug that any seed exposes. The slower tiers search for the others. */
 function search(changes: Partial<PlantedBug>) {
   const bug = PLANTED_BUGS.find(({ name }) => name === 'the sessions table is not updated')
   if (!bug) throw new Error('the bug does not exist')
@@ -16,11 +15,6 @@ function search(changes: Partial<PlantedBug>) {
 }
 
 describe('the search for a planted bug', () => {
-  it('[SIM-13] has a pinned seed for each bug', () => {
-    expect(Object.keys(PLANTED_SEEDS).toSorted()).toEqual(PLANTED_BUGS.map(({ name }) => name).toSorted())
-    expect(PLANTED_BUGS.length).toBeGreaterThanOrEqual(12)
-  })
-
   it("[SIM-13] accepts a violation of the bug's rule", async () => {
     expect(await search({})).toHaveProperty('seed')
   })

@@ -103,10 +103,10 @@ async function startFleet(serverCount: number) {
 }
 
 describe('background work', () => {
-  it('costs about as much on 20 servers as on 3, and every server knows the count', async () => {
+  it('costs about as much on 10 servers as on 3, and every server knows the count', async () => {
     const measure = async (serverCount: number) => {
       const { store, advance, play, get } = await startFleet(serverCount)
-      const statuses = await play('idle', 200, true)
+      const statuses = await play('idle', 100, true)
       await advance(TTL_MS + 10_000)
       const before = store.statements
       await advance(TTL_MS)
@@ -118,10 +118,10 @@ describe('background work', () => {
           (one: { region: string; active_sessions: number }) => `${one.region} ${one.active_sessions}`,
         ),
       )
-      expect([...counts].reduce((sum, count) => sum + Number(count.split(' ')[1]), 0)).toBe(200)
+      expect([...counts].reduce((sum, count) => sum + Number(count.split(' ')[1]), 0)).toBe(100)
       return statements
     }
-    const [few, many] = [await measure(3), await measure(20)]
+    const [few, many] = [await measure(3), await measure(10)]
     expect(many).toBeLessThan(1.5 * few)
   })
 

@@ -1,11 +1,11 @@
 import { expect, it } from '@jest/globals'
+import { checkSeedsUntil } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { LOG_PLAN } from '../../../support/simulation/fleet/log/log-fleet.ts'
 import { LOG_SITUATIONS } from '../../../support/simulation/fleet/log/log-history.ts'
-import { checkLogSeeds } from '../../../support/simulation/fleet/log/log-seeds.ts'
 
 it('[RULES-820] each player gets exactly their committed log entries', async () => {
-  const { failed, matchmaking, crashPoints } = await checkLogSeeds(3)
+  const situations = [...LOG_SITUATIONS, 'after write log chunk']
 
-  expect(failed).toEqual([])
-  expect(LOG_SITUATIONS.filter((situation) => !matchmaking[situation])).toEqual([])
-  expect(crashPoints['after write log chunk']).toBeGreaterThan(0)
+  const search = await checkSeedsUntil(situations, { seconds: 20, twice: false, plan: LOG_PLAN })
+  expect(search).toEqual({ failed: [], missing: [] })
 })

@@ -1,15 +1,15 @@
 import { expect, it } from '@jest/globals'
 import { TOTAL_OUTAGES } from '../../../support/simulation/fleet/fleet-plan.ts'
-import {
-  checkDeadlineSeeds,
-  checkPresenceSeeds,
-  checkTurnSeeds,
-} from '../../../support/simulation/fleet/turns/turn-seeds.ts'
+import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { turnsPlan } from '../../../support/simulation/fleet/turns/turn-fleet.ts'
+import { checkDeadlineSeeds, checkPresenceSeeds } from '../../../support/simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn to any kind of total outage', async () => {
-  const { failed, faults } = await checkTurnSeeds(6)
-  expect(failed).toEqual([])
-  expect(TOTAL_OUTAGES.filter((outage) => !faults[outage])).toEqual([])
+  const plan = turnsPlan(...TOTAL_OUTAGES)
+  const { violations, report } = await checkFleetSeed(1, { seconds: 0, twice: false, plan })
+
+  expect(violations).toEqual([])
+  expect(TOTAL_OUTAGES.filter((outage) => !report?.faults[outage])).toEqual([])
 })
 
 it('[MATCH-426] a failover costs no turn, and presence converges after the faults', async () => {

@@ -136,9 +136,9 @@ describe('the simulated match store', () => {
     const longLived = { ...row(2), ttlMs: 2 * ROW_TTL_MS }
     await near.write('tickets', 'ann', undefined, row(1))
     await settle(stores[0].compareAndSet('tickets', 'ann', 1, longLived, runtime.deadline(1_000)))
-    expect([...tables.revivableRows]).toEqual([])
+    expect(tables.violations()).toEqual([])
 
     await near.write('tickets', 'ann', 2, row(3))
-    expect([...tables.revivableRows]).toEqual(['tickets ann'])
+    expect(tables.violations()).toMatchObject([{ detail: 'tickets ann' }])
   })
 })

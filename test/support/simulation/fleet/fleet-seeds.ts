@@ -9,7 +9,7 @@ import {
   READ_FAULTS,
   WRITE_FAULTS,
 } from './database/faults.ts'
-import { type FleetPlan, WORLD_FAULTS } from './fleet-plan.ts'
+import { type FleetPlan, isMatchSeed, WORLD_FAULTS } from './fleet-plan.ts'
 import type { Sabotage } from './fleet-server.ts'
 import { type FleetReport, runFleet } from './fleet.ts'
 import { ALLOCATOR_FAULTS } from './matches/sim-studio.ts'
@@ -48,7 +48,7 @@ export const FAULT_KINDS: readonly string[] = [
 export const ALL_CRASH_POINTS = [...CRASH_POINTS, ...MATCH_CRASH_POINTS, ...LOBBY_CRASH_POINTS]
 
 /** A campaign with at least this many seeds must cover every fault and crash point. */
-export const SEEDS_THAT_COVER = 300
+const SEEDS_THAT_COVER = 300
 
 export function checkFleetSeed(
   seed: number,
@@ -56,6 +56,26 @@ export function checkFleetSeed(
 ): Promise<CheckedSeed<FleetReport>> {
   const run = () => runFleet({ seed, seconds, plan, ...(sabotage && { sabotage: sabotage() }) })
   return checkSeed(seed, run, { twice })
+}
+
+/** Bounds the search of `checkSeedsUntil`. One seed in four tests matchmaking. */
+const LAST_SEARCHED_SEED = 400
+
+/**
+ * Checks matchmaking seeds in order, until each of these situations or crash points has occurred, or a seed fails. Any
+ * change to the servers changes what each seed does, so a test must not expect a situation in a particular seed.
+ */
+export async function checkSeedsUntil(situations: readonly string[], options: FleetSeedOptions) {
+  let missing = situations
+  for (let seed = 1; seed <= LAST_SEARCHED_SEED && missing.length > 0; seed++) {
+    if (!isMatchSeed(seed)) continue
+
+    const checked = await checkFleetSeed(seed, options)
+    const { failed, matchmaking, crashPoints } = summarizeFleet([checked])
+    if (failed.length > 0) return { failed, missing }
+    missing = missing.filter((situation) => !matchmaking[situation] && !crashPoints[situation])
+  }
+  return { failed: [], missing }
 }
 
 export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>) {

@@ -55,7 +55,6 @@ const STATEMENT_MS = 2_000
 const CLOCK_TOLERANCE_MS = 60
 /** The number of users whose first client opens a live feed. */
 const USERS_WITH_FEEDS = 2
-const REVIVABLE_ROW: FleetRule = 'a write of a row expires before an earlier one'
 
 /**
  * Runs the whole backend in one process on virtual time. The main and regional servers run production code against a
@@ -83,7 +82,7 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
       violations: [
         ...guard.end().map((detail) => ({ rule: 'real time or real randomness was used', detail })),
         ...world.errors.map((detail) => ({ rule: 'a server logged an internal error', detail })),
-        ...Array.from(world.matches.revivableRows, (detail) => ({ rule: REVIVABLE_ROW, detail })),
+        ...world.matches.violations(),
         ...result.violations,
       ],
     }

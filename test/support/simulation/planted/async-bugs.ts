@@ -33,6 +33,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: 'a ticket keeps only the last of its open matches',
     rule: "an open seat is missing from its player's list",
+    runsInCi: true,
     plant: () =>
       onWrite<Ticket>('tickets', ({ value, send }) => {
         const { history } = value
@@ -41,15 +42,6 @@ const BUGS: readonly PlantedBug[] = [
           send({ ...value, history: { ...history, openMatchIds: history.openMatchIds?.slice(0, 1) ?? [] } })
         )
       }),
-  },
-  {
-    name: 'an asynchronous match is read only from the local replicas',
-    rule: "an open seat is missing from its player's list",
-    plant: () =>
-      onStore((store) => ({
-        read: (table, key, level, deadline) =>
-          store.read(table, key, table === 'matches' ? 'local' : level, deadline),
-      })),
   },
   {
     name: 'a seat with an unknown outcome is added again',
@@ -76,6 +68,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "only a ticket's first write has the long TTL",
     rule: 'a write of a row expires before an earlier one',
+    runsInCi: true,
     plan: { ...PLAN, ...asyncPlan({ days: 1, endsWithAbsence: false }) },
     plant: () =>
       onStore((store) => ({
@@ -94,17 +87,6 @@ const BUGS: readonly PlantedBug[] = [
           const ttlMs = partition.includes('deadlines') ? HOUR_MS : entry.ttlMs
           return store.putEntry(table, partition, { ...entry, ttlMs }, deadline)
         },
-      })),
-  },
-  {
-    name: "a failed write of a turn's reminder is ignored",
-    rule: 'an open turn was never notified',
-    plant: () =>
-      onStore((store) => ({
-        putEntry: (table, partition, ...args) =>
-          store.putEntry(table, partition, ...args).catch((error: unknown) => {
-            if (!partition.includes('notifications')) throw error
-          }),
       })),
   },
   {

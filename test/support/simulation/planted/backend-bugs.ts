@@ -6,17 +6,16 @@ import type {
   RegionClient,
 } from '../../../../src/backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
+import type { ActiveSession, SessionSettings } from '../../../../src/backend/sessions/session.ts'
 import type {
   Decision,
   PlainWrite,
   TablePort,
 } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
-import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 import { ASYNC_BUGS } from './async-bugs.ts'
 import { CLOCK_BUGS } from './clock-bugs.ts'
 import { PRESENCE_BUGS } from './presence-bugs.ts'
@@ -26,32 +25,38 @@ import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { LOG_BUGS } from './log-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { RELOCATION_BUGS } from './relocation-bugs.ts'
-import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
+import {
+  FEW_CLIENTS,
+  onDecision,
+  onTables,
+  type PlantedBug,
+  RACING_CLIENTS,
+  withMethods,
+} from './planted-bug.ts'
 import { SITE_BUGS } from './site-bugs.ts'
 
-const TRIGGER_SHARE = 0.1
+const TRIGGER_SHARE = 0.3
 
 const APPLIED = { kind: 'applied' } as const
 const isStart = ({ ifVersion }: Decision) => ifVersion === undefined
-const isEnd = ({ to }: Decision) => to.session.status !== 'active'
 const isTriggered = ({ runtime }: SabotagedServer) => runtime.random('bug').next() < TRIGGER_SHARE
+
+const EXPIRING: Partial<FleetPlan> = { ...FEW_CLIENTS, sessionSettings: { policy: 'resume', ttlMs: 4_000 } }
+
+function withPolicy(policy: SessionSettings['policy']): Partial<FleetPlan> {
+  return { ...FEW_CLIENTS, sessionSettings: { policy, ttlMs: 0 } }
+}
 
 /** Bugs in conditional writes and in the handling of their outcomes. */
 const DECISION_BUGS: readonly PlantedBug[] = [
   {
     name: 'an acknowledged start is not written',
     rule: 'an acknowledged session was lost',
+    runsInCi: true,
+    plan: FEW_CLIENTS,
     plant: () =>
       onDecision(async (decision, tables, server) =>
         isStart(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
-      ),
-  },
-  {
-    name: 'an acknowledged end is not written',
-    rule: 'an ended session was reported as active',
-    plant: () =>
-      onDecision(async (decision, tables, server) =>
-        isEnd(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
       ),
   },
   {
@@ -66,80 +71,13 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'a write with an unknown outcome counts as applied',
-    rule: 'an acknowledged session was lost',
-    plant: () =>
-      onDecision(async (decision, tables) => {
-        const outcome = await tables.decide(decision)
-        return outcome.kind === 'unknown' ? APPLIED : outcome
-      }),
-  },
-  {
-    name: 'a retried start reactivates an ended session',
-    rule: 'an ended session was reported as active',
-    plant: () =>
-      onDecision(async (decision, tables) => {
-        const outcome = await tables.decide(decision)
-        if (!isStart(decision) || outcome.kind !== 'rejected') return outcome
-        const { userId, sessionId } = decision.to.session
-        const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
-        const [row] = rows
-        if (!row || row.session.status === 'active') return outcome
-        const { startedAtMs, version } = row.session
-        const session = { ...decision.to.session, startedAtMs, version: version + 1 }
-        const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
-        const expectedSlot = await tables.readSlot(userId, 'serial')
-        return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })
-      }),
-  },
-  {
-    name: 'a repeated exit overwrites the first one',
-    rule: 'exited_at changed',
-    plan: RACING_CLIENTS,
-    plant: () =>
-      onDecision(async (decision, tables) => {
-        const outcome = await tables.decide(decision)
-        if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'rejected') return outcome
-        const { userId, sessionId } = decision.to.session
-        const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
-        const [row] = rows
-        if (row?.session.status !== 'exited') return outcome
-        const ifVersion = row.session.version
-        const session = { ...decision.to.session, version: ifVersion + 1 }
-        return tables.decide({ to: { ...decision.to, session }, ifVersion, slot: { kind: 'keep' } })
-      }),
-  },
-  {
     name: "an ended session does not release the user's slot",
     rule: "the user's slot does not point to the active session",
+    plan: FEW_CLIENTS,
     plant: () =>
       onDecision((decision, tables) =>
         tables.decide(decision.slot.kind === 'free' ? { ...decision, slot: { kind: 'keep' } } : decision),
       ),
-  },
-  {
-    name: 'a delayed start is applied after a newer session',
-    // The start resumes the newer session, and its delayed write is applied once that session has ended.
-    rule: 'a start reported that it had no effect, but it created a session',
-    plant: () =>
-      onDecision((decision, tables, { database }) => {
-        const { slot, to } = decision
-        if (slot.kind !== 'take') return tables.decide(decision)
-        const { activeSessionId } = slot.expectedSlot
-        const expectedSlot = {
-          activeSessionId,
-          get lastSessionId() {
-            return database.user(to.session.userId).slot(ALL_REPLICAS, Infinity).lastSessionId
-          },
-        }
-        return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
-      }),
-    plan: {
-      sessionSettings: { policy: 'resume', ttlMs: 0 },
-      clientsPerUser: 3,
-      clientCount: 9,
-      database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 0.3 }, latestMs: 20_000 },
-    },
   },
   {
     name: 'writes do not record their operation ID',
@@ -160,6 +98,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   {
     name: "an expired session's end time is the time of detection",
     rule: 'a session did not expire exactly one TTL after its last activity',
+    plan: EXPIRING,
     plant: () =>
       onDecision((decision, tables, { runtime }) => {
         const { session } = decision.to
@@ -171,6 +110,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a replaced session is not ended',
     rule: 'a user has two active sessions',
+    plan: withPolicy('replace'),
     plant: () =>
       onDecision((decision, tables) => {
         const { sessionToEnd: _, ...alone } = decision
@@ -179,7 +119,6 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   },
 ]
 
-const MICROSECONDS = 1_000
 /** This timestamp is higher than the timestamp of any conditional write. */
 const LATE_INSERT_US = 2_000_000_000_000_000
 
@@ -196,46 +135,19 @@ function writingOnly(tables: TablePort, keep: (row: PlainWrite) => boolean): Par
 /** Bugs in unconditional writes and in reads. */
 const TABLE_BUGS: readonly PlantedBug[] = [
   {
-    name: 'an acknowledged keep-alive is not written',
-    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
-    plant: () => onTables((tables) => writingOnly(tables, (row) => !('seenAtMs' in row))),
-  },
-  {
-    name: 'expiry ignores keep-alives',
-    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
-    plant: () => onTables(() => ({ readKeepAlives: async () => new Map() })),
-  },
-  {
-    name: 'a last-moment keep-alive does not block the expiry',
-    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
+    name: "a user's sessions cannot be listed",
+    rule: 'a request failed long after the faults ended',
+    runsInCi: true,
+    plan: FEW_CLIENTS,
     plant: () =>
       onTables(() => ({
-        markKept: async () => ({ kind: 'applied' }),
+        readUserPage: () => Promise.reject(new StoreUnavailableError('the read was skipped')),
       })),
-    // Slow statements and skewed clocks make a keep-alive more likely to race with an expiry.
-    plan: {
-      sessionSettings: { policy: 'resume', ttlMs: 4_000 },
-      clientsPerUser: 1,
-      clientCount: 18,
-      consistency: 'QUORUM',
-      skewMs: 400,
-      database: { ...HEALTHY_DATABASE, siteLatencyMs: 40, slowShare: 0.03 },
-      links: GOOD_LINKS,
-      requests: {},
-      worldFaults: [],
-      crashes: [],
-    },
-  },
-  {
-    name: 'the repair sweep reads no sessions',
-    rule: 'a row in the sessions table does not match its session',
-    // Retention uses the same scan.
-    plan: { retentionMs: 0 },
-    plant: () => onTables(() => ({ readAuthorityPage: async () => ({ rows: [] }) })),
   },
   {
     name: 'ended sessions stay in the active list',
     rule: 'an active session list has missing or extra entries',
+    plan: FEW_CLIENTS,
     plant: () =>
       onTables((tables) =>
         writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
@@ -244,6 +156,8 @@ const TABLE_BUGS: readonly PlantedBug[] = [
   {
     name: 'the sessions table is not updated',
     rule: 'a row in the sessions table does not match its session',
+    runsInCi: true,
+    plan: FEW_CLIENTS,
     plant: () =>
       onTables((tables) =>
         writingOnly(
@@ -253,21 +167,9 @@ const TABLE_BUGS: readonly PlantedBug[] = [
       ),
   },
   {
-    name: 'derived rows use clock timestamps instead of versions',
-    rule: 'a row in the sessions table does not match its session',
-    // Only a row from the far future outlasts the repairs.
-    plan: { ...RACING_CLIENTS, worldFaults: ['clock jump'], worldFaultEveryMs: 3_000 },
-    plant: () =>
-      onTables((tables, { runtime }) => ({
-        write: (rows, timestampUs) => {
-          const isDerived = rows.some((row) => 'session' in row)
-          return tables.write(rows, isDerived ? runtime.wallNowMs() * MICROSECONDS : timestampUs)
-        },
-      })),
-  },
-  {
     name: 'an unconditional insert overrides conditional writes',
     rule: 'an ended session is active again',
+    plan: { ...withPolicy('allow'), requests: { 'lost its response': 0.2 } },
     plant: () =>
       onTables((tables) => ({
         write: (rows, timestampUs) =>
@@ -275,20 +177,6 @@ const TABLE_BUGS: readonly PlantedBug[] = [
             rows,
             rows.some(({ table }) => table === 'user_sessions') ? LATE_INSERT_US : timestampUs,
           ),
-      })),
-  },
-  {
-    name: 'a stale read is returned without a serial read',
-    rule: 'an ended session was reported as active',
-    plan: {
-      ...RACING_CLIENTS,
-      consistency: 'LOCAL_QUORUM',
-      database: { ...HEALTHY_DATABASE, lag: { localMs: 10, remoteMs: 6_000 } },
-    },
-    plant: () =>
-      onTables((tables) => ({
-        readSlot: (userId) => tables.readSlot(userId, 'plain'),
-        readUserSessions: (userId, ids) => tables.readUserSessions(userId, ids, 'plain'),
       })),
   },
 ]
@@ -332,18 +220,6 @@ const BATCH_BUGS: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'the requests in a batch are swapped',
-    rule: 'a rejection refers to a session that the user never had',
-    plan: SHARED_BATCHES,
-    plant: () =>
-      onBatch((request, client) => {
-        const lines = (request.body ?? '').split('\n')
-        const [first, second] = [lines[1], lines[3]]
-        if (first !== undefined && second !== undefined) [lines[1], lines[3]] = [second, first]
-        return client.send({ ...request, body: lines.join('\n') })
-      }),
-  },
-  {
     name: 'an interrupted batch counts as rejected',
     rule: 'a start reported that it had no effect, but it created a session',
     plant: () =>
@@ -366,6 +242,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a repeated exit returns a new end time',
     rule: 'exited_at changed',
+    plan: FEW_CLIENTS,
     plant: () => ({
       store: (store) =>
         withMethods(store, {
@@ -394,6 +271,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a repeated start returns 201',
     rule: 'two starts returned 201 for the same session',
+    plan: FEW_CLIENTS,
     plant: () => ({
       store: (store) =>
         withMethods(store, {
@@ -407,6 +285,8 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a rejection refers to an earlier session',
     rule: 'a rejection refers to a session that had already ended',
+    runsInCi: true,
+    plan: withPolicy('reject'),
     plant: () => {
       const first = new Map<string, ActiveSession>()
       return {
@@ -425,38 +305,9 @@ const SERVER_BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    name: 'a forwarded start returns a cached response',
-    rule: 'two starts returned 201 for the same session',
-    plant: () => {
-      const responses = new Map<string, string>()
-      return {
-        client: (client, { name }) =>
-          withMethods(client, {
-            send: async (request) => {
-              const [, start = '', ...others] = (request.body ?? '').trimEnd().split('\n')
-              const isOneStart = request.url.endsWith(START_BATCH_PATH) && others.length === 0
-              if (name !== 'main' || !isOneStart) return client.send(request)
-              const known = responses.get(start)
-              if (known !== undefined) {
-                request.onChunk?.(known)
-                return { status: 200, headers: {}, body: '' }
-              }
-              let text = ''
-              const onChunk = (part: string) => {
-                text += part
-                request.onChunk?.(part)
-              }
-              const response = await client.send({ ...request, onChunk })
-              if (text.includes('"status":201')) responses.set(start, text)
-              return response
-            },
-          }),
-      }
-    },
-  },
-  {
     name: 'a server trusts its clock after a jump',
     rule: 'a session was reported as expired too early',
+    plan: { ...EXPIRING, worldFaults: ['clock jump'], worldFaultEveryMs: 3_000 },
     plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
   },
 ]

@@ -19,6 +19,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: 'the probe fails on a healthy store',
     rule: 'match time drifted without a fault',
+    runsInCi: true,
     plan: turnsPlan(),
     plant: () => ({
       matches: (store) => withMethods(store, { check: () => Promise.reject(new Error('shed')) }),
@@ -31,19 +32,9 @@ const BUGS: readonly PlantedBug[] = [
     plant: () => ({ matches: (store) => withMethods(store, { check: async () => {} }) }),
   },
   {
-    name: 'a lease does not pass outages to a new server',
-    rule: 'an outage cost a turn',
-    plan: turnsPlan('cluster restart'),
-    plant: () => ({
-      registry: (registry) =>
-        withMethods(registry, {
-          renewLease: (lease, ttlMs) => registry.renewLease({ ...lease, outages: [] }, ttlMs),
-        }),
-    }),
-  },
-  {
     name: "a move's time starts after the load shedder",
     rule: 'a timer overtook a move that its server had read in time',
+    runsInCi: true,
     plan: deadlinePlan('request backlog'),
     plant: () => ({
       // The sockets already have this service, so a copy of it would affect only HTTP.

@@ -3,33 +3,22 @@ import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
-import { onTables, type PlantedBug, withMethods } from './planted-bug.ts'
+import { FEW_CLIENTS, onTables, type PlantedBug, withMethods } from './planted-bug.ts'
 
 /** This plan has frequent erasures and slow replication, so that a lookup can read a stale `sessions` row. */
 const ERASURE_PLAN: Partial<FleetPlan> = {
-  sessionSettings: { policy: 'resume', ttlMs: 0 },
+  ...FEW_CLIENTS,
   consistency: 'LOCAL_QUORUM',
   erasureIntervalMs: 1_000,
-  retentionMs: 0,
   database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
 }
-const RETENTION_PLAN: Partial<FleetPlan> = { erasureIntervalMs: 0, retentionMs: 3_000 }
+const RETENTION_PLAN: Partial<FleetPlan> = { ...FEW_CLIENTS, retentionMs: 3_000 }
 
 function onDeletions(createMethods: (tables: SimTables) => Partial<DeletionPort>): Sabotage {
   return onTables((tables) => ({ deletions: withMethods(tables.deletions, createMethods(tables)) }))
 }
 
 const ERASURE_BUGS: readonly PlantedBug[] = [
-  {
-    name: 'deletion markers are ignored',
-    // The recreated session stays in `user_sessions`, while the erasure's tombstones hide its other rows.
-    rule: 'a row in the sessions table does not match its session',
-    plant: () => onDeletions(() => ({ readMarker: async () => undefined })),
-    // Markers matter when a delayed start recreates a session after its erasure.
-    plan: {
-      database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 0.5 }, latestMs: 12_000 },
-    },
-  },
   {
     name: 'tombstones do not hide delayed writes',
     rule: 'a deleted session still has a row',
@@ -46,11 +35,15 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
           return tables.write([tombstone], stored?.writtenAtUs ?? 0)
         },
       })),
-    plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.2 }, latestMs: 4_000 } },
+    plan: {
+      clientsPerUser: 1,
+      database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.2 }, latestMs: 4_000 },
+    },
   },
   {
     name: 'an erasure does not delete the pointer to the last session',
     rule: "a user's slot refers to a deleted session",
+    runsInCi: true,
     plant: () =>
       onDeletions((tables) => ({
         deleteRows: ({ userId, rows }) => tables.deletions.deleteRows({ userId, rows }),
@@ -90,6 +83,7 @@ export const DELETION_BUGS: readonly PlantedBug[] = [
   {
     name: 'retention deletes sessions too early',
     rule: 'a session was deleted, but not by erasure or retention',
+    runsInCi: true,
     plant: () => shiftRetention(1_000),
     plan: RETENTION_PLAN,
   },

@@ -1,11 +1,8 @@
 import type { ClientSocket } from '../../../../src/platform/http/sockets.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
-import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer } from '../world/sim-http.ts'
-import { type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
+import { FEW_CLIENTS, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 
-const SLOW_SHARE = 0.2
-const SLOW_MS = 2_000
 const IS_SESSION = '{"type":"session"'
 
 /** Wraps the server-side socket of each feed. */
@@ -22,12 +19,16 @@ export function withSockets(
   }
 }
 
-/** Delays some session messages, so that newer messages overtake them. */
-function withDelays(socket: ClientSocket, { runtime }: SabotagedServer): ClientSocket {
+/** Sends the previous session message again after each new one. */
+function withRepeats(socket: ClientSocket): ClientSocket {
+  let previous: string | undefined
   return withMethods(socket, {
     send(text) {
-      if (!text.startsWith(IS_SESSION) || runtime.random('bug').next() >= SLOW_SHARE) return socket.send(text)
-      void runtime.sleep(SLOW_MS).then(() => socket.send(text))
+      socket.send(text)
+      if (!text.startsWith(IS_SESSION)) return
+
+      if (previous !== undefined) socket.send(previous)
+      previous = text
     },
   })
 }
@@ -47,9 +48,10 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a feed sends an older version after a newer one',
     rule: 'a feed sent an older version after a newer one',
-    plan: RACING_CLIENTS,
+    runsInCi: true,
+    plan: FEW_CLIENTS,
     plant: () => ({
-      http: (http, server) => withSockets(http, (socket) => withDelays(socket, server)),
+      http: (http) => withSockets(http, withRepeats),
     }),
   },
   {
@@ -66,6 +68,19 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
             if (known) return { session: known }
             return store.keepAlive(sessionId, nowMs, deadline, owner)
           },
+        }),
+    }),
+  },
+  {
+    name: 'a score is stored with the wrong sign',
+    rule: 'a player has a score that was not sent',
+    runsInCi: true,
+    plan: FEW_CLIENTS,
+    plant: () => ({
+      players: (players) =>
+        withMethods(players, {
+          write: (id, write, ...args) =>
+            players.write(id, write.score ? { ...write, score: -write.score } : write, ...args),
         }),
     }),
   },

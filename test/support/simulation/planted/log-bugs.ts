@@ -1,7 +1,7 @@
 import type { LogEntry, Match } from '../../../../src/backend/matches/match.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { LOG_PLAN } from '../fleet/log/log-fleet.ts'
-import { matchBug, onEntry, onWrite } from './match-bugs.ts'
+import { matchBug, onWrite } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
 /** Without outages, the log grows quickly. Slow statements make the servers' writes conflict. */
@@ -21,6 +21,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: 'the row does not store the recipients of a log entry',
     rule: 'a log entry was leaked',
+    runsInCi: true,
     plant: () => writeTailAs((tail) => tail.map((entry) => ({ ...entry, to: undefined }))),
   },
   {
@@ -34,11 +35,6 @@ const BUGS: readonly PlantedBug[] = [
         )
         return send({ ...value, members })
       }),
-  },
-  {
-    name: "the log's tail is dropped without being stored",
-    rule: 'a log entry is missing',
-    plant: () => onEntry('match_log', () => undefined),
   },
   {
     name: 'a failed write of a log chunk is ignored',

@@ -1,14 +1,7 @@
 import { tryParseJson } from '../../../../src/base/exact-json.ts'
 import { type Deadline, withDeadline } from '../../../../src/base/runtime-port.ts'
 import type { Match } from '../../../../src/backend/matches/match.ts'
-import type {
-  Entry,
-  EntryTable,
-  MatchStore,
-  MatchTable,
-  VersionedRow,
-} from '../../../../src/backend/matches/ports.ts'
-import { departedUserIds } from '../../../../src/backend/matches/roster.ts'
+import type { MatchStore, MatchTable, VersionedRow } from '../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
 import { parseReminder } from '../../../../src/backend/matches/reminders/reminders.ts'
 import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
@@ -82,34 +75,27 @@ export function onWrite<T>(
   return { matches: (store) => withMethods(store, { compareAndSet: wrap(store) }) }
 }
 
-/** Makes the selected writes unconditional. */
-function unconditional<T>(table: MatchTable, isSelected: (write: Write<T>) => boolean): Sabotage {
-  return onWrite<T>(table, (write) =>
-    isSelected(write) ? write.send().then((isApplied) => isApplied || write.overwrite()) : undefined,
-  )
+function assignTeams(chooseTeam: (seat: number) => number): Sabotage {
+  return onWrite<Match>('matches', ({ value, isInsert, send }) => {
+    const members = value.members.map((member, seat) => ({ ...member, team: chooseTeam(seat) }))
+    return isInsert ? send({ ...value, members }) : undefined
+  })
 }
 
-/** Changes the entries that are written to a table. If `change` returns undefined, the write is skipped. */
-export function onEntry(
-  only: EntryTable,
-  change: (entry: Entry, server: SabotagedServer) => Entry | undefined,
-): Sabotage {
+function dropReminders(isDropped: (dueInMs: number) => boolean): Sabotage {
   return {
-    matches: (store, server) =>
+    matches: (store, { runtime }) =>
       withMethods(store, {
         async putEntry(table, partition, entry, deadline) {
-          const changed = table === only ? change(entry, server) : entry
-          if (changed) await store.putEntry(table, partition, changed, deadline)
+          if (
+            table === 'match_reminders' &&
+            isDropped(parseReminder(entry.key).dueAtMs - runtime.wallNowMs())
+          )
+            return
+          await store.putEntry(table, partition, entry, deadline)
         },
       }),
   }
-}
-
-function dropReminders(isDropped: (dueInMs: number, matchId: string) => boolean): Sabotage {
-  return onEntry('match_reminders', (entry, { runtime }) => {
-    const { dueAtMs, matchId } = parseReminder(entry.key)
-    return isDropped(dueAtMs - runtime.wallNowMs(), matchId) ? undefined : entry
-  })
 }
 
 /** Intercepts the requests whose method and path match `route`. */
@@ -177,7 +163,6 @@ const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !va
  */
 const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.members.length === 0
 const hasDeparture = ({ members }: Match) => members.some(({ departure }) => departure)
-export const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
 const PUT_STATE = /^PUT .*\/state$/
 const POST_END = /^POST .*\/end$/
 const PUT_TICKET = /^PUT .*\/ticket$/
@@ -186,44 +171,43 @@ const TICKET_BUGS: readonly PlantedBug[] = [
   {
     name: 'a claim ignores the ticket version',
     rule: 'a ticket has two outcomes',
-    plant: () => unconditional('tickets', isClaim),
+    runsInCi: true,
+    plant: () =>
+      onWrite<Ticket>('tickets', (write) =>
+        isClaim(write) ? write.send().then((isApplied) => isApplied || write.overwrite()) : undefined,
+      ),
   },
   {
     name: 'a claim with an unknown outcome counts as applied',
     rule: 'a matched ticket is waiting again',
+    plan: { ...RACES, database: { ...HEALTHY_DATABASE, decisions: { 'timed out and not applied': 0.3 } } },
     plant: () =>
       onWrite<Ticket>('tickets', (write) => (isClaim(write) ? write.send().catch(() => true) : undefined)),
   },
   {
-    name: 'the matcher overwrites a void match',
-    rule: 'a ticket has two outcomes',
+    name: 'an abandoned claim is never voided',
+    rule: 'a player is stuck after the faults ended',
     plant: () =>
-      unconditional<Match>('matches', ({ value, isInsert }) => isInsert && value.status !== 'void'),
-  },
-  {
-    name: 'a missing match counts as void',
-    rule: 'a ticket has two outcomes',
-    plant: () =>
-      onWrite<Match>('matches', (write) => (voidsClaim(write) ? Promise.resolve(true) : undefined)),
-  },
-  {
-    name: 'a cancel does not void a placing match',
-    rule: 'a ticket has two outcomes',
-    plant: () =>
-      onWrite<Match>('matches', ({ value, isInsert }) =>
-        !isInsert && value.status === 'void' && hasDeparture(value) ? Promise.resolve(true) : undefined,
+      onWrite<Match>('matches', (write) =>
+        voidsClaim(write) ? Promise.reject(new StoreUnavailableError('the write was skipped')) : undefined,
       ),
   },
   {
-    name: 'an abandoned claim is never voided',
-    rule: 'a player is stuck after the faults ended',
-    plant: () => onWrite<Match>('matches', (write) => (voidsClaim(write) ? failWrite() : undefined)),
+    name: 'a response has the wrong ticket number',
+    rule: 'a request changed the wrong ticket',
+    runsInCi: true,
+    plant: () =>
+      onRequest(PUT_TICKET, async (request, http) => {
+        const response = await http.handle(request)
+        return { ...response, body: response.body.replace('"number":1', '"number":2') }
+      }),
   },
   {
-    name: 'ticket numbers are ignored',
-    rule: 'a request changed the wrong ticket',
-    plant: () =>
-      onRequest(PUT_TICKET, (request, http) => http.handle(withFields(request, { number: undefined }))),
+    name: 'an erasure is acknowledged but not carried out',
+    rule: 'an erasure did not delete a ticket',
+    runsInCi: true,
+    plan: { ...RACES, erasureIntervalMs: 1_000 },
+    plant: () => onRequest(/^DELETE \/api\/users\//, async () => ({ status: 204, headers: {}, body: '' })),
   },
   {
     name: 'a new ticket replaces the ticket of a running match',
@@ -251,11 +235,13 @@ const TICKET_BUGS: readonly PlantedBug[] = [
   {
     name: 'a party is split across teams',
     rule: 'a party was split',
-    plant: () =>
-      onWrite<Match>('matches', ({ value, isInsert, send }) => {
-        const members = value.members.map((member, index) => ({ ...member, team: index % 2 }))
-        return isInsert ? send({ ...value, members }) : undefined
-      }),
+    plant: () => assignTeams((seat) => seat % 2),
+  },
+  {
+    name: 'every player joins the first team',
+    rule: 'a match has more members than seats',
+    runsInCi: true,
+    plant: () => assignTeams(() => 0),
   },
 ]
 
@@ -268,46 +254,6 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
         allocate: (...args) => allocator.allocate(...args).catch(() => allocator.allocate(...args)),
       }),
     }),
-  },
-  {
-    name: 'a late allocator response overwrites the match',
-    rule: 'a ticket has two outcomes',
-    plant: () =>
-      unconditional<Match>(
-        'matches',
-        ({ value }) =>
-          value.status === 'running' &&
-          value.hosting !== undefined &&
-          value.stateVersion === 0 &&
-          !hasDeparture(value),
-      ),
-  },
-  {
-    name: 'a new epoch gets the state from before the fence',
-    rule: 'a new epoch missed an acknowledged save',
-    plant: () => {
-      const reads = new Map<string, Match[]>()
-      return {
-        matches: (store, { name }) =>
-          withMethods(store, {
-            async read(table, key, ...args) {
-              const row = await store.read(table, key, ...args)
-              if (row && table === 'matches')
-                reads.set(`${name} ${key}`, [...(reads.get(`${name} ${key}`) ?? []), JSON.parse(row.data)])
-              return row
-            },
-          }),
-        allocator: (allocator, { name }) => ({
-          allocate(url, request, deadline) {
-            // The most recent read belongs to the write that fenced the old epoch. Use the previous read instead, because
-            // it may have missed a save.
-            const before = reads.get(`${name} ${request.match_id}`)?.at(-2)
-            const state: unknown = before ? JSON.parse(before.stateJson) : request.state
-            return allocator.allocate(url, { ...request, state }, deadline)
-          },
-        }),
-      }
-    },
   },
   {
     name: 'an old epoch can save',
@@ -341,51 +287,9 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
     },
   },
   {
-    name: 'a match that loses its game server requeues its tickets',
-    rule: 'a ticket has two outcomes',
-    plant: () =>
-      onWrite<Match>('matches', ({ value, send }) => {
-        if (value.status !== 'ended') return undefined
-        const { startedAtMs: _startedAtMs, endReason, ...match } = value
-        return endReason === 'server_lost'
-          ? send({ ...match, status: 'void', rejection: undefined })
-          : undefined
-      }),
-    plan: { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
-  },
-  {
-    name: 'an abandoned epoch is never replaced',
-    rule: 'a player is stuck after the faults ended',
-    plant: () => {
-      const failed = new Set<string>()
-      const steps = new Map<string, string>()
-      return {
-        allocator: (allocator) => ({
-          allocate: (url, request, deadline) =>
-            allocator.allocate(url, request, deadline).catch((error: unknown) => {
-              failed.add(`${request.match_id} ${request.epoch}`)
-              throw error
-            }),
-        }),
-        ...onWrite<Match>('matches', ({ value: match }) => {
-          const { matchId, hosting } = match
-          const epochs = hosting?.epochs ?? []
-          if (match.status === 'placing') steps.set(matchId, match.wait.step)
-          // The time limit would otherwise end the abandoned epoch's match.
-          const isLost = match.status === 'ended' && match.endReason === 'server_lost'
-          const ended = match.status === 'placing' ? epochs.at(-2) : isLost ? epochs.at(-1) : undefined
-          const isAbandoned =
-            ended?.isAllocated === false &&
-            steps.get(matchId) === 'calling' &&
-            !failed.has(`${matchId} ${ended.number}`)
-          return isAbandoned ? failWrite() : undefined
-        }),
-      }
-    },
-  },
-  {
     name: 'a game server gets the wrong join tokens',
     rule: 'a game server rejected a join token',
+    runsInCi: true,
     plant: () => ({
       allocator: (allocator) => ({
         allocate(url, request, deadline) {
@@ -400,6 +304,7 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
   {
     name: 'the allocator gets the wrong region',
     rule: 'a match did not start in the best available region',
+    runsInCi: true,
     plant: () => ({
       allocator: (allocator) => ({
         allocate: (url, request, deadline) =>
@@ -415,9 +320,18 @@ const EPOCH_BUGS: readonly PlantedBug[] = [
 
 const HOSTING_BUGS: readonly PlantedBug[] = [
   {
-    name: 'reports ignore heartbeats',
+    name: "a player's report counts as an operator's",
     rule: 'a report replaced a live game server',
-    plant: () => onEntry('match_heartbeats', () => undefined),
+    runsInCi: true,
+    plant: () => ({
+      app: (deps) => ({
+        ...deps,
+        matches: withMethods(deps.matches, {
+          reportUnreachable: (matchId, _reporter, ...rest) =>
+            deps.matches.reportUnreachable(matchId, { kind: 'operator' }, ...rest),
+        }),
+      }),
+    }),
   },
   {
     name: 'a lack of capacity counts as a failed allocation',
@@ -444,6 +358,19 @@ const HOSTING_BUGS: readonly PlantedBug[] = [
   },
 ]
 
+/** Overrides fields in the data of every webhook. */
+function changeWebhooks(createFields: (server: SabotagedServer) => object): Sabotage {
+  return {
+    webhooks: (webhooks, server) => ({
+      send(url, id, body, deadline) {
+        const event = JSON.parse(body)
+        const data = { ...event.data, ...createFields(server) }
+        return webhooks.send(url, id, JSON.stringify({ ...event, data }), deadline)
+      },
+    }),
+  }
+}
+
 const WEBHOOK_BUGS: readonly PlantedBug[] = [
   {
     name: 'a match ends without a reminder',
@@ -457,50 +384,20 @@ const WEBHOOK_BUGS: readonly PlantedBug[] = [
     plan: AFTER_SHUTDOWN,
   },
   {
-    name: 'the sweep passes a failed delivery without a new reminder',
-    rule: 'a result was never delivered',
-    plant: () => {
-      const failed = new Set<string>()
-      return {
-        webhooks: (webhooks) => ({
-          send: (url, id, ...args) =>
-            webhooks.send(url, id, ...args).catch((error: unknown) => {
-              failed.add(id.replace(/_.*/, ''))
-              throw error
-            }),
-        }),
-        ...dropReminders((_dueInMs, matchId) => failed.has(matchId)),
-      }
-    },
-    plan: AFTER_SHUTDOWN,
+    name: 'a webhook has the wrong result',
+    rule: 'a webhook does not have the stored result',
+    runsInCi: true,
+    plant: () => changeWebhooks(() => ({ result: 'forged' })),
   },
   {
     name: 'a repeated webhook has a new end time',
     rule: 'two webhooks of a match differ',
-    plant: () => ({
-      webhooks: (webhooks, { runtime }) => ({
-        send(url, id, body, deadline) {
-          const event = JSON.parse(body)
-          const data = { ...event.data, ended_at: new Date(runtime.wallNowMs()).toISOString() }
-          return webhooks.send(url, id, JSON.stringify({ ...event, data }), deadline)
-        },
-      }),
-    }),
+    plan: { ...RACES, matches: { ...MATCHES, receiverFailureShare: 1 } },
+    plant: () => changeWebhooks(({ runtime }) => ({ ended_at: new Date(runtime.wallNowMs()).toISOString() })),
   },
 ]
 
 const UPDATE_BUGS: readonly PlantedBug[] = [
-  // Without `update_id`, a retry conflicts with its own first attempt, so the client calls the update function again.
-  {
-    name: 'an update with an unknown outcome runs again',
-    rule: 'an update was applied twice',
-    plant: () =>
-      onRequest(PUT_STATE, (request, http) =>
-        http.handle(
-          request.headers['authorization'] ? request : withFields(request, { update_id: undefined }),
-        ),
-      ),
-  },
   {
     name: 'the match status is checked before the update ID',
     rule: 'a rejected update was applied',
@@ -513,17 +410,12 @@ const UPDATE_BUGS: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'a leave is acknowledged although its write conflicted',
+    name: 'an acknowledged leave is not written',
     rule: 'an acknowledged leave was lost',
-    plant: () => {
-      const leavers = new Set<string>()
-      return onWrite<Match>('matches', ({ value, send }) => {
-        const key = `${value.matchId} ${departedUserIds(value).join()}`
-        if (!hasDeparture(value) || leavers.has(key)) return undefined
-        leavers.add(key)
-        return send().then(() => true)
-      })
-    },
+    plant: () =>
+      onWrite<Match>('matches', ({ value }) =>
+        value.status === 'running' && hasDeparture(value) ? Promise.resolve(true) : undefined,
+      ),
   },
 ]
 

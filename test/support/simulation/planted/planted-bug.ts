@@ -17,6 +17,8 @@ export interface PlantedBug {
   readonly name: string
   /** The rule that the bug breaks. No other violation counts as detecting the bug. */
   readonly rule: FleetRule
+  /** True if CI searches for the bug, so nearly every seed must expose it. Each checker has one such bug. */
+  readonly runsInCi?: true
   /** Called once per run, because some bugs are stateful. */
   readonly plant: () => Sabotage
   /** Overrides parts of the seed's random plan, because some bugs appear only under specific faults. */
@@ -38,6 +40,15 @@ export const RACING_CLIENTS: Partial<FleetPlan> = {
   requests: {},
   worldFaults: [],
   crashes: [],
+}
+
+/** A cheap plan for bugs that need no fault. */
+export const FEW_CLIENTS: Partial<FleetPlan> = {
+  ...RACING_CLIENTS,
+  regionCount: 2,
+  clientCount: 6,
+  skewMs: 0,
+  loss: undefined,
 }
 
 /** Returns a proxy of `inner` with some methods replaced. */

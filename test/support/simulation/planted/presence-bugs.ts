@@ -10,6 +10,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: 'the rules get away, but the row does not store it',
     rule: 'away and back do not alternate',
+    runsInCi: true,
     plan: presencePlan('server crash'),
     plant: () => writeMembersAs((member) => ({ ...member, away: undefined })),
   },

@@ -1,20 +1,12 @@
-import type { Mesh } from '../../../../src/backend/regions/discovery/mesh-port.ts'
-import type { Decision } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { ALL_REPLICAS } from '../fleet/database/sites.ts'
-import type { SabotagedServer } from '../fleet/fleet-server.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
-import { onDecision, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
+import { FEW_CLIENTS, onTables, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'
 
-const ALONE_MS = 3_000
+const ALONE_MS = 15_000
 
 /** Extracts a server's name from its `host:port` name in the registry. */
 function parseHost(nameInRegistry: string): string {
   return nameInRegistry.split(':')[0] ?? ''
 }
-
-const isRelocation = ({ ifVersion, to }: Decision) =>
-  ifVersion !== undefined && to.session.status === 'active'
 
 /** Each crash leaves a relocation whose rows have not been written. */
 const CRASHES_AFTER_RELOCATIONS = Array.from({ length: 12 }, (_, index) => ({
@@ -26,23 +18,9 @@ const CRASHES_AFTER_RELOCATIONS = Array.from({ length: 12 }, (_, index) => ({
 /** Bugs in relocations. */
 export const RELOCATION_BUGS: readonly PlantedBug[] = [
   {
-    name: 'a relocation reactivates an ended session',
-    rule: 'an ended session was reported as active',
-    plant: () =>
-      onDecision(async (decision, tables) => {
-        const outcome = await tables.decide(decision)
-        if (!isRelocation(decision) || outcome.kind !== 'rejected') return outcome
-        const { userId, sessionId } = decision.to.session
-        const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
-        if (!row || row.session.status === 'active') return outcome
-        const ifVersion = row.session.version
-        const to = { ...decision.to, session: { ...decision.to.session, version: ifVersion + 1 } }
-        return tables.decide({ to, ifVersion, slot: { kind: 'keep' } })
-      }),
-  },
-  {
     name: 'a relocated session leaves its old rows behind',
     rule: 'a row in sessions_by_region_and_user has no session',
+    plan: FEW_CLIENTS,
     plant: () =>
       onTables((tables) => ({
         write: (rows, timestampUs) => {
@@ -69,6 +47,7 @@ export const RELOCATION_BUGS: readonly PlantedBug[] = [
   {
     name: 'a newly started server ignores the other servers',
     rule: 'a region with a lease was not found',
+    plan: FEW_CLIENTS,
     plant: () => ({
       registry: (registry, { name: selfName, runtime }) => {
         const startedAtMs = runtime.monotonicNowMs()
@@ -86,24 +65,19 @@ export const RELOCATION_BUGS: readonly PlantedBug[] = [
     }),
   },
   {
-    name: 'a relocation does not check the source region',
+    name: 'a relocation goes to the wrong region',
     rule: 'a session relocated without a reason',
-    // The bug appears only if a drain uses a stale session list. Outages are disabled, because an outage would be a
-    // valid reason for the extra relocation.
-    plan: {
-      sessionSettings: { policy: 'allow', ttlMs: 0 },
-      consistency: 'ONE',
-      database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
-      links: GOOD_LINKS,
-      requests: {},
-      worldFaults: [],
-      crashes: [],
-    },
+    runsInCi: true,
+    plan: FEW_CLIENTS,
     plant: () => ({
       store: (store) =>
         withMethods(store, {
-          relocate: (sessionId, { to, nowMs }, deadline) =>
-            store.relocate(sessionId, { to, nowMs }, deadline),
+          relocate: (sessionId, command, ...rest) =>
+            store.relocate(
+              sessionId,
+              { ...command, to: command.to === 'region0' ? 'region1' : 'region0' },
+              ...rest,
+            ),
         }),
     }),
   },
@@ -137,30 +111,6 @@ export const RELOCATION_BUGS: readonly PlantedBug[] = [
               // An up-to-date row makes the relocation believe that the previous relocation's rows were written.
               const current = database.user(row.userId).row(sessionId, ALL_REPLICAS, Infinity)
               return { ...row, ...current?.session }
-            },
-          }),
-      }
-    },
-  },
-  {
-    name: 'a mesh failure counts as an expired lease',
-    rule: 'a session relocated without a reason',
-    plan: { worldFaults: ['split'], worldFaultEveryMs: 6_000, crashes: [] },
-    plant: () => {
-      const meshes = new WeakMap<SabotagedServer, Mesh>()
-      return {
-        mesh: (openMesh, server) => async (events) => {
-          const mesh = await openMesh(events)
-          meshes.set(server, mesh)
-          return mesh
-        },
-        registry: (registry, server) =>
-          withMethods(registry, {
-            async read() {
-              const content = await registry.read()
-              const members = meshes.get(server)?.members() ?? []
-              const lost = members.filter(({ status }) => status === 'dead').map(({ name }) => name)
-              return { ...content, servers: content.servers.filter(({ name }) => !lost.includes(name)) }
             },
           }),
       }

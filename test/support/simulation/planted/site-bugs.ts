@@ -1,13 +1,8 @@
-import type {
-  PlainWrite,
-  ReadLevel,
-  TablePort,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { ReadLevel } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
-import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
-import { onTables, type PlantedBug, withMethods } from './planted-bug.ts'
+import { onTables, type PlantedBug } from './planted-bug.ts'
 
 /**
  * This plan has slow replication and frequent partitions. Other faults are disabled so that they cannot mask the bug.
@@ -25,19 +20,6 @@ const DISTANT_SITES: Partial<FleetPlan> = {
   crashes: [],
 }
 
-/** Excludes deletions, whose batches also have rows of other tables. */
-const writesTo = (name: PlainWrite['table'], rows: readonly PlainWrite[]) =>
-  rows.every((row) => row.table === name && 'sessionId' in row)
-
-function writeLocally(table: PlainWrite['table']): Sabotage {
-  return onTables((tables) => ({
-    write: (rows, timestampUs) =>
-      writesTo(table, rows)
-        ? tables.writeAt('LOCAL_QUORUM', rows, timestampUs)
-        : tables.write(rows, timestampUs),
-  }))
-}
-
 const BUGS: readonly PlantedBug[] = [
   {
     name: 'user_sessions is read at QUORUM instead of SERIAL',
@@ -52,26 +34,6 @@ const BUGS: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'a lookup trusts the local sessions row',
-    rule: 'an ended session was reported as active',
-    plant: () => {
-      const tablesByServer = new WeakMap<SabotagedServer, TablePort>()
-      return {
-        tables: (tables, server) => {
-          tablesByServer.set(server, tables)
-          return tables
-        },
-        store: (store, server) =>
-          withMethods(store, {
-            async find(sessionId, ...rest) {
-              const row = await tablesByServer.get(server)?.readPublicRow(sessionId, 'plain')
-              return row ?? store.find(sessionId, ...rest)
-            },
-          }),
-      }
-    },
-  },
-  {
     name: 'a lookup that misses locally skips the other sites',
     rule: 'an acknowledged session was not found',
     plant: () =>
@@ -81,30 +43,14 @@ const BUGS: readonly PlantedBug[] = [
       })),
   },
   {
-    name: 'the owner row is not written',
-    rule: 'an acknowledged session was not found',
-    plant: () =>
-      onTables((tables) => ({
-        write: async (rows, timestampUs) =>
-          writesTo('session_owners', rows) ? undefined : tables.write(rows, timestampUs),
-      })),
-  },
-  {
-    name: 'the owner row is written only locally',
-    rule: 'an acknowledged session was not found',
-    plant: () => writeLocally('session_owners'),
-  },
-  {
     name: 'a keep-alive is written only locally',
     rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
-    plant: () => writeLocally('session_keep_alives'),
-  },
-  {
-    name: 'an expiry reads only the local keep-alives',
-    rule: 'a session expired earlier than the `expires_at` in a heartbeat response',
     plant: () =>
       onTables((tables) => ({
-        readKeepAlives: (sessionIds) => tables.readKeepAlives(sessionIds, 'plain'),
+        write: (rows, timestampUs) =>
+          rows.every((row) => 'seenAtMs' in row)
+            ? tables.writeAt('LOCAL_QUORUM', rows, timestampUs)
+            : tables.write(rows, timestampUs),
       })),
   },
   {

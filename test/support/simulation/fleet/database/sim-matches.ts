@@ -16,7 +16,9 @@ import {
 } from '../../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../../src/backend/matchmaking/ticket.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
+import type { Violation } from '../../../../../src/lab/simulator/world/trace.ts'
 import type { SimClock } from '../../world/sim-clock.ts'
+import type { FleetRule } from '../rules.ts'
 import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import { deliverTo, ReplicatedRow, ReplicatedTable } from './replicas.ts'
@@ -83,13 +85,18 @@ export class MatchTables {
   skippedMs = 0
   onCommit: (table: MatchTable, key: string, row: VersionedRow | undefined) => void = () => {}
   /** The rows that got a write which expires before an earlier one. Cassandra could then revive the earlier write. */
-  readonly revivableRows = new Set<string>()
+  readonly #revivableRows = new Set<string>()
   readonly #rows = new Map<string, PaxosRow>()
+
+  violations(): Violation<FleetRule>[] {
+    const rule = 'a write of a row expires before an earlier one'
+    return Array.from(this.#revivableRows, (detail) => ({ rule, detail }))
+  }
 
   row(table: MatchTable, key: string): PaxosRow {
     const name = `${table} ${key}`
     const onCommit: CommitListener = (written, previous) => {
-      if (written && previous && written.expiresAtMs < previous.expiresAtMs) this.revivableRows.add(name)
+      if (written && previous && written.expiresAtMs < previous.expiresAtMs) this.#revivableRows.add(name)
       this.onCommit(table, key, written)
     }
     const row = this.#rows.get(name) ?? new PaxosRow(onCommit)
