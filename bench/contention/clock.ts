@@ -20,10 +20,9 @@ const THINKING_MS = 300
 const MAX_COST_MS = 2_000
 /** Keeps the address within its limit of 1,000 requests per second. */
 const FLOOD_INTERVAL_MS = 1_500
-/** The time from the start of a game until its last-moment move. */
-const PREPARATION_MS = 1_400
+const SHORT_CLOCK_MS = 2_000
 const LAST_MOMENT_MS = 600
-/** A move that the server reads too late does not count, and is tried again in a new game, further from the deadline. */
+/** A move that the server reads too late does not count, and is tried again in a new game. */
 const MAX_GAMES = 3 * MOVES
 const TURN_TIMEOUT_MS = 30_000
 
@@ -65,16 +64,14 @@ export async function* measureClock(): AsyncGenerator<Row> {
   }
 
   const statuses: number[] = []
-  let leadMs = LAST_MOMENT_MS
   for (let game = 0; game < MAX_GAMES && statuses.length < MOVES; game++) {
-    const { status, leftMs } = await moveAtLastMoment(url, flood, leadMs)
+    const { status, leftMs } = await moveAtLastMoment(url, flood)
     console.error(`  a move that was read with ${leftMs.toFixed(0)} ms left got ${status}`)
     if (leftMs > 0) statuses.push(status)
-    else leadMs += LAST_MOMENT_MS
   }
   const lost = statuses.filter((status) => status !== 200).length
   yield {
-    scenario: `A player moves at most ${leadMs} ms before the deadline during that flood`,
+    scenario: `A player moves ${LAST_MOMENT_MS} ms before the deadline during that flood`,
     result: `${lost} of ${statuses.length} moves that were read in time were lost`,
     values: { lost, readInTime: statuses.length },
     target: { description: `None of ${MOVES}`, isMet: lost === 0 && statuses.length === MOVES },
@@ -103,19 +100,18 @@ async function measureSpentTime(url: string, attack: Attack, flood?: GuestFlood)
 }
 
 /** Returns the move's status, and a lower bound on the time that was left when the server read the move. */
-async function moveAtLastMoment(url: string, flood: GuestFlood, leadMs: number) {
-  const clockMs = PREPARATION_MS + leadMs
-  using game = await startClockGame(url, createAccount, clockMs)
+async function moveAtLastMoment(url: string, flood: GuestFlood) {
+  using game = await startClockGame(url, createAccount, SHORT_CLOCK_MS)
   const { token, match } = game.host
   const { turnStartedAtMs } = await waitForTurn(game.host)
   // Without an outage, match time is this machine's wall time.
-  const timeLeftMs = () => turnStartedAtMs + clockMs - Date.now()
+  const timeLeftMs = () => turnStartedAtMs + SHORT_CLOCK_MS - Date.now()
 
   // Opens the connection, because a busy server is slow to accept one.
   await post(`${url}/game/matches/${match.id}/moves`, token, 'illegal')
-  await sleep(timeLeftMs() - leadMs - THINKING_MS)
+  await sleep(timeLeftMs() - LAST_MOMENT_MS - THINKING_MS)
   await flood.send('HTTP')
-  await sleep(Math.max(0, timeLeftMs() - leadMs))
+  await sleep(Math.max(0, timeLeftMs() - LAST_MOMENT_MS))
 
   let leftMs = -Infinity
   const status = await post(

@@ -25,6 +25,7 @@ export function reduce(
   switch (event.type) {
     case 'move': {
       if (event.userId !== state.turn) return { error: 'It is not your turn.' }
+      if (event.move === 'illegal') return { error: 'That move is not legal.' }
       const leftMs = { ...state.leftMs, [state.turn]: flagAtMs(state) - nowMs }
       const turn = userIds.find((userId) => userId !== state.turn) ?? ''
       return playOn({ ...state, turn, turnStartedAtMs: nowMs, leftMs })
