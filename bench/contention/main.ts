@@ -1,5 +1,6 @@
-// `npm run bench -- contention [burst] [floods] [sites] [clock]` measures what concurrent requests cost other players.
+// `npm run bench -- contention [burst] [floods] [sites] [clock] [abuse]` measures what concurrent requests cost other players.
 import { createReport, type Row } from '../matches/report.ts'
+import { measureAbuse } from './abuse.ts'
 import { measureClock } from './clock.ts'
 import { measureBurst, measureFloods } from './one-site.ts'
 import { measureSites } from './three-sites.ts'
@@ -9,6 +10,7 @@ const SCENARIOS = new Map([
   ['floods', measureFloods],
   ['sites', measureSites],
   ['clock', measureClock],
+  ['abuse', measureAbuse],
 ])
 
 const names = process.argv.slice(2)

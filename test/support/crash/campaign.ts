@@ -1,4 +1,5 @@
 import { type RandomStream, between, integerBelow, seededStream } from '../../../src/base/rng.ts'
+import { eventually } from '../eventually.ts'
 import { readFinalState, retryAllCalls } from './final-state.ts'
 import { checkHistory } from './checker.ts'
 import { Client } from './client.ts'
@@ -57,7 +58,7 @@ export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
     players.join(usersPerRound)
     const firstCall = client.calls.length
     const victims = chooseVictims(campaign, round, random)
-    await playAndHarm(players, victims, campaign, random)
+    await playAndHarm(client, players, victims, campaign, random)
     const played = client.calls.slice(firstCall)
     await retryAllCalls(client, played)
     const calls = client.calls.slice(firstCall)
@@ -100,16 +101,25 @@ function pickRandom<T>(random: RandomStream, choices: readonly T[]): T | undefin
 }
 
 async function playAndHarm(
+  client: Client,
   players: Players,
   victims: readonly Victim[],
-  { servers, maxHarmMs = MAX_HARM_MS }: Campaign,
+  { servers, usersPerRound, maxHarmMs = MAX_HARM_MS }: Campaign,
   random: RandomStream,
 ): Promise<void> {
   const over = new AbortController()
+  const firstCall = client.calls.length
   const playing = players.play(over.signal)
   try {
+    // A count, so that a slow machine also has acknowledged calls to lose.
+    await eventually(
+      'the players are playing',
+      () =>
+        client.calls.slice(firstCall).filter(({ outcome }) => outcome.kind === 'answered').length >
+        usersPerRound,
+    )
     for (const victim of victims) {
-      await pause(between(random, 300, 900))
+      await pause(between(random, 50, 400))
       await victim.harm()
     }
     await pause(between(random, 50, maxHarmMs))

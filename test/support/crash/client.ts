@@ -1,7 +1,8 @@
+import { eventually } from '../eventually.ts'
 import type { Call, ExitOutcome, ReportedSession, StartOutcome } from './history.ts'
 
 /** Much longer than any server response takes, so a timeout means that the connection has hung. */
-const CLIENT_TIMEOUT_MS = 15_000
+const CLIENT_TIMEOUT_MS = 60_000
 const PAGE_SIZE = 200
 const MAX_PAGES = 100
 
@@ -19,11 +20,9 @@ type HttpResponse =
 export class Client {
   readonly calls: Call[] = []
   readonly #urlOf: (server: string) => string
-  readonly #timeoutMs: number
 
-  constructor(urlOf: (server: string) => string, timeoutMs = CLIENT_TIMEOUT_MS) {
+  constructor(urlOf: (server: string) => string) {
     this.#urlOf = urlOf
-    this.#timeoutMs = timeoutMs
   }
 
   async start(server: string, { userId, key, region }: StartRequest): Promise<StartOutcome> {
@@ -60,7 +59,7 @@ export class Client {
   }
 
   async lookUp(server: string, sessionId: string): Promise<ReportedSession | undefined> {
-    const reply = await this.#send(server, `/game/sessions/${sessionId}`)
+    const reply = await this.#read(server, `/game/sessions/${sessionId}`)
     if (reply.status === 404) return undefined
     if (reply.status !== 200)
       throw new Error(`${server} does not show session ${sessionId}: ${describeResponse(reply)}`)
@@ -76,7 +75,7 @@ export class Client {
         limit: String(PAGE_SIZE),
         ...(cursor && { cursor }),
       })
-      const reply = await this.#send(server, `/game/sessions?${query.toString()}`)
+      const reply = await this.#read(server, `/game/sessions?${query.toString()}`)
       if (reply.status !== 200)
         throw new Error(`${server} does not list ${userId}: ${describeResponse(reply)}`)
       sessions.push(...(reply.body['sessions'] as Record<string, unknown>[]).map(parseSession))
@@ -87,12 +86,20 @@ export class Client {
     throw new Error(`the list of ${userId} does not end within ${MAX_PAGES} pages`)
   }
 
+  /** Retries, because a server on a busy machine can shed a read. */
+  #read(server: string, path: string): Promise<HttpResponse> {
+    return eventually(`${server} serves ${path}`, async () => {
+      const reply = await this.#send(server, path)
+      return reply.status !== 503 && reply
+    })
+  }
+
   async #send(server: string, path: string, body?: object, key?: string): Promise<HttpResponse> {
     try {
       const response = await fetch(`${this.#urlOf(server)}${path}`, {
         ...(body && { method: 'POST', body: JSON.stringify(body) }),
         headers: { 'content-type': 'application/json', ...(key !== undefined && { 'idempotency-key': key }) },
-        signal: AbortSignal.timeout(this.#timeoutMs),
+        signal: AbortSignal.timeout(CLIENT_TIMEOUT_MS),
       })
       return { status: response.status, body: (await response.json()) as Record<string, unknown> }
     } catch (error) {

@@ -1,19 +1,22 @@
+// A benchmark imports this module, so it cannot use Jest's `expect`.
+import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { expect } from '@jest/globals'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import { WEB_ROOT } from '../../../src/platform/http/web-files.ts'
 import { Wire } from './http-wire.ts'
-import { readUsage, slowdown } from './process-usage.ts'
+import { readUsage } from './process-usage.ts'
 import { ProcessCluster } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 
 const KEY = 'the secret of the login service 01'
 export const PROTECTED = { PLAYER_KEY: KEY }
-const ATTACK_MS = 4_000
+/** Other players send this many starts during an attack. */
+const STARTS = 40
 const START_INTERVAL_MS = 50
+const LONG_HOLD_MS = 4_000
 const MAX_GROWTH_MB = 200
 const MAX_MEMORY_MB = 350
 /** The attacker's connections that are open at the same time. */
@@ -30,21 +33,24 @@ interface Attack {
   /** Sent on each connection. */
   readonly requests: string
   readonly readsResponses: boolean
-  /** The attacker reconnects after this time, or as soon as it notices that it was disconnected. */
+  /** The attacker reconnects this long after the first response, or as soon as it notices that it was disconnected. */
   readonly holdMs: number
 }
 
 /** Returns a function that stops the attack. */
-function startAttack(port: number, { requests, readsResponses, holdMs }: Attack): () => void {
+export function startAttack(port: number, { requests, readsResponses, holdMs }: Attack): () => void {
   const bytes = Buffer.from(requests)
   const sockets = new Set<Socket>()
   let isStopped = false
   const open = () => {
     if (isStopped) return
     const socket = connect(port, '127.0.0.1')
-    if (readsResponses) socket.resume()
-    else socket.pause()
-    const timer = setTimeout(() => socket.destroy(), holdMs)
+    let timer: NodeJS.Timeout | undefined
+    // The wait for a response keeps the attack from outrunning a slow machine. A `readable` listener consumes nothing.
+    socket.once(
+      readsResponses ? 'data' : 'readable',
+      () => (timer = setTimeout(() => socket.destroy(), holdMs)),
+    )
     sockets.add(socket)
     socket.on('error', () => {})
     socket.on('close', () => {
@@ -61,51 +67,48 @@ function startAttack(port: number, { requests, readsResponses, holdMs }: Attack)
   }
 }
 
-/** The response time of a start on a new connection, or infinity if it fails. */
-async function timeStart(port: number, userId: string): Promise<number> {
-  const startedAtMs = performance.now()
+/** Returns the status of a start on a new connection. */
+export async function sendStart(port: number, userId: string): Promise<number | undefined> {
   const wire = new Wire(port).write(startRequest(userId, signPlayerToken(KEY, userId)))
   const [response] = await wire.responses()
   wire.socket.destroy()
-  return response?.status === 201 ? performance.now() - startedAtMs : Infinity
+  return response?.status
 }
 
+/** The attack lasts until the other players have their responses, so a server that locks them out fails the test. */
 export async function expectUnharmed(environment: Record<string, string>, attack: Attack) {
-  await using cluster = new ProcessCluster(environment)
+  await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60', ...environment })
   const server = await cluster.addServer()
-  const { port } = server
-  let stop: (() => void) | undefined
-  try {
-    await timeStart(port, 'warm-up')
-    const before = readUsage(server)
-    stop = startAttack(port, { ...attack, holdMs: attack.holdMs * slowdown(before) })
-    const starts: Promise<number>[] = []
-    for (const signal = AbortSignal.timeout(ATTACK_MS); !signal.aborted; await delay(START_INTERVAL_MS))
-      starts.push(timeStart(port, `player-${starts.length}`))
-    stop()
-    const times = await Promise.all(starts)
-    const after = readUsage(server)
+  await sendStart(server.port, 'warm-up')
+  const before = readUsage(server)
 
-    expect(after.peakMb - before.peakMb).toBeLessThan(MAX_GROWTH_MB)
-    expect(after.peakMb).toBeLessThan(MAX_MEMORY_MB)
-    const limitMs = 1_000 * slowdown(after, before)
-    expect(times.filter((ms) => ms < limitMs).length / times.length).toBeGreaterThanOrEqual(0.9)
-    await eventually(
-      'all files and sockets are closed',
-      () => readUsage(server).descriptors <= before.descriptors,
-    )
-  } finally {
-    stop?.()
-  }
+  const stop = startAttack(server.port, attack)
+  const starts = Array.from({ length: STARTS }, async (_, index) => {
+    await delay(index * START_INTERVAL_MS)
+    return sendStart(server.port, `player-${index}`)
+  })
+  assert.deepEqual(new Set(await Promise.all(starts).finally(stop)), new Set([201]))
+
+  const { peakMb } = readUsage(server)
+  const limitMb = Math.min(before.peakMb + MAX_GROWTH_MB, MAX_MEMORY_MB)
+  assert.ok(peakMb < limitMb, `the peak memory grew from ${before.peakMb} to ${peakMb} MB`)
+  await eventually(
+    'all files and sockets are closed',
+    () => readUsage(server).descriptors <= before.descriptors,
+  )
 }
 
 /** Pipelines 20,000 start requests on each connection. */
 export function startFlood(token?: string): Attack {
-  return { requests: startRequest('mallory', token).repeat(20_000), readsResponses: true, holdMs: ATTACK_MS }
+  return {
+    requests: startRequest('mallory', token).repeat(20_000),
+    readsResponses: true,
+    holdMs: LONG_HOLD_MS,
+  }
 }
 
 /** Requests the path `count` times on each connection, and never reads. */
-export function unreadFlood(path: string, count: number, holdMs = ATTACK_MS): Attack {
+export function unreadFlood(path: string, count: number, holdMs = LONG_HOLD_MS): Attack {
   return { requests: `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`.repeat(count), readsResponses: false, holdMs }
 }
 

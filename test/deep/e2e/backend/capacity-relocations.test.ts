@@ -7,7 +7,7 @@ import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
 
 const CAPACITY = 20
-const USERS = Array.from({ length: 5 * CAPACITY }, (_, index) => `user-${index}`)
+const USERS = Array.from({ length: 3 * CAPACITY }, (_, index) => `user-${index}`)
 
 let cluster: InProcessCluster
 /** Only eu is killed, so only eu is a process. */

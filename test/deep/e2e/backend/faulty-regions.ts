@@ -1,12 +1,17 @@
 import { expect } from '@jest/globals'
-import type { Servers } from '../../../support/crash/servers.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
+import type { MainConfig } from '../../../../src/backend/config/server-config.ts'
+import { UndiciRegionClient } from '../../../../src/backend/forwarding/undici-region-client.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { listen } from '../../../../src/platform/http/listen.ts'
+import { bearer, JSON_HEADERS } from '../../../support/backend/api-fixture.ts'
+import { CONFIG, type MainServer, newMain } from '../../../support/backend/composed-main.ts'
+import { clusterCredentials } from '../../../support/cluster-credentials.ts'
+import { REGIONAL_NAMES } from '../../../support/crash/server-names.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { type Behavior, StubRegion } from './stub-region.ts'
 
-/** Long enough that a stub region, which registers only once, stays available for a whole test. */
+/** Long enough that a region, which registers only once, stays available for a whole test. */
 const INTERVAL_SECONDS = 3600
-/** Much longer than the request timeout, so reaching it means that main missed its deadline. */
-const CALLER_TIMEOUT_MS = 20_000
 
 export interface TestResponse {
   readonly status: number
@@ -14,62 +19,56 @@ export interface TestResponse {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-type RealServers = Pick<Servers, 'urlOf' | 'operatorToken' | 'close'>
-
-/** A main server with two real regions, plus any stub regions that a test adds. */
+/**
+ * A main server and the regions eu and us, plus any stub regions that a test adds. They talk over real sockets, but
+ * share one virtual clock, so a request times out only if the test advances that clock.
+ */
 export class FaultyRegions {
-  readonly servers: RealServers
-  readonly #token: string
-  readonly #stubs: StubRegion[] = []
-  #count = 0
+  readonly main: MainServer
+  readonly #cleanup = new AsyncDisposableStack()
+  readonly #urls = new Map<string, string>()
+  #stubCount = 0
 
-  private constructor(servers: RealServers, token: string) {
-    this.servers = servers
-    this.#token = token
+  private constructor(config: Partial<MainConfig>) {
+    const client = this.#cleanup.adopt(new UndiciRegionClient(), (opened) => opened.close())
+    this.main = newMain(config, undefined, { client })
   }
 
-  /** Runs the real servers in this process. */
-  static async start(environment: Readonly<Record<string, string>> = {}): Promise<FaultyRegions> {
-    const cluster = new InProcessCluster({
-      REQUEST_TIMEOUT_SECONDS: '3',
-      PLACEMENT_POLICY: 'first',
-      ...environment,
-    })
-    const servers = await cluster.addLocalServers()
-    return FaultyRegions.on({
-      urlOf: (name) => servers[name as keyof typeof servers].url,
-      operatorToken: () => cluster.operatorToken(),
-      close: () => cluster.close(),
-    })
+  /** Main knows only the `registered` regions, but a stub can forward to the others. */
+  static async start(
+    config: Partial<MainConfig> = {},
+    registered: readonly string[] = REGIONAL_NAMES,
+  ): Promise<FaultyRegions> {
+    const fleet = new FaultyRegions(config)
+    const { store, appDeps } = fleet.main
+    await fleet.#listen('main', fleet.main)
+    // Every server runs a forwarded start itself, so a main server can stand in for a regional one.
+    for (const region of REGIONAL_NAMES)
+      await fleet.#listen(region, newMain({ region }, undefined, { store, runtime: appDeps.runtime }))
+    for (const region of registered) await fleet.register({ region, url: fleet.urlOf(region) })
+    return fleet
   }
 
-  static async on(servers: RealServers): Promise<FaultyRegions> {
-    return new FaultyRegions(servers, await servers.operatorToken())
-  }
+  readonly urlOf = (server: string): string => this.#urls.get(server) ?? ''
 
   /**
-   * Registers a stub under a unique name that ranks after the real regions, so it receives only starts that prefer it.
+   * Registers a stub under a unique name that ranks after eu, so it receives only starts that prefer it or that eu fails.
    */
-  async stub(behavior: Behavior, instances = 1): Promise<StubRegion> {
-    this.#count += 1
-    const region = `faulty-${this.#count}`
-    let first: StubRegion | undefined
-    for (let instance = 0; instance < instances; instance++) {
-      const stub = new StubRegion(region, behavior)
-      await stub.listen()
-      this.#stubs.push(stub)
-      await this.register(stub, `i${instance}`)
-      first ??= stub
-    }
-    if (!first) throw new Error('a region has at least one server')
-    return first
+  async stub(
+    behavior: Behavior,
+    region = `faulty-${++this.#stubCount}`,
+    instance = 'i0',
+  ): Promise<StubRegion> {
+    const stub = this.#cleanup.adopt(new StubRegion(region, behavior), (opened) => opened.close())
+    await stub.listen()
+    await this.register(stub, instance)
+    return stub
   }
 
   /** Registers as an operator, because metrics omit the names of unauthenticated regions. */
-  async register(stub: Pick<StubRegion, 'region' | 'url'>, instance = 'i0'): Promise<void> {
-    const { region, url } = stub
+  async register({ region, url }: Pick<StubRegion, 'region' | 'url'>, instance = 'i0'): Promise<void> {
     const body = { region, base_url: url, instance, interval_seconds: INTERVAL_SECONDS }
-    const headers = { authorization: `Bearer ${this.#token}` }
+    const headers = bearer(clusterCredentials().issue('operator', 'tests'))
     expect(await this.post('main', '/api/regions/register', body, headers)).toMatchObject({ status: 200 })
   }
 
@@ -77,17 +76,19 @@ export class FaultyRegions {
     return this.post('main', '/game/start', body, headers)
   }
 
-  async post(
-    server: string,
-    path: string,
-    body: object,
-    headers: Record<string, string> = {},
-  ): Promise<TestResponse> {
-    return this.#fetch(server, path, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', ...headers },
-      body: JSON.stringify(body),
-    })
+  /** Sends a start that prefers the stub, and lets main's attempt time out once the stub has done its part. */
+  async startAndTimeOut(stub: StubRegion, userId: string, headers?: Record<string, string>) {
+    const received = stub.requests.length
+    const response = this.start({ user_id: userId, region: stub.region }, headers)
+    await eventually('the stub has the start', () => stub.requests.length > received)
+    await stub.idle()
+    await this.main.advance(CONFIG.requestTimeoutMs / 2)
+    return response
+  }
+
+  post(server: string, path: string, body: object, headers: Record<string, string> = {}) {
+    const init = { method: 'POST', headers: { ...JSON_HEADERS, ...headers }, body: JSON.stringify(body) }
+    return this.#fetch(server, path, init)
   }
 
   async sessionsOf(userId: string): Promise<Readonly<Record<string, unknown>>[]> {
@@ -95,25 +96,33 @@ export class FaultyRegions {
     return body['sessions'] as Record<string, unknown>[]
   }
 
-  /** Returns the value of the metric with this name and these labels. */
-  async metric(name: string, labels: Readonly<Record<string, string>>, server = 'main'): Promise<number> {
-    const text = await (await fetch(`${this.servers.urlOf(server)}/metrics`)).text()
-    const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`))
-    const found = lines.find((line) =>
-      Object.entries(labels).every(([label, value]) => line.includes(`${label}="${value}"`)),
-    )
-    return found === undefined ? 0 : Number(found.slice(found.lastIndexOf(' ')))
+  metric(name: string, labels: Readonly<Record<string, string>>): Promise<number> {
+    return readMetric(this.urlOf('main'), name, labels)
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#stubs.map((stub) => stub.close()))
-    await this.servers.close()
+  close(): Promise<void> {
+    return this.#cleanup.disposeAsync()
+  }
+
+  async #listen(name: string, { app }: MainServer): Promise<void> {
+    const server = await listen(app, { host: '127.0.0.1', port: 0, log: silentLogger })
+    this.#cleanup.defer(() => server.close(0))
+    this.#urls.set(name, `http://127.0.0.1:${server.port}`)
   }
 
   async #fetch(server: string, path: string, init: RequestInit): Promise<TestResponse> {
-    const signal = AbortSignal.timeout(CALLER_TIMEOUT_MS)
-    const response = await fetch(`${this.servers.urlOf(server)}${path}`, { ...init, signal })
+    const response = await fetch(this.urlOf(server) + path, init)
     const body = (await response.json()) as Record<string, unknown>
     return { status: response.status, headers: response.headers, body }
   }
+}
+
+/** Returns the value of the metric with this name and these labels. */
+export async function readMetric(url: string, name: string, labels: Readonly<Record<string, string>>) {
+  const text = await (await fetch(`${url}/metrics`)).text()
+  const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`))
+  const found = lines.find((line) =>
+    Object.entries(labels).every(([label, value]) => line.includes(`${label}="${value}"`)),
+  )
+  return found === undefined ? 0 : Number(found.slice(found.lastIndexOf(' ')))
 }

@@ -1,11 +1,7 @@
 // Tests a region that creates the session but whose response main cannot use.
-import { once } from 'node:events'
-import type { Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { REGIONAL_NAMES } from '../../../support/crash/server-names.ts'
 import { FaultyRegions } from './faulty-regions.ts'
 import { type Behavior, JSON_TYPE, rawResponse, proxy, proxyTo } from './stub-region.ts'
-import { eventually } from '../../../support/eventually.ts'
 
 let users = 0
 function newUser(): string {
@@ -13,9 +9,8 @@ function newUser(): string {
   return `user-${users}`
 }
 
-const untilMainTimesOut = async (_response: string, socket: Socket) => {
-  if (!socket.destroyed) await once(socket, 'close')
-}
+const TOO_LATE = 'the region responds too late'
+const neverRespond = () => {}
 
 describe('when a region creates a session but its response is lost', () => {
   let fleet: FaultyRegions
@@ -26,10 +21,10 @@ describe('when a region creates a session but its response is lost', () => {
 
   afterAll(() => fleet.close())
 
-  const at = (region: string) => () => fleet.servers.urlOf(region)
+  const at = (region: string) => () => fleet.urlOf(region)
 
   it.each<[string, Behavior]>([
-    ['the region responds too late', proxyTo(at('us'), untilMainTimesOut)],
+    [TOO_LATE, proxyTo(at('us'), neverRespond)],
     ['resets', proxyTo(at('us'), (_response, socket) => void socket.resetAndDestroy())],
     ['breaks off', proxyTo(at('us'), (response, socket) => void socket.end(response.slice(0, -9)))],
     ['answers garbage', proxyTo(at('us'), (_response, socket) => void socket.end('garbage'))],
@@ -41,16 +36,19 @@ describe('when a region creates a session but its response is lost', () => {
       'the region reports that it is full',
       proxyTo(at('us'), (_response, socket) => void socket.end(rawResponse(429, JSON_TYPE, '{}'))),
     ],
-  ])('[FWD-22] the next region and a retry both find the session: %s', async (_, behavior) => {
+  ])('[FWD-22] the next region and a retry both find the session: %s', async (fault, behavior) => {
     const stub = await fleet.stub(behavior)
     for (const key of [undefined, 'a-key']) {
       const user = newUser()
       const headers: Record<string, string> = key === undefined ? {} : { 'idempotency-key': key }
-      const response = await fleet.start({ user_id: user, region: stub.region }, headers)
+      const start = () =>
+        fault === TOO_LATE
+          ? fleet.startAndTimeOut(stub, user, headers)
+          : fleet.start({ user_id: user, region: stub.region }, headers)
+      const response = await start()
       expect(response).toMatchObject({ status: 200, body: { user_id: user, region: 'us', status: 'active' } })
       if (key === undefined) expect(response.body['session_id']).toBe(stub.requests[0]?.sessionId)
-      const retry = await fleet.start({ user_id: user, region: stub.region }, headers)
-      expect(retry).toMatchObject({ status: 200, body: response.body })
+      expect(await start()).toMatchObject({ status: 200, body: response.body })
       expect(await fleet.sessionsOf(user)).toEqual([response.body])
     }
     await stub.idle()
@@ -59,7 +57,7 @@ describe('when a region creates a session but its response is lost', () => {
   it('[FWD-22] a start request that reaches two regions concurrently creates one session', async () => {
     const stub = await fleet.stub(async (start, socket) => {
       const [response = ''] = await Promise.all(
-        ['eu', 'us', 'us', 'eu'].map((region) => proxy(fleet.servers.urlOf(region), start)),
+        ['eu', 'us', 'us', 'eu'].map((region) => proxy(fleet.urlOf(region), start)),
       )
       socket.end(response)
     })
@@ -77,12 +75,12 @@ describe('when a region creates a session but its response is lost', () => {
     expect({ status, region: body['region'] }).toEqual({ status: 201, region: 'eu' })
     const [start] = stub.requests
     if (!start) throw new Error('the stand-in was not asked')
-    expect(await proxy(fleet.servers.urlOf('us'), start)).toContain(JSON.stringify(body))
+    expect(await proxy(fleet.urlOf('us'), start)).toContain(JSON.stringify(body))
     expect(await fleet.sessionsOf(user)).toEqual([body])
 
     const exit = await fleet.post('us', '/game/exit', { session_id: body['session_id'] })
     const ended = { ...body, status: 'exited', exited_at: exit.body['exited_at'] }
-    expect(await proxy(fleet.servers.urlOf('us'), start)).toContain('"status":"exited"')
+    expect(await proxy(fleet.urlOf('us'), start)).toContain('"status":"exited"')
     expect(await fleet.sessionsOf(user)).toEqual([ended])
   })
 })
@@ -91,23 +89,17 @@ describe('a main server that does not accept sessions', () => {
   let fleet: FaultyRegions
 
   beforeAll(async () => {
-    fleet = await FaultyRegions.start({ MAIN_ACCEPTS_SESSIONS: 'false' })
-    for (const region of REGIONAL_NAMES) await fleet.post('main', `/api/regions/${region}/drain`, {})
-    await eventually('main knows that the regions are drained', async () => {
-      const response = await fleet.start({ user_id: newUser() })
-      return response.body['code'] === 'no_region'
-    })
+    fleet = await FaultyRegions.start({ mainAcceptsSessions: false }, [])
   })
 
   afterAll(() => fleet.close())
 
-  /** A drained region still runs the starts that reach it. */
-  const atUs = () => fleet.servers.urlOf('us')
+  const atUs = () => fleet.urlOf('us')
 
   it('[FWD-25] reports an unknown outcome if the only region may have created the session, and a retry resolves it', async () => {
-    const stub = await fleet.stub(proxyTo(atUs, untilMainTimesOut))
+    const stub = await fleet.stub(proxyTo(atUs, neverRespond))
     const user = newUser()
-    const response = await fleet.start({ user_id: user, region: stub.region })
+    const response = await fleet.startAndTimeOut(stub, user)
     expect(response).toMatchObject({ status: 503, body: { code: 'outcome_unknown' } })
     expect(response.headers.get('retry-after')).toBe('1')
     const [session] = await fleet.sessionsOf(user)

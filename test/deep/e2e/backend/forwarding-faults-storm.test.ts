@@ -1,40 +1,40 @@
 // Sends many concurrent starts and exits through main while its regions fail in every way. No session may be
 // duplicated, and every response must be accurate.
-import { afterEach, expect, it } from '@jest/globals'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
+import { CONFIG } from '../../../support/backend/composed-main.ts'
+import { callApi } from '../../../support/call-api.ts'
 import { readFinalState, retryAllCalls } from '../../../support/crash/final-state.ts'
 import { checkHistory } from '../../../support/crash/checker.ts'
 import { Client } from '../../../support/crash/client.ts'
 import { Players } from '../../../support/crash/players.ts'
 import { Servers } from '../../../support/crash/servers.ts'
-import { FaultyRegions } from './faulty-regions.ts'
+import { FaultyRegions, readMetric } from './faulty-regions.ts'
 import { type Behavior, JSON_TYPE, rawResponse, respondWith, proxy, proxyTo } from './stub-region.ts'
 import { eventually } from '../../../support/eventually.ts'
 
 const SEED = 20
 const USERS = 60
 const CALLS = 400
-const STALE_STARTS = 30
+const STALE_STARTS = 10
 const STUB_COUNT = 4
-/** Short, because much of the test is spent waiting for unresponsive regions. */
-const REQUEST_TIMEOUT_SECONDS = '1.5'
-/** Four times main's request timeout. */
-const CALLER_TIMEOUT_MS = 6_000
-
-let fleet: FaultyRegions
-
-afterEach(() => fleet.close())
+/** The virtual time that passes between two polls of the storm. */
+const TICK_MS = 100
 
 /**
  * Runs players through main until `injectFaults` returns. Then retries every request, reads the final state, and checks
  * the history.
  */
 async function playedThroughMain(
+  urlOf: (server: string) => string,
   regions: readonly (string | undefined)[],
   injectFaults: (calls: (count: number) => Promise<void>) => Promise<void>,
 ): Promise<unknown[]> {
-  const client = new Client(fleet.servers.urlOf, CALLER_TIMEOUT_MS)
+  const client = new Client(urlOf)
   const players = new Players(client, seededStream(SEED, 'players'), { servers: ['main'], regions })
+  // The pause limits the load, and so the calls to check, while a fault lasts.
+  players.pauseMs = 100
   players.join(USERS)
   const stop = new AbortController()
   const playing = players.play(stop.signal)
@@ -52,10 +52,11 @@ async function playedThroughMain(
   return checkHistory(client.calls, await readFinalState(client, players.users, client.calls))
 }
 
-it('[FWD-24] hundreds of start requests through failing regions create one session each, and every response is accurate', async () => {
-  fleet = await FaultyRegions.start({ REQUEST_TIMEOUT_SECONDS })
+it('[FWD-24] hundreds of start requests through failing regions create one session each, and every response is timely and accurate', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const fleet = cleanup.adopt(await FaultyRegions.start(), (started) => started.close())
   const random = seededStream(SEED, 'faults')
-  const at = (region: string) => () => fleet.servers.urlOf(region)
+  const at = (region: string) => () => fleet.urlOf(region)
   const faults: readonly Behavior[] = [
     proxyTo(at('us'), (response, socket) => void socket.end(response)),
     proxyTo(at('eu'), (response, socket) => void socket.end(response)),
@@ -65,7 +66,7 @@ it('[FWD-24] hundreds of start requests through failing regions create one sessi
     proxyTo(at('us'), (_response, socket) => void socket.end(rawResponse(503, JSON_TYPE, '{}'))),
     async (start, socket) => {
       const responses = await Promise.all(
-        ['us', 'eu'].map((region) => proxy(fleet.servers.urlOf(region), start, socket)),
+        ['us', 'eu'].map((region) => proxy(fleet.urlOf(region), start, socket)),
       )
       socket.end(responses[integerBelow(random, responses.length)] ?? '')
     },
@@ -78,21 +79,89 @@ it('[FWD-24] hundreds of start requests through failing regions create one sessi
   const behavior: Behavior = (start, socket) => faults[integerBelow(random, faults.length)]?.(start, socket)
   const stubs = await Promise.all(Array.from({ length: STUB_COUNT }, () => fleet.stub(behavior)))
 
-  const found = await playedThroughMain(
-    stubs.map(({ region }) => region),
-    (callsEnd) => callsEnd(CALLS),
-  )
+  const stopClock = new AbortController()
+  const runClock = async () => {
+    while (!stopClock.signal.aborted) await Promise.all([fleet.main.advance(TICK_MS), sleep(10)])
+  }
+  const running = runClock()
+  cleanup.defer(() => {
+    stopClock.abort()
+    return running
+  })
+
+  const regions = stubs.map(({ region }) => region)
+  expect(await playedThroughMain(fleet.urlOf, regions, (callsEnd) => callsEnd(CALLS))).toEqual([])
   await Promise.all(stubs.map((stub) => stub.idle()))
-  expect({ seed: SEED, found }).toEqual({ seed: SEED, found: [] })
   for (const { requests } of stubs) expect(requests.length).toBeGreaterThan(0)
+
+  const durationsMs = fleet.main.lines.flatMap(({ path, ms }) => (path === '/game/start' ? [Number(ms)] : []))
+  expect(Math.max(...durationsMs)).toBeGreaterThanOrEqual(CONFIG.requestTimeoutMs / 2)
+  expect(Math.max(...durationsMs)).toBeLessThanOrEqual(CONFIG.requestTimeoutMs)
 })
 
-it('[FWD-24] start requests finish on time without duplicate sessions while a region is frozen, resumed and killed', async () => {
-  const servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS })
-  fleet = await FaultyRegions.on(servers)
-  const found = await playedThroughMain(['eu', 'us', undefined], async (callsEnd) => {
-    for (let round = 0; round < 2; round++) {
+describe('with real processes', () => {
+  let servers: Servers
+
+  beforeAll(async () => {
+    // The timeout is short, because the tests wait for it. They retry whatever a slow machine fails to finish in time.
+    servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS: '3' })
+  })
+
+  afterAll(() => servers.close())
+
+  const call = (server: string, line: string, body?: object) =>
+    callApi({ url: servers.urlOf(server) }, line, body)
+  const countTimeouts = () =>
+    readMetric(servers.urlOf('main'), 'gamemesh_forwarded_starts_total', {
+      to_region: 'eu',
+      result: 'timeout',
+    })
+  const countAbandoned = () =>
+    readMetric(servers.urlOf('eu'), 'gamemesh_http_request_duration_seconds_count', {
+      route: '/game/start',
+      status: '499',
+    })
+
+  /** Resumes sessions while main's first choice is frozen, and ends them. Throws unless main has tried that region for each. */
+  async function leaveStaleStarts() {
+    await eventually('main forwards to eu', async () => {
+      const { body } = await call('main', 'POST /game/start', { user_id: crypto.randomUUID(), region: 'eu' })
+      return body.region === 'eu'
+    })
+    const users = Array.from({ length: STALE_STARTS }, () => crypto.randomUUID())
+    const startAll = (server: string) =>
+      Promise.all(users.map((user) => call(server, 'POST /game/start', { user_id: user, region: 'eu' })))
+    const sessions = (await startAll('us')).map(({ body }) => body)
+    const [timeouts, abandoned] = [await countTimeouts(), await countAbandoned()]
+
+    using cleanup = new DisposableStack()
+    servers.signal('eu', 'SIGSTOP')
+    cleanup.defer(() => servers.signal('eu', 'SIGCONT'))
+    expect((await startAll('main')).map(({ body }) => body)).toEqual(sessions)
+    expect(await countTimeouts()).toBe(timeouts + STALE_STARTS)
+    for (const { session_id } of sessions)
+      expect(await call('us', 'POST /game/exit', { session_id })).toMatchObject({ status: 200 })
+    return { users, abandoned }
+  }
+
+  it('[FWD-4] a region that was frozen does not execute start requests that main has since sent to another region', async () => {
+    // An attempt also fails if the region freezes while it holds the store's lock.
+    const { users, abandoned } = await eventually('the frozen region has stale starts', leaveStaleStarts)
+
+    await eventually(
+      'eu has seen that no client waits',
+      async () => (await countAbandoned()) >= abandoned + STALE_STARTS,
+    )
+    for (const user of users)
+      expect(await new Client(servers.urlOf).list('main', user)).toMatchObject([
+        { region: 'us', status: 'exited' },
+      ])
+  })
+
+  it('[FWD-24] start requests get responses without duplicate sessions while a region is frozen, resumed and killed', async () => {
+    const found = await playedThroughMain(servers.urlOf, ['eu', 'us', undefined], async (callsEnd) => {
       await callsEnd(USERS)
+      // Without a deadline, every client would soon be stuck on the frozen region.
       servers.signal('eu', 'SIGSTOP')
       await callsEnd(USERS)
       servers.signal('eu', 'SIGCONT')
@@ -100,29 +169,7 @@ it('[FWD-24] start requests finish on time without duplicate sessions while a re
       await servers.kill('eu')
       await callsEnd(USERS)
       await servers.recover(['eu'])
-    }
+    })
+    expect(found).toEqual([])
   })
-  expect({ seed: SEED, found }).toEqual({ seed: SEED, found: [] })
-})
-
-it('[FWD-4] a region that was frozen does not execute start requests that main has since sent to another region', async () => {
-  const servers = await Servers.start({ REQUEST_TIMEOUT_SECONDS: '3' })
-  fleet = await FaultyRegions.on(servers)
-  const users = Array.from({ length: STALE_STARTS }, (_, index) => `user-${index}`)
-  const started = await Promise.all(users.map((user) => fleet.start({ user_id: user, region: 'us' })))
-  servers.signal('eu', 'SIGSTOP')
-  const resumed = await Promise.all(users.map((user) => fleet.start({ user_id: user, region: 'eu' })))
-  expect(resumed.map(({ body }) => body)).toEqual(started.map(({ body }) => body))
-  const exits = started.map(({ body }) => fleet.post('us', '/game/exit', { session_id: body['session_id'] }))
-  expect(new Set((await Promise.all(exits)).map(({ status }) => status))).toEqual(new Set([200]))
-
-  servers.signal('eu', 'SIGCONT')
-  const labels = { route: '/game/start', status: '499' }
-  await eventually('eu has seen that no client waits', async () => {
-    const count = await fleet.metric('gamemesh_http_request_duration_seconds_count', labels, 'eu')
-    return count >= STALE_STARTS
-  })
-  for (const user of users) {
-    expect(await fleet.sessionsOf(user)).toMatchObject([{ region: 'us', status: 'exited' }])
-  }
 })

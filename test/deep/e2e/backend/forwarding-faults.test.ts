@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { INITIAL_COOLDOWN_MS } from '../../../../src/backend/regions/dispatch/breakers.ts'
+import { CONFIG } from '../../../support/backend/composed-main.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { FaultyRegions } from './faulty-regions.ts'
 import {
@@ -176,7 +178,9 @@ describe('a start request fails over to the next region', () => {
   ])('[FWD-4] when the first region %s (%s)', async (_, reason, behavior) => {
     const stub = await fleet.stub(behavior)
     const user = newUser()
-    const { status, body } = await fleet.start({ user_id: user, region: stub.region })
+    const { status, body } = await (reason === 'timeout'
+      ? fleet.startAndTimeOut(stub, user)
+      : fleet.start({ user_id: user, region: stub.region }))
     expect({ status, body }).toMatchObject({
       status: 201,
       body: { user_id: user, region: 'eu', status: 'active' },
@@ -202,12 +206,21 @@ describe('a start request fails over to the next region', () => {
   })
 
   it('[FWD-4] within its deadline when several regions fail in a row', async () => {
-    const stub = await fleet.stub(() => {}, 4)
+    const stubs = await Promise.all(
+      ['a', 'b', 'c', 'd'].map((instance) => fleet.stub(() => {}, 'silent', instance)),
+    )
     const user = newUser()
-    const response = await fleet.start({ user_id: user, region: stub.region })
-    expect([201, 503]).toContain(response.status)
-    if (response.status === 503) expect(response.headers.get('retry-after')).toBe('1')
-    expect((await fleet.sessionsOf(user)).length).toBeLessThanOrEqual(1)
+    const response = fleet.start({ user_id: user, region: 'silent' })
+
+    for (let attempt = 1; attempt <= stubs.length; attempt++) {
+      await eventually(
+        'main tries another server',
+        () => stubs.flatMap(({ requests }) => requests).length === attempt,
+      )
+      await fleet.main.advance(CONFIG.requestTimeoutMs / 2 ** attempt)
+    }
+    expect(await response).toMatchObject({ status: 201, body: { region: 'eu' } })
+    expect(await fleet.sessionsOf(user)).toHaveLength(1)
   })
 })
 
@@ -252,22 +265,22 @@ describe("a region's circuit breaker", () => {
       expect((await request()).body['region']).toBe('eu')
     expect(await changes(stub.region, 'open')).toBe(1)
     expect(await left(stub.region)).toBe(1)
-    const many = await Promise.all(Array.from({ length: 20 }, request))
-    expect(new Set(many.map(({ status }) => status))).toEqual(new Set([201]))
-    await eventually('one start tries, and fails', async () => {
-      await request()
-      return (await changes(stub.region, 'half-open')) > 0
-    })
-    // Regardless of timing, exactly one start gets through after each cooldown.
-    const tries = await changes(stub.region, 'half-open')
-    expect(stub.requests).toHaveLength(FAILURES_UNTIL_OPEN + tries)
-    expect(await changes(stub.region, 'open')).toBe(1 + tries)
+    const requestMany = async () => {
+      const responses = await Promise.all(Array.from({ length: 20 }, request))
+      expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([201]))
+    }
+    await requestMany()
+    expect(stub.requests).toHaveLength(FAILURES_UNTIL_OPEN)
+
+    await fleet.main.advance(INITIAL_COOLDOWN_MS)
+    await requestMany()
+    expect(stub.requests).toHaveLength(FAILURES_UNTIL_OPEN + 1)
+    expect([await changes(stub.region, 'half-open'), await changes(stub.region, 'open')]).toEqual([1, 2])
 
     stub.behavior = respondWith(201, sessionOf)
-    await eventually('one start tries, and succeeds', async () => {
-      await request()
-      return (await changes(stub.region, 'closed')) === 1
-    })
+    await fleet.main.advance(2 * INITIAL_COOLDOWN_MS)
+    await request()
+    expect(await changes(stub.region, 'closed')).toBe(1)
     expect(await left(stub.region)).toBe(0)
     const before = stub.requests.length
     await request()
@@ -276,8 +289,7 @@ describe("a region's circuit breaker", () => {
 
   it("[FWD-5] does not affect the region's other servers", async () => {
     const stub = await fleet.stub(respondWith(500, 'broken'))
-    const other = await fleet.stub(respondWith(201, sessionOf))
-    await fleet.register({ region: stub.region, url: other.url }, 'i1')
+    const other = await fleet.stub(respondWith(201, sessionOf), stub.region, 'i1')
     for (let index = 0; index < FAILURES_UNTIL_OPEN * 2; index++)
       expect((await fleet.start({ user_id: newUser(), region: stub.region })).status).toBe(201)
     expect(await changes(stub.region, 'open')).toBeGreaterThan(0)

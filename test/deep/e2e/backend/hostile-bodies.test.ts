@@ -30,7 +30,7 @@ const it = itNeeding('Linux', 'loopback addresses besides 127.0.0.1')
 
 describe.each(ROUTES)('$field', ({ path, body, status }) => {
   it('[HTTP-46] costs about as much with numeric keys as with ordinary keys', async () => {
-    await using cluster = new ProcessCluster()
+    await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
     const server = await cluster.addServer()
 
     async function flood(item: string, subnet: number) {
@@ -47,10 +47,8 @@ describe.each(ROUTES)('$field', ({ path, body, status }) => {
       }
       const statuses = (await Promise.all(Array.from({ length: SENDERS }, (_, index) => send(index)))).flat()
       const { peakMb, runningNs } = readUsage(server)
-      // A busy machine can make the server shed some of the requests.
-      expect(statuses.filter((other) => other !== 503)).toContain(status)
-      const parsed = statuses.filter((other) => other === status).length
-      return { peakMb, cpuNs: (runningNs - before.runningNs) / parsed }
+      expect(new Set(statuses)).toEqual(new Set([status]))
+      return { peakMb, cpuNs: runningNs - before.runningNs }
     }
 
     const ordinary = await flood('{"abc":0}', 1)

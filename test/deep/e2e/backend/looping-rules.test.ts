@@ -12,19 +12,19 @@ it('[MATCH-221, MATCH-231] other players keep playing while rules loop forever i
   await using cluster = new ProcessCluster({
     MATCH_QUEUES: { duel: { teams: 2, team_size: 1, rules: RULES } },
   })
-  const { main, eu, us } = await cluster.addLocalServers()
+  const server = await cluster.addServer()
   await using cleanup = new AsyncDisposableStack()
 
   const disconnected: string[] = []
-  const startSession = async (userId: string, region: string) => {
-    const session = await (await connect(main.url)).start(userId, { region })
+  const startSession = async (userId: string) => {
+    const session = await (await connect(server.url)).start(userId)
     cleanup.defer(() => session.exit())
     session.on('connection', ({ status }) => status === 'reconnecting' && disconnected.push(userId))
     return session
   }
   const startMatch = async (name: string) => {
-    const host = await (await startSession(`${name}-host`, 'eu')).createLobby('duel')
-    const guest = await (await startSession(`${name}-guest`, 'us')).joinLobby(host.code ?? '')
+    const host = await (await startSession(`${name}-host`)).createLobby('duel')
+    const guest = await (await startSession(`${name}-guest`)).joinLobby(host.code ?? '')
     await host.start()
     return { host, guest }
   }
@@ -41,10 +41,8 @@ it('[MATCH-221, MATCH-231] other players keep playing while rules loop forever i
     inView.host.move('view'),
   ])
 
-  const countTimeouts = (step: string) => {
-    const log = [main, eu, us].map((server) => server.log()).join('\n')
-    return log.match(new RegExp(`"step":"${step}".*more than 250 ms`, 'g'))?.length ?? 0
-  }
+  const countTimeouts = (step: string) =>
+    server.log().match(new RegExp(`"step":"${step}".*more than 250 ms`, 'g'))?.length ?? 0
 
   let moveCount = 0
   // The second timeout is the timer's retry.
@@ -68,8 +66,6 @@ it('[MATCH-221, MATCH-231] other players keep playing while rules loop forever i
 
   for (const step of ['move', 'view'])
     await eventually(`the timeout in the ${step} is logged`, async () => countTimeouts(step) > 0)
-  const metrics = await Promise.all(
-    [main, eu, us].map(async ({ url }) => (await fetch(`${url}/metrics`)).text()),
-  )
-  expect(metrics.join()).toMatch(/gamemesh_rules_failures_total\{queue="duel",reason="timeout".*\} [1-9]/)
+  const metrics = await (await fetch(`${server.url}/metrics`)).text()
+  expect(metrics).toMatch(/gamemesh_rules_failures_total\{queue="duel",reason="timeout".*\} [1-9]/)
 })

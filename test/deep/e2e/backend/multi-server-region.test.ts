@@ -40,6 +40,11 @@ beforeAll(async () => {
   for (const INSTANCE_ID of ['a', 'b'] as const)
     await cluster.addServer({ ...regional, INSTANCE_ID }, { beforeStart: () => void starts[INSTANCE_ID]++ })
   await eventually('main knows both servers', async () => (await listed()).length === 2)
+  // Until they are in the mesh, a pause of three heartbeats would make them unavailable.
+  await eventually(
+    'both servers are in the mesh',
+    async () => (await (await fetch(`${mainUrl}/api/servers`)).text()).match(/"region":"eu"/g)?.length === 2,
+  )
 })
 
 afterAll(() => cluster.close())

@@ -17,6 +17,7 @@ const cluster = new ProcessCluster({
   MATCH_WEBHOOK_SECRET: Buffer.alloc(32, 7).toString('base64'),
   OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
   OTEL_BSP_SCHEDULE_DELAY: '50',
+  REQUEST_TIMEOUT_SECONDS: '60',
 })
 const receiver = new OtlpReceiver({ responds: true })
 /** The `traceparent` headers of the allocator's requests, by pool. */
@@ -106,7 +107,10 @@ it('[MATCH-80] a trace links a sampled ticket to the matcher and to each allocat
 
 it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and doctor reports that server', async () => {
   const doctor = () => callCli(['doctor'], { environment: { DATA_DIR: cluster.dataDir } })
-  expect((await doctor()).stdout).toMatch(/^ok +all servers have the same queue file and rules$/m)
+  // The doctor omits a server that is slow to respond, so each check is retried.
+  await eventually('the doctor finds no difference', async () =>
+    /^ok +all servers have the same queue file and rules$/m.test((await doctor()).stdout),
+  )
   const matchId = await play(mainUrl, 'listed', 'e'.repeat(32))
   const [noFile, otherFile] = await Promise.all([
     cluster.addServer({ REGION: 'us', MAIN_SERVER_URL: mainUrl, MATCH_QUEUES: '' }),
@@ -115,20 +119,24 @@ it('[MATCH-80, CLI-21] a server without a queue file lists the queues, and docto
   await eventually('us has the report of main', async () =>
     (await listQueues(noFile.url)).recent_matches.find(({ match_id: id }) => id === matchId),
   )
+
+  const status = await eventually('the doctor reports every server', async () => {
+    const report = await doctor()
+    const [, groups = ''] =
+      /^error +queue duel differs between the servers.*?: (.*)\n +deploy the same MATCH_QUEUES/m.exec(
+        report.stdout,
+      ) ?? []
+    const regions = groups.split('; ').map((group) => new Set(group.match(/^missing|\w+(?= at )/g)))
+    expect(new Set(regions)).toEqual(
+      new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['missing', 'us'])]),
+    )
+    return report.status
+  })
+  expect(status).toBe(1)
+
   await eventually('eu has joined asia', async () =>
     (await (await fetch(`${euUrl}/api/servers`)).text()).includes('"asia"'),
   )
-
-  const { stdout, status } = await doctor()
-  const [, groups = ''] =
-    /^error +queue duel differs between the servers.*?: (.*)\n +deploy the same MATCH_QUEUES/m.exec(stdout) ??
-    []
-  const regions = groups.split('; ').map((group) => new Set(group.match(/^missing|\w+(?= at )/g)))
-  expect(new Set(regions)).toEqual(
-    new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['missing', 'us'])]),
-  )
-  expect(status).toBe(1)
-
   await otherFile.kill()
   expect((await listQueues(euUrl)).unresponsive_servers).toContainEqual({
     name: new URL(otherFile.url).host,

@@ -16,6 +16,7 @@ import { ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { itNeeding } from '../../../support/needs.ts'
 import { writeQueueFile } from '../../../support/queues.ts'
+import { sendWithRetries } from '../../../support/waiting-player.ts'
 import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
 
 const SOLO = { teams: 1, team_size: 1 }
@@ -79,7 +80,7 @@ itNeeding('POSIX signals')(
 
 it('[RULES-6, UPG-93] two servers each run their own version of a module, and doctor reports it', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-rules-'))
-  await using cluster = new ProcessCluster()
+  await using cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
   const rules = join(folder.path, 'rules.mjs')
   const addServer = (version: string, env = {}) => {
     writeFileSync(rules, `${VIEW}export const reduce = (state) => ({ state: (state ?? '') + '${version}' })`)
@@ -87,18 +88,13 @@ it('[RULES-6, UPG-93] two servers each run their own version of a module, and do
   }
   const main = await addServer('a')
   const eu = await addServer('b', { REGION: 'eu', MAIN_SERVER_URL: main.url })
-  const send = async (method: string, url: string, body: object) =>
-    (
-      await fetch(url, {
-        method,
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify(body),
-      })
-    ).json()
-  const { match } = await send('PUT', `${main.url}/game/players/ann/ticket`, { queue: 'solo', lobby: 'new' })
+  const { match } = await sendWithRetries('PUT', `${main.url}/game/players/ann/ticket`, {
+    queue: 'solo',
+    lobby: 'new',
+  })
   const path = `/game/matches/${match.match_id}`
-  await send('POST', `${main.url}${path}/start`, { user_id: 'ann' })
-  const { state } = await send('POST', `${eu.url}${path}/moves`, {
+  await sendWithRetries('POST', `${main.url}${path}/start`, { user_id: 'ann' })
+  const { state } = await sendWithRetries('POST', `${eu.url}${path}/moves`, {
     user_id: 'ann',
     move: 1,
     state_version: 1,

@@ -1,13 +1,14 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
+import { callApi } from '../../../support/call-api.ts'
+import { InProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
-const PLAYERS = 4
-/** The pause between a player's starts, which leaves CPU time for other tests. */
-const PAUSE_MS = 80
-/** Servers detect a rotation within 2 s, and start authenticating with the new secret 10 s later. */
-const PLAY_AFTER_RENEWAL_MS = 13_000
+const PAUSE_MS = 100
+/** A server starts authenticating with the new secret 10 s after it has detected the rotation. */
+const SWITCH_AFTER_MS = 10_000
 
 const sign = createSigner({ key: PLAYER_KEY, algorithm: 'HS256', expiresIn: 600_000 })
 
@@ -23,35 +24,32 @@ async function startIn(mainUrl: string, region: string, userId: string): Promise
   return response.status === 201 && body.includes(`"region":"${region}"`) ? undefined : body
 }
 
-it('[ACC-2] every start request succeeds and reaches its region while the secret is rotated under load', async () => {
-  await using cluster = new ProcessCluster({ PLAYER_KEY, LOG_LEVEL: 'warn' })
-  const { main, eu, us } = await cluster.addLocalServers()
+it('[ACC-2] every start request succeeds and reaches its region while the secret is rotated', async () => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const servers = await cluster.addLocalServers()
   const tokenBefore = await cluster.operatorToken()
-  const stop = new AbortController()
-  const errors: string[] = []
-  let starts = 0
-  const play = async (player: number) => {
-    while (!stop.signal.aborted) {
-      const error = await startIn(main.url, starts % 2 === 0 ? 'eu' : 'us', `player-${player}-${starts++}`)
-      if (error !== undefined) errors.push(error)
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
-    }
+  const startInRegions = async () => {
+    for (const region of ['eu', 'us'])
+      expect(await startIn(servers.main.url, region, crypto.randomUUID())).toBeUndefined()
   }
-  const playing = Promise.all(Array.from({ length: PLAYERS }, (_, player) => play(player)))
-  const renewal = await cluster.run(['secret', '--renew'])
-  await new Promise((resolve) => setTimeout(resolve, PLAY_AFTER_RENEWAL_MS))
-  stop.abort()
-  await playing
-  expect(renewal).toMatchObject({ status: 0, stderr: '' })
-  const tokenAfter = await cluster.operatorToken()
-  expect(tokenAfter).not.toBe(tokenBefore)
-  for (const { url } of [main, eu, us]) {
-    const headers = { authorization: `Bearer ${tokenAfter}` }
-    expect((await fetch(`${url}/api/servers`, { headers })).status).toBe(200)
+
+  const state = { hasSwitched: false }
+  const play = async () => {
+    while (!state.hasSwitched) await Promise.all([startInRegions(), sleep(PAUSE_MS)])
+    await startInRegions()
   }
-  expect(errors).toEqual([])
-  expect(starts).toBeGreaterThan(100)
-  expect(main.log() + eu.log() + us.log()).toBe('')
+  const rotate = async () => {
+    expect(await cluster.run(['secret', '--renew'])).toMatchObject({ status: 0, stderr: '' })
+    const token = await cluster.operatorToken()
+    expect(token).not.toBe(tokenBefore)
+    for (const server of Object.values(servers))
+      await eventually(
+        'the new token is accepted',
+        async () => (await callApi(server, 'GET /api/servers', undefined, token)).status === 200,
+      )
+    await sleep(SWITCH_AFTER_MS)
+  }
+  await Promise.all([play(), rotate().finally(() => (state.hasSwitched = true))])
 })
 
 it('[ACC-2] a server that starts right after a secret rotation accepts the first request that main forwards', async () => {

@@ -22,8 +22,10 @@ itNeeding('Linux')(
       runner.run('match', { stateJson: String(length), userId: 'ann', nowMs: 0 }, timeoutMs)
     const threadsBefore = countThreads()
 
-    expect(search(STUCK_LENGTH, 20).result).toEqual({ isInterrupted: true })
-    for (let call = 0; call < 5; call++) expect(search(STUCK_LENGTH, 20)).toMatchObject({ isBusy: true })
+    // On a busy machine, a call can be interrupted before it reaches the search.
+    await eventually('a call is stuck', () => search(STUCK_LENGTH, 20).isBusy)
+    for (let call = 0; call < 5; call++)
+      expect(search(STUCK_LENGTH, 20)).toMatchObject({ isBusy: true, result: { isInterrupted: true } })
     // The worker has a timer's thread while it runs a call.
     expect(countThreads() - threadsBefore).toBeLessThanOrEqual(1)
 

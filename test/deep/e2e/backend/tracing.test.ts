@@ -12,8 +12,8 @@ import type { ServerProcess } from '../../../support/server-process.ts'
 const CLIENT_TRACE = 'a'.repeat(32)
 const CLIENT_SPAN = 'b'.repeat(16)
 const CLIENT_HEADERS = { traceparent: `00-${CLIENT_TRACE}-${CLIENT_SPAN}-01`, 'gamemesh-traced': 'true' }
-/** Longer than a shutdown takes on a busy machine. */
-const COLLECTOR_TIMEOUT_MS = 60_000
+/** Longer than the test's timeout, so a shutdown that waits for the collector fails the test. */
+const COLLECTOR_TIMEOUT_MS = 3_600_000
 /** Writes to stderr when the SDK is loaded. */
 const REPORT_SDK = `data:text/javascript,import { registerHooks } from 'node:module';
 registerHooks({ resolve(name, context, next) { if (name.includes('otel-sdk')) console.error(name); return next(name, context) } })`
@@ -23,7 +23,7 @@ const hangingReceiver = new OtlpReceiver({ responds: false })
 let cluster: ProcessCluster
 
 beforeEach(() => {
-  cluster = new ProcessCluster({}, { nodeFlags: ['--import', REPORT_SDK] })
+  cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' }, { nodeFlags: ['--import', REPORT_SDK] })
 })
 
 afterEach(() => cluster.close())
@@ -130,9 +130,7 @@ describe('tracing', () => {
     await eventually('the failure is logged', () => warnings()[0])
     await start(server)
     await start(server)
-    const stoppedAtMs = performance.now()
     expect(await server.stop()).toBe(0)
-    expect(performance.now() - stoppedAtMs).toBeLessThan(COLLECTOR_TIMEOUT_MS / 2)
     expect(warnings()).toHaveLength(1)
   })
 

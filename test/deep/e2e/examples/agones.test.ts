@@ -26,7 +26,9 @@ beforeAll(async () => {
   allocator = example.start(['main.ts', String(port)], { ...variables, MATCH_WEBHOOK_SECRET })
   const { arena } = JSON.parse(readProjectFile('examples/agones/queues.json'))
   ;({ url } = await cluster.addServer({
-    MATCH_QUEUES: { arena: { ...arena, allocator: allocatorUrl, server_timeout_seconds: 3 } },
+    MATCH_QUEUES: {
+      arena: { ...arena, allocator: allocatorUrl, allocator_timeout_seconds: 10, server_timeout_seconds: 3 },
+    },
   }))
   await allocator.prints(/Allocator/)
 })
