@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { CHUNKS_PER_PAGE } from '../../../src/backend/matches/log/log-chunks.ts'
 import type { AllocationRequest } from '../../../src/backend/matches/ports.ts'
-import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
 import type { Match } from '../../../src/client/index.ts'
 import type { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
 import { isMoveResponse } from '../../support/e2e/websocket-frames.ts'
@@ -10,17 +9,17 @@ import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
 import { startStudioServer } from '../../support/studio-server.ts'
-import { Cluster, DUEL } from '../../support/conformance/cluster.ts'
-import type { DriverProcess, Fields, LogEntry } from './driver-process.ts'
-import { type Context, scenario } from './scenario.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '../../support/conformance/cluster.ts'
+import type { Driver, Fields, LogEntry } from './driver.ts'
+import { type Context, expectEarlyRetry, scenario, TIMER_SLACK_MS } from './scenario.ts'
 
-/** A timer can fire slightly early. */
-const TIMER_SLACK_MS = 20
 /** Two moves with this many log entries fill a chunk of the log. */
 const ENTRIES_PER_MOVE = 80
 
 const services = new AsyncDisposableStack()
 let cluster: Cluster
+/** Clients cannot hedge here, so a slow response does not change how often they send a move. */
+let onlyServer: Cluster
 
 beforeAll(async () => {
   const allocator = services.use(
@@ -29,29 +28,31 @@ beforeAll(async () => {
     ),
   )
   const party = { ...DUEL, teams: 4, min_players: 2, backfill_private: true }
-  cluster = services.use(
-    await Cluster.start({
-      duel: DUEL,
-      brief: { ...DUEL, timeout_seconds: 1 },
-      hosted: { ...DUEL, allocator: allocator.url, server_timeout_seconds: 3 },
-      'secret-duel': { ...DUEL, rules: SECRET_RULES },
-      'presence-duel': { ...DUEL, away_seconds: 1 },
-      doubles: { ...DUEL, team_size: 2 },
-      party,
-      presence: { ...party, away_seconds: 1 },
-      secrets: { ...party, rules: SECRET_RULES },
-    }),
+  const queues = {
+    duel: DUEL,
+    brief: { ...DUEL, timeout_seconds: 1 },
+    hosted: { ...DUEL, allocator: allocator.url, server_timeout_seconds: 3 },
+    'secret-duel': { ...DUEL, rules: SECRET_RULES },
+    'presence-duel': { ...DUEL, away_seconds: 1 },
+    doubles: { ...DUEL, team_size: 2 },
+    party,
+    presence: { ...party, away_seconds: 1 },
+    secrets: { ...party, rules: SECRET_RULES },
+  }
+  cluster = services.use(await Cluster.start(queues, NO_PROCESSES))
+  onlyServer = services.use(
+    await Cluster.startMainOnly({ 'secret-duel': queues['secret-duel'] }, NO_PROCESSES),
   )
 })
 
 afterAll(() => services.disposeAsync())
 
 /** Matches the client under test with an opponent. */
-async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'duel') {
-  const network = await cluster.openNetwork(cleanup)
+async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'duel', servers = cluster) {
+  const network = await servers.openNetwork(cleanup)
   // The slash and the accent need escaping in the ticket's URL.
   const player = await join(network.url, { user_id: `zoë/${pool}` })
-  const session = await cluster.startOpponent(cleanup)
+  const session = await servers.startOpponent(cleanup)
   const [match, opponent] = await Promise.all([
     player.call('play', { queue, pool }),
     session.play<{ state: unknown[] }>(queue, { pool }),
@@ -67,13 +68,13 @@ const waitForTicket = (userId: string, number: number) =>
     const ticket = await readTicket(userId)
     return (ticket.status === 'waiting' && ticket.number === number) || undefined
   })
-const waitForState = (player: DriverProcess, expected: unknown) =>
+const waitForState = (player: Driver, expected: unknown) =>
   player.event('change', ({ state }) => JSON.stringify(state) === JSON.stringify(expected))
-const latestView = (player: DriverProcess) => player.events('change').at(-1)?.['state'] as View | undefined
+const latestView = (player: Driver) => player.events('change').at(-1)?.['state'] as View | undefined
 const expectFailure = (outcome: Promise<unknown>, code: string) =>
   expect(outcome).rejects.toMatchObject({ code })
 
-const loggedEntries = (player: DriverProcess) => player.events('log').map(({ entry }) => entry as LogEntry)
+const loggedEntries = (player: Driver) => player.events('log').map(({ entry }) => entry as LogEntry)
 const dataOf = (entries: readonly LogEntry[]) => entries.map(({ data }) => data)
 const logRequests = (network: FaultyProxy) => network.requests().filter(({ path }) => path.includes('/log?'))
 const numbers = (from: number, length: number) => Array.from({ length }, (_, index) => from + index)
@@ -100,7 +101,7 @@ function expectHttpRetry({ moves: [first, ...retries] }: FaultyProxy) {
   if (!first || !retry) throw new Error('The move was not retried.')
   expect(first.transport).toBe('socket')
   for (const copy of retries) expect(copy).toMatchObject({ transport: 'http', updateId: first.updateId })
-  return { delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
+  return { retry, delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
 }
 
 async function expectOneMove(userId: string, opponent: Match<{ state: unknown[] }>): Promise<void> {
@@ -196,7 +197,7 @@ scenario(
 scenario(
   '[CLIENT-667] Move: uses only the socket, which stays open after an illegal move',
   async (context) => {
-    const { network, player } = await startMatch(context, 'secret-duel')
+    const { network, player } = await startMatch(context, 'secret-duel', onlyServer)
     const sinceMs = performance.now()
 
     await expect(player.call('move', { move: 'illegal' })).rejects.toMatchObject({
@@ -255,36 +256,34 @@ scenario(
 
 scenario(
   '[LIVE-708, CLIENT-667] Lost response: a move is hedged to another server, and applied once',
-  async (context) => {
-    const { network, player, opponent } = await startMatch(context, 'secret-duel')
-    network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
+  (context) =>
+    expectEarlyRetry(context, async (attempt) => {
+      const { network, player, opponent } = await startMatch(attempt, 'secret-duel')
+      network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
+      const sentAtMs = performance.now()
 
-    await player.call('move', { move: 'mine' })
+      await player.call('move', { move: 'mine' })
 
-    const { delayMs, isSameServer } = expectHttpRetry(network)
-    expect(delayMs).toBeLessThan(ATTEMPT_TIMEOUT_MS)
-    expect(isSameServer).toBe(false)
-    await expectOneMove(player.userId, opponent)
-    return `${(delayMs / 1_000).toFixed(1)} s`
-  },
+      const { retry, isSameServer } = expectHttpRetry(network)
+      expect(isSameServer).toBe(false)
+      await expectOneMove(player.userId, opponent)
+      return retry.atMs - sentAtMs
+    }),
 )
 
-scenario(
-  '[CLIENT-667] Silent socket: a move goes over HTTP before its attempt times out',
-  async (context) => {
-    const { network, player, opponent } = await startMatch(context, 'secret-duel')
+scenario('[CLIENT-667] Silent socket: a move goes over HTTP before its attempt times out', (context) =>
+  expectEarlyRetry(context, async (attempt) => {
+    const { network, player, opponent } = await startMatch(attempt, 'secret-duel')
     network.silence()
     const sentAtMs = performance.now()
 
     await player.call('move', { move: 'mine' })
 
     const [retry] = network.moves
-    const delayMs = Number(retry?.atMs) - sentAtMs
     expect(retry?.transport).toBe('http')
-    expect(delayMs).toBeLessThan(ATTEMPT_TIMEOUT_MS)
     await expectOneMove(player.userId, opponent)
-    return `${(delayMs / 1_000).toFixed(1)} s`
-  },
+    return Number(retry?.atMs) - sentAtMs
+  }),
 )
 
 scenario(
@@ -707,7 +706,7 @@ scenario(
 
 scenario('[LOBBY-766] Rematch: offers survive withdrawals and restarts', async (context) => {
   const { player, opponent } = await startMatch(context)
-  const restart = async (driver: DriverProcess) => {
+  const restart = async (driver: Driver) => {
     await driver.kill()
     return context.join(cluster.url, { user_id: player.userId })
   }
@@ -739,25 +738,4 @@ scenario('[LOBBY-766] Rematch: offers survive withdrawals and restarts', async (
   expect(await inLobby.event('match')).toEqual({ match_id: third.id })
   await second.rematch()
   await inLobby.event('started')
-})
-
-scenario('[LOBBY-760] Rematch: both players request it, and a server is killed', async (context) => {
-  const { cleanup, join, together, unique: pool } = context
-  const player = await join(cluster.url, { region: 'eu' })
-  const session = await cluster.startOpponent(cleanup)
-  const [opponent] = await Promise.all([
-    session.play('duel', { pool }),
-    player.call('play', { queue: 'duel', pool }),
-  ])
-  await player.call('end')
-
-  await together(() => cleanup.defer(() => cluster.restart('eu')))
-  const requests = [player.call('rematch'), opponent.rematch()] as const
-  // The first response from either server shows that the requests are in flight.
-  await Promise.race(requests)
-  cluster.kill('eu')
-
-  const [accepted, next] = await Promise.all(requests)
-  expect(accepted).toMatchObject({ match_id: next.id })
-  await player.waitFor('the start', () => player.events('started').length === 2 && next.status === 'running')
 })

@@ -4,15 +4,15 @@ import { type AddressInfo, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
+import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { Cluster, retryBudget, SERVERS } from '../../support/conformance/cluster.ts'
-import type { DriverProcess } from './driver-process.ts'
+import { Cluster, DUEL, NO_PROCESSES, retryBudget, SERVERS } from '../../support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 let cluster: Cluster
 
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.start({ duel: DUEL }, NO_PROCESSES)
 })
 
 afterAll(() => cluster[Symbol.asyncDispose]())
@@ -34,12 +34,12 @@ scenario('[CLIENT-1] Nearest region: starts the session there', async ({ cleanup
   // Without latencies, the main server would choose eu.
   network.delay(500, SERVERS.eu)
   // A busy machine can spoil a measurement, but a client that ignores latency fails every time.
-  let game: DriverProcess
-  let regions: unknown
-  let attempts = 0
-  do regions = (await (game = launch()).call('connect', { urls: [network.url] })).regions
-  while (String(regions) !== 'us,eu' && ++attempts < 5)
-  expect(regions).toEqual(['us', 'eu'])
+  const game = await eventually('us is measured as the nearest region', async () => {
+    const candidate = launch()
+    const { regions } = await candidate.call('connect', { urls: [network.url] })
+    expect(regions).toEqual(['us', 'eu'])
+    return candidate
+  })
   expect(await game.call('start', { user_id: unique })).toMatchObject({ region: 'us' })
   await game.event('connection')
   expect(network.sockets()[0]).toMatchObject({ server: SERVERS.us })
@@ -78,9 +78,12 @@ scenario(
     const startMs = performance.now()
     idle.network.pongs = playing.network.pongs = 0
     await sleep(9_000)
+    await eventually(
+      'pings are over twice as frequent in a match',
+      () => playing.network.pongs > 2 * idle.network.pongs + 1,
+    )
 
     expect(idle.network.pongs).toBeLessThanOrEqual(Math.ceil((performance.now() - startMs) / 4_500))
-    expect(playing.network.pongs).toBeGreaterThan(3)
     expect(playing.network.requests(startMs).filter(({ path }) => path.endsWith('/ticket'))).toEqual([])
     return `${playing.network.pongs} pings in a match, ${idle.network.pongs} outside`
   },
@@ -129,9 +132,9 @@ scenario(
     network.closeSocketsAfter(600)
     network.drop()
     await sleep(12_000)
+    await player.waitFor('a second socket', () => network.sockets(startMs)[1])
     network.closeSocketsAfter(undefined)
     const sockets = network.sockets(startMs).length
-    expect(sockets).toBeGreaterThan(1)
     expect(sockets).toBeLessThanOrEqual(retryBudget(performance.now() - startMs))
     expect(await player.save(1)).toBe(true)
     return `${sockets} sockets`

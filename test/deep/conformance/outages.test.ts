@@ -1,13 +1,13 @@
 // Faults that affect a whole cluster. Each scenario starts its own.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { Cluster, retryBudget } from '../../support/conformance/cluster.ts'
+import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '../../support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const STALL_MS = 15_000
 
-const startCluster = ({ together, cleanup }: Context) =>
-  together(async () => cleanup.use(await Cluster.start()))
+const startCluster = ({ together, cleanup }: Context, processes?: string[]) =>
+  together(async () => cleanup.use(await Cluster.start({ duel: DUEL }, processes)))
 
 scenario(
   '[CLIENT-2, CLIENT-3, CLIENT-16] Killed region: relocates once and keeps the latest score',
@@ -56,7 +56,7 @@ scenario(
 )
 
 scenario('[CLIENT-3] Drained region: relocates without an interruption', async (context) => {
-  const cluster = await startCluster(context)
+  const cluster = await startCluster(context, NO_PROCESSES)
   const player = await context.join(cluster.url, { region: 'eu' })
   await context.together(() => fetch(`${cluster.url}/api/regions/eu/drain`, { method: 'POST' }))
   await player.event('moved')
@@ -68,7 +68,7 @@ scenario(
   '[CLIENT-13, CLIENT-14] Stalled store: adds little load for 15 s, and loses no write',
   async (context) => {
     const { cleanup, together, unique: pool } = context
-    const cluster = await startCluster(context)
+    const cluster = await startCluster(context, NO_PROCESSES)
     const network = await cluster.openNetwork(cleanup)
     const player = await context.join(network.url)
     const opponent = await cluster.startOpponent(cleanup)
@@ -100,3 +100,25 @@ scenario(
     return `${sockets} sockets, ${storeRequests} requests, ${pings} pings`
   },
 )
+
+scenario('[LOBBY-760] Rematch: both players request it, and a server is killed', async (context) => {
+  const { cleanup, join, together, unique: pool } = context
+  const cluster = await startCluster(context)
+  const player = await join(cluster.url, { region: 'eu' })
+  const session = await cluster.startOpponent(cleanup)
+  const [opponent] = await Promise.all([
+    session.play('duel', { pool }),
+    player.call('play', { queue: 'duel', pool }),
+  ])
+  await player.call('end')
+
+  await together(() => {})
+  const requests = [player.call('rematch'), opponent.rematch()] as const
+  // The first response from either server shows that the requests are in flight.
+  await Promise.race(requests)
+  cluster.kill('eu')
+
+  const [accepted, next] = await Promise.all(requests)
+  expect(accepted).toMatchObject({ match_id: next.id })
+  await player.waitFor('the start', () => player.events('started').length === 2 && next.status === 'running')
+})

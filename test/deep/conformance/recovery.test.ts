@@ -1,26 +1,28 @@
 // A match with rules during and after an outage of its only server.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
 import type { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
 import { isMoveResponse } from '../../support/e2e/websocket-frames.ts'
 import { eventually } from '../../support/eventually.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import type { View } from '../../support/secret-rules.ts'
-import { Cluster, DUEL, retryBudget } from '../../support/conformance/cluster.ts'
-import { type Context, type Player, scenario } from './scenario.ts'
+import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '../../support/conformance/cluster.ts'
+import { type Context, expectEarlyRetry, type Player, scenario } from './scenario.ts'
 
 const DOWNTIME_MS = 5_000
 const MIN_PROBE_INTERVAL_MS = 600
 const GRACE_MS = 5_000
 
-async function startMatch({ together, cleanup, join, unique: pool }: Context) {
-  const queues = { duel: { ...DUEL, rules: SECRET_RULES } }
-  const cluster = await together(async () => cleanup.use(await Cluster.startMainOnly(queues)))
+const QUEUES = { duel: { ...DUEL, rules: SECRET_RULES } }
+
+const startCluster = ({ together, cleanup }: Context, processes?: string[]) =>
+  together(async () => cleanup.use(await Cluster.startMainOnly(QUEUES, processes)))
+
+async function startMatch({ cleanup, join, unique: pool }: Context, cluster: Cluster) {
   const network = await cluster.openNetwork(cleanup)
   const [player, opponent] = await Promise.all([join(network.url), cluster.startOpponent(cleanup)])
   await Promise.all([player.call('play', { queue: 'duel', pool }), opponent.play('duel', { pool })])
-  return { cluster, network, player }
+  return { network, player }
 }
 
 async function isClockRunning(player: Player): Promise<boolean> {
@@ -41,43 +43,45 @@ const requestsTo = (network: FaultyProxy, pathEnd: string, sinceMs?: number) =>
   network.requests(sinceMs).filter(({ path }) => path.endsWith(pathEnd))
 const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`
 
+/** Returns the time from the command to the second copy of a move. */
+async function moveDuringStall(context: Context): Promise<number> {
+  // Each client has its own server, because only one of them may need another measurement.
+  const cluster = context.cleanup.use(await Cluster.startMainOnly(QUEUES, NO_PROCESSES))
+  const { network, player } = await startMatch(context, cluster)
+  await eventually('the clock runs', () => isClockRunning(player))
+
+  const resume = await cluster.stallStore()
+  await eventually('the clock stands still', async () => !(await isClockRunning(player)))
+  await eventually('the client reports the pause', () => player.call('paused'))
+
+  // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
+  network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
+  const sentAtMs = performance.now()
+  const move = player.call('move', { move: 'mine' })
+  await player.waitFor('the first copy', () => network.moves[0])
+  await resume()
+  await move
+  const delayMs = Number(network.moves[1]?.atMs) - sentAtMs
+  network.editMessages(undefined)
+
+  await eventually('the clock runs again', () => isClockRunning(player))
+  expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
+  await expectOneMove(player)
+  expect(await isClockRunning(player)).toBe(false)
+  expect(await player.call('paused')).toBe(false)
+  return delayMs
+}
+
 scenario(
   '[MATCH-280, MATCH-281] Stalled store: stops the match clock, and resends a move after the recovery',
-  async (context) => {
-    const { cluster, network, player } = await startMatch(context)
-    await eventually('the clock runs', () => isClockRunning(player))
-
-    const resume = await context.together(() => cluster.stallStore())
-    await eventually('the clock stands still', async () => !(await isClockRunning(player)))
-    await eventually('the client reports the pause', () => player.call('paused'))
-
-    // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
-    network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
-    await context.together(() => {})
-    const move = player.call('move', { move: 'mine' })
-    await player.waitFor('the first copy', () => network.moves[0])
-    await context.together(resume)
-    const recoveredAtMs = performance.now()
-    await move
-    const measurement = secondsSince(recoveredAtMs)
-
-    const [first, second] = network.moves
-    expect(Number(second?.atMs) - Number(first?.atMs)).toBeLessThan(ATTEMPT_TIMEOUT_MS)
-    network.editMessages(undefined)
-
-    await eventually('the clock runs again', () => isClockRunning(player))
-    expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
-    await expectOneMove(player)
-    expect(await isClockRunning(player)).toBe(false)
-    expect(await player.call('paused')).toBe(false)
-    return measurement
-  },
+  (context) => expectEarlyRetry(context, moveDuringStall),
 )
 
 scenario(
   '[MATCH-281, MATCH-282] Restarted server: is probed while it is down, and receives the pending move',
   async (context) => {
-    const { cluster, network, player } = await startMatch(context)
+    const cluster = await startCluster(context)
+    const { network, player } = await startMatch(context, cluster)
     // Some HTTP libraries repeat a request on their own if a proxy closes the connection without a response.
     network.isBadGateway = true
     await context.together(() => cluster.kill('main'))
@@ -85,6 +89,7 @@ scenario(
     const killedAtMs = performance.now()
     const move = player.call('move', { move: 'mine' })
     await sleep(DOWNTIME_MS)
+    await player.waitFor('a third probe', () => requestsTo(network, '/regions', killedAtMs)[2])
 
     await context.together(() => cluster.restart('main'))
     network.isBadGateway = false
@@ -97,7 +102,6 @@ scenario(
     const elapsedMs = performance.now() - killedAtMs
     const probes = requestsTo(network, '/regions', killedAtMs).length
     const attempts = network.sockets(killedAtMs).length + requestsTo(network, '/moves').length
-    expect(probes).toBeGreaterThan(2)
     // Each slow attempt has a probe of its own.
     expect(probes).toBeLessThanOrEqual(elapsedMs / MIN_PROBE_INTERVAL_MS + attempts)
     // The move's first attempt, the socket after the probe, and the resend are free.
@@ -110,7 +114,8 @@ scenario(
 scenario(
   '[OPS-721] Restored backup: ends with a reason, and a new start resumes the match',
   async (context) => {
-    const { cluster, network, player } = await startMatch(context)
+    const cluster = await startCluster(context)
+    const { network, player } = await startMatch(context, cluster)
     await player.call('move', { move: 'kept' })
     const restore = await context.together(() => cluster.backUp())
 
@@ -135,7 +140,8 @@ scenario(
 )
 
 scenario('[LIVE-5] Session erased while offline: ends with a reason', async (context) => {
-  const { cluster, network, player } = await startMatch(context)
+  const cluster = await startCluster(context, NO_PROCESSES)
+  const { network, player } = await startMatch(context, cluster)
   network.isBadGateway = true
   network.drop()
 

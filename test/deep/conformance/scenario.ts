@@ -1,10 +1,19 @@
 import { randomUUID } from 'node:crypto'
 import { describe, it } from '@jest/globals'
+import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
 import { type Client, CLIENTS } from '../../support/conformance/clients.ts'
-import { DriverProcess, type Fields } from './driver-process.ts'
+import { Driver, DriverProcess, type Fields } from './driver.ts'
 import { recordResult } from '../../support/conformance/table-reporter.ts'
 
-export type Player = DriverProcess & { userId: string; sessionId: string; region: string }
+/** A timer can fire slightly early. */
+export const TIMER_SLACK_MS = 20
+const MAX_MEASUREMENTS = 10
+
+/** Test files share these too. They end with the Jest worker. */
+const sharedProcesses = new Map<Client, DriverProcess>()
+let games = 0
+
+export type Player = Driver & { userId: string; sessionId: string; region: string }
 
 /** What a scenario can do with the client under test. */
 export interface Context {
@@ -13,7 +22,7 @@ export interface Context {
   /** Disposes of its resources when every client has finished the scenario. */
   readonly cleanup: AsyncDisposableStack
   /** Starts a driver without sending a command. */
-  readonly launch: () => DriverProcess
+  readonly launch: () => Driver
   /** Starts a driver and a session, and waits until the session is live. `fields` go to `connect` and `start`. */
   readonly join: (url: string, fields?: Fields) => Promise<Player>
   /** Waits until every client has reached this step or failed, and then runs `step` once for all of them. */
@@ -41,6 +50,30 @@ export function scenario(title: string, script: Script): void {
   })
 }
 
+/**
+ * Shows that a client retries a move without waiting for its first attempt to time out. `measure` returns the time from
+ * the command to the retry. A client that waits can never beat its own timeout, so one shorter delay is proof. A longer
+ * one proves nothing, because the machine may have paused, so the measurement is then repeated.
+ */
+export async function expectEarlyRetry(
+  context: Context,
+  measure: (context: Context) => Promise<number>,
+): Promise<string> {
+  for (let count = 0; count < MAX_MEASUREMENTS; count++) {
+    const delayMs = await measure({ ...context, unique: randomUUID() })
+    if (delayMs < ATTEMPT_TIMEOUT_MS - TIMER_SLACK_MS) return `${(delayMs / 1_000).toFixed(1)} s`
+  }
+  throw new Error('The client always waited for its first attempt to time out.')
+}
+
+function startDriver(client: Client, command: readonly string[]): Driver {
+  if (!client.sharesProcess) return new Driver(new DriverProcess(command))
+
+  let process = sharedProcesses.get(client)
+  if (!process || process.hasExited) sharedProcesses.set(client, (process = new DriverProcess(command)))
+  return new Driver(process, ++games)
+}
+
 async function runAll(script: Script) {
   await using cleanup = new AsyncDisposableStack()
   const clients = CLIENTS.filter((client) => !client.isSkipped())
@@ -53,9 +86,9 @@ async function runAll(script: Script) {
 
 async function run(script: Script, client: Client, cleanup: AsyncDisposableStack, barrier: Barrier) {
   const command = await client.command()
-  const drivers: DriverProcess[] = []
+  const drivers: Driver[] = []
   const launch = () => {
-    const driver = cleanup.use(new DriverProcess(command))
+    const driver = cleanup.use(startDriver(client, command))
     drivers.push(driver)
     return driver
   }
@@ -84,6 +117,8 @@ async function run(script: Script, client: Client, cleanup: AsyncDisposableStack
       error.stack += drivers
         .map(({ transcript }, index) => `\n\nDriver ${index + 1}:\n${transcript}`)
         .join('')
+    // The failure may have left the process in a state that would fail the next scenario too.
+    await sharedProcesses.get(client)?.kill()
     throw error
   }
 }

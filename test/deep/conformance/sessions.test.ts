@@ -2,13 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { FeedClient } from '../../support/e2e/live-server.ts'
-import { Cluster } from '../../support/conformance/cluster.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '../../support/conformance/cluster.ts'
 import { scenario } from './scenario.ts'
 
 let cluster: Cluster
 
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  // With a second server, a slow response could make a client switch to it.
+  cluster = await Cluster.startMainOnly({ duel: DUEL }, NO_PROCESSES)
 })
 
 afterAll(() => cluster[Symbol.asyncDispose]())

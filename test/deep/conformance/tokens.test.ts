@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { DUEL_QUEUES } from '../../support/queues.ts'
 import { type Context, scenario } from './scenario.ts'
 
@@ -19,7 +19,7 @@ const SHORT_SECONDS = 12
 const EXPIRED_SECONDS = -10
 
 const sign = createSigner({ key: PLAYER_KEY })
-const cluster = new ProcessCluster({ PLAYER_KEY, SCORE_WRITERS: 'servers', MATCH_QUEUES: DUEL_QUEUES })
+const cluster = new InProcessCluster({ PLAYER_KEY, SCORE_WRITERS: 'servers', MATCH_QUEUES: DUEL_QUEUES })
 let port: number
 
 beforeAll(async () => {

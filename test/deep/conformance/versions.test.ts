@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { Message } from '../../support/e2e/websocket-frames.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
-import { Cluster, DUEL } from '../../support/conformance/cluster.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '../../support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const UNKNOWN_FIELD = { added_later: { list: [1.5, null, 'text'] } }
@@ -16,7 +16,10 @@ const NEWER_STATUSES: Readonly<Record<string, string>> = {
 let cluster: Cluster
 
 beforeAll(async () => {
-  cluster = await Cluster.startMainOnly({ duel: DUEL, 'secret-duel': { ...DUEL, rules: SECRET_RULES } })
+  cluster = await Cluster.startMainOnly(
+    { duel: DUEL, 'secret-duel': { ...DUEL, rules: SECRET_RULES } },
+    NO_PROCESSES,
+  )
 })
 
 afterAll(() => cluster[Symbol.asyncDispose]())

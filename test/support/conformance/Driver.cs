@@ -1,4 +1,4 @@
-// The conformance driver of the C# client. See ../README.md for the commands and events.
+// The conformance driver of the C# client. See test/deep/conformance/README.md for the commands and events.
 #nullable enable
 using System;
 using System.Collections.Concurrent;
@@ -30,6 +30,7 @@ internal sealed class Command
         _json = json;
     }
 
+    public long Game => (long?)_json["game"] ?? 0;
     public long Id => (long)_json["id"]!;
     public string Call => (string)_json["call"]!;
     public string[] Urls => _json["urls"].Deserialize<string[]>()!;
@@ -77,31 +78,40 @@ internal sealed class Command
     private string? JsonOf(string name) => _json[name]?.ToJsonString(Unescaped);
 }
 
-internal static class Driver
+/// <summary>One player's game.</summary>
+internal sealed class Driver
 {
     private static readonly HttpClient Login = new();
-    private static readonly ConcurrentDictionary<long, CancellationTokenSource> Pending = new();
-    private static readonly HashSet<GameMatch> KnownMatches = new();
-    private static GamemeshClient _client = null!;
-    private static GameSession _session = null!;
-    private static GameMatch _match = null!;
-    private static SynchronizationContext _eventContext = null!;
-    private static bool _isWatching;
+    private readonly ConcurrentDictionary<long, CancellationTokenSource> _pending = new();
+    private readonly HashSet<GameMatch> _knownMatches = new();
+    private readonly long _game;
+    private GamemeshClient _client = null!;
+    private GameSession _session = null!;
+    private GameMatch _match = null!;
+    private SynchronizationContext _eventContext = null!;
+    private bool _isWatching;
+
+    private Driver(long game)
+    {
+        _game = game;
+    }
 
     private static void Main()
     {
+        var games = new ConcurrentDictionary<long, Driver>();
         using var input = new StreamReader(Console.OpenStandardInput());
         for (var line = input.ReadLine(); line != null; line = input.ReadLine())
         {
-            Respond(new Command(JsonNode.Parse(line)!));
+            var command = new Command(JsonNode.Parse(line)!);
+            games.GetOrAdd(command.Game, game => new Driver(game)).Respond(command);
         }
     }
 
-    private static async void Respond(Command command)
+    private async void Respond(Command command)
     {
         var id = command.Id;
         var cancellation = new CancellationTokenSource();
-        Pending[id] = cancellation;
+        _pending[id] = cancellation;
 
         try
         {
@@ -113,7 +123,7 @@ internal static class Driver
             Print(new { id, error = new { code = CodeOf(error), message = error.Message } });
         }
 
-        Pending.TryRemove(id, out _);
+        _pending.TryRemove(id, out _);
     }
 
     private static string? CodeOf(Exception error) => error switch
@@ -125,7 +135,7 @@ internal static class Driver
         _ => null,
     };
 
-    private static async Task<object?> Run(Command command, CancellationToken canceled)
+    private async Task<object?> Run(Command command, CancellationToken canceled)
     {
         switch (command.Call)
         {
@@ -184,7 +194,7 @@ internal static class Driver
         }
     }
 
-    private static async Task RunWithoutResult(Command command, CancellationToken canceled)
+    private async Task RunWithoutResult(Command command, CancellationToken canceled)
     {
         switch (command.Call)
         {
@@ -204,10 +214,10 @@ internal static class Driver
                 await _session.ExitAsync(canceled);
                 break;
             case "disconnect":
-                _session.Dispose();
+                _session?.Dispose();
                 break;
             case "cancel":
-                Pending.GetValueOrDefault(command.Target)?.Cancel();
+                _pending.GetValueOrDefault(command.Target)?.Cancel();
                 break;
             case "append":
                 await _match.UpdateAsync(state => Append(state, command.ItemJson), canceled);
@@ -238,7 +248,7 @@ internal static class Driver
         }
     }
 
-    private static async Task<object> Connect(Command command, CancellationToken canceled)
+    private async Task<object> Connect(Command command, CancellationToken canceled)
     {
         var options = new ClientOptions();
         var tokenUrl = command.TokenUrl;
@@ -251,14 +261,14 @@ internal static class Driver
         return new { regions = _client.Regions.Select(region => region.Name) };
     }
 
-    private static async Task<object> Start(Command command, CancellationToken canceled)
+    private async Task<object> Start(Command command, CancellationToken canceled)
     {
         _session = await _client.StartAsync(command.UserId, command.Region, canceled);
         Subscribe(_session);
         return new { session_id = _session.Id, region = _session.Region };
     }
 
-    private static void Subscribe(GameSession session)
+    private void Subscribe(GameSession session)
     {
         session.ConnectionChanged += _ => _eventContext = SynchronizationContext.Current!;
         session.ConnectionChanged += status =>
@@ -277,7 +287,7 @@ internal static class Driver
         };
     }
 
-    private static void Watch(Command command)
+    private void Watch(Command command)
     {
         if (!_isWatching)
         {
@@ -302,12 +312,12 @@ internal static class Driver
         }
     }
 
-    private static object Adopt(GameMatch match)
+    private object Adopt(GameMatch match)
     {
-        lock (KnownMatches)
+        lock (_knownMatches)
         {
             _match = match;
-            if (KnownMatches.Add(match))
+            if (_knownMatches.Add(match))
             {
                 Subscribe(match);
             }
@@ -316,7 +326,7 @@ internal static class Driver
         return new { match_id = match.Id, code = match.Code, teams = match.Teams };
     }
 
-    private static void Subscribe(GameMatch match)
+    private void Subscribe(GameMatch match)
     {
         match.Changed += change => Print(new
         {
@@ -356,7 +366,7 @@ internal static class Driver
         match.Ended += PrintEnd;
     }
 
-    private static Task<IReadOnlyList<LogEntry>> FollowLog(CancellationToken canceled)
+    private Task<IReadOnlyList<LogEntry>> FollowLog(CancellationToken canceled)
     {
         var reading = new TaskCompletionSource<Task<IReadOnlyList<LogEntry>>>();
         void Start(object? _)
@@ -390,10 +400,10 @@ internal static class Driver
         rematch_accepted = entry.RematchAccepted,
     };
 
-    private static void PrintList(IReadOnlyList<MatchEntry> list) =>
+    private void PrintList(IReadOnlyList<MatchEntry> list) =>
         Print(new { @event = "list", matches = list.Select(Describe) });
 
-    private static object Spectate(SpectatedMatch watched)
+    private object Spectate(SpectatedMatch watched)
     {
         watched.Changed += state =>
             Print(new { @event = "change", state = Parse(state), now_ms = watched.NowMs });
@@ -406,7 +416,7 @@ internal static class Driver
         };
     }
 
-    private static void PrintEnd(MatchEnd end) => Print(new
+    private void PrintEnd(MatchEnd end) => Print(new
     {
         @event = "match_ended",
         reason = Name(end.Reason),
@@ -425,5 +435,10 @@ internal static class Driver
     private static string Name(Enum value) =>
         JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString());
 
-    private static void Print(object line) => Console.WriteLine(JsonSerializer.Serialize(line));
+    private void Print(object line)
+    {
+        var json = JsonSerializer.SerializeToNode(line)!;
+        json["game"] = _game;
+        Console.WriteLine(json.ToJsonString());
+    }
 }

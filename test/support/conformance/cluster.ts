@@ -5,8 +5,14 @@ import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, type GameSession } from '../../../src/client/index.ts'
 import { FaultyProxy } from '../e2e/faulty-proxy.ts'
-import { ProcessCluster } from '../cluster.ts'
-import type { ServerProcess } from '../server-process.ts'
+import {
+  type Address,
+  Cluster as BaseCluster,
+  InProcessCluster,
+  ProcessCluster,
+  type Settings,
+} from '../cluster.ts'
+import { ServerProcess } from '../server-process.ts'
 import { WEBHOOK_ENV } from '../studio-server.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../lock-holder.ts')
@@ -17,25 +23,48 @@ export const SERVERS = { main: 0, eu: 1, us: 2 }
 /** The latency limits are wide, because a busy machine distorts the measurements. */
 export const DUEL = { teams: 2, team_size: 1, latency_ms: [60_000, 60_000] }
 
-/** The main, eu and us servers, and the faults that a scenario can cause in them. */
-export class Cluster extends ProcessCluster {
-  #servers: Record<string, ServerProcess> = {}
+/** Pass this as `processes` if the test neither kills nor freezes a server. */
+export const NO_PROCESSES = []
 
-  static async start(queues: object = { duel: DUEL }): Promise<Cluster> {
-    const cluster = new Cluster({
-      ...WEBHOOK_ENV,
-      MATCH_QUEUES: queues,
-      // With this policy, only the idempotency key keeps a retried start from creating a second session.
-      ACTIVE_SESSION_POLICY: 'allow',
-    })
-    cluster.#servers = await cluster.addLocalServers()
+/**
+ * Servers that are named after their regions, and the faults that a scenario can cause in them. Only the servers in
+ * `processes` run in processes of their own. The others run in the test's process, which is far cheaper.
+ */
+export class Cluster extends BaseCluster<Address> {
+  readonly #processNames: readonly string[]
+  readonly #servers = new Map<string, Address>()
+  // Clients must meet the default timeout, which is shorter than that of other tests.
+  readonly #inProcess = this.cleanup.use(new InProcessCluster({ REQUEST_TIMEOUT_SECONDS: '' }))
+  readonly #processes = this.cleanup.use(new ProcessCluster())
+
+  constructor(settings: Settings, processes: readonly string[]) {
+    super(settings)
+    this.#processNames = processes
+  }
+
+  /** Starts main, eu and us. */
+  static async start(queues: object = { duel: DUEL }, processes = ['eu']): Promise<Cluster> {
+    // With this policy, only the idempotency key keeps a retried start from creating a second session.
+    const settings = { ...WEBHOOK_ENV, MATCH_QUEUES: queues, ACTIVE_SESSION_POLICY: 'allow' }
+    const cluster = new Cluster(settings, processes)
+    await cluster.addLocalServers()
     return cluster
   }
 
-  static async startMainOnly(queues: object): Promise<Cluster> {
-    const cluster = new Cluster({ MATCH_QUEUES: queues })
-    cluster.#servers = { main: await cluster.addServer() }
+  static async startMainOnly(queues: object, processes = ['main']): Promise<Cluster> {
+    const cluster = new Cluster({ MATCH_QUEUES: queues }, processes)
+    await cluster.addServer()
     return cluster
+  }
+
+  async addServer(settings?: Settings): Promise<Address> {
+    const env = this.environment(settings)
+    const name = env['REGION'] ?? 'main'
+    const server = await (this.#processNames.includes(name) ? this.#processes : this.#inProcess).addServer(
+      env,
+    )
+    this.#servers.set(name, server)
+    return server
   }
 
   get url(): string {
@@ -59,17 +88,20 @@ export class Cluster extends ProcessCluster {
   /** Starts the session of a player who is not under test. It runs in this process, which is cheaper than a driver. */
   async startOpponent(cleanup: AsyncDisposableStack): Promise<GameSession> {
     const session = await (await connect(this.url)).start(randomUUID(), { region: 'us' })
-    return cleanup.adopt(session, () => session.disconnect())
+    cleanup.defer(() => session.disconnect())
+    // Without a socket, the player could count as away.
+    await new Promise((resolve) => session.on('connection', resolve))
+    return session
   }
 
   /** Sends SIGKILL to a region's server, and keeps the server down. */
   kill(region: string): void {
-    void this.#server(region).kill()
+    void this.#process(region).kill()
   }
 
   /** Starts a killed server again, and resolves when it is ready. */
   async restart(name: string): Promise<void> {
-    this.#servers[name] = await this.addServer(this.#server(name).env)
+    await this.addServer(this.#process(name).env)
   }
 
   /** Backs up a cluster that has only a main server. Resolves to a function that restores the backup. */
@@ -78,7 +110,7 @@ export class Cluster extends ProcessCluster {
     await this.run(['backup', backup])
 
     return async () => {
-      await this.#server('main').kill()
+      await this.#process('main').kill()
       rmSync(this.dataDir, { recursive: true })
       renameSync(backup, this.dataDir)
       await this.run(['finish-restore'])
@@ -86,11 +118,11 @@ export class Cluster extends ProcessCluster {
     }
   }
 
-  /** Sends SIGSTOP to a region's server. */
-  async freeze(region: string): Promise<void> {
+  /** Sends SIGSTOP to the servers of these regions. */
+  async freeze(...regions: string[]): Promise<void> {
     // A server that froze while it held the write lock would stall the store for all regions.
     const resumeStore = await this.stallStore()
-    this.#server(region).freeze()
+    for (const region of regions) this.#process(region).freeze()
     await resumeStore()
   }
 
@@ -110,8 +142,14 @@ export class Cluster extends ProcessCluster {
     return resume
   }
 
-  #server(name: string): ServerProcess {
-    const server = this.#servers[name]
+  #process(name: string): ServerProcess {
+    const server = this.#server(name)
+    if (!(server instanceof ServerProcess)) throw new Error(`The server ${name} has no process of its own.`)
+    return server
+  }
+
+  #server(name: string): Address {
+    const server = this.#servers.get(name)
     if (!server) throw new Error(`There is no server named ${name}.`)
     return server
   }

@@ -64,7 +64,12 @@ export async function compileCSharp(
     copyFileSync(library, join(output, LIBRARY))
     const runtimeOptions = {
       framework: { name: 'Microsoft.NETCore.App', version: `${major}.0.0` },
-      configProperties: { 'System.Globalization.Invariant': true, 'System.Runtime.TieredPGO': false },
+      configProperties: {
+        'System.Globalization.Invariant': true,
+        'System.Runtime.TieredPGO': false,
+        // By default, idle threads spin, which takes the CPU from the servers.
+        'System.Threading.ThreadPool.UnfairSemaphoreSpinLimit': 0,
+      },
     }
     writeFileSync(join(output, `${name}.runtimeconfig.json`), JSON.stringify({ runtimeOptions }))
   })

@@ -5,7 +5,7 @@ import { skipProject } from './skip-project.ts'
 
 /** The files that test only C#. The scenarios skip just their C# tests. */
 const CSHARP_FILES = {
-  testRegex: [String.raw`/test/deep/conformance/csharp/.*\.test\.ts$`],
+  testRegex: [String.raw`/test/(deep|full)/conformance/csharp/.*\.test\.ts$`],
   testPathIgnorePatterns: [],
 }
 

@@ -33,25 +33,52 @@ interface Response {
   readonly error?: { readonly code: string; readonly message: string }
 }
 
-/** A running driver, which is one player's game. */
-export class DriverProcess implements AsyncDisposable {
-  /** The ID of the latest command. */
-  lastId = 0
+/** A process that runs a client's driver. */
+export class DriverProcess {
+  /** Each receives every line of output, with `<` in front for standard output and `!` for errors. */
+  readonly listeners = new Set<(line: string) => void>()
+  hasExited = false
   readonly #child
   readonly #closed: Promise<unknown>
-  readonly #responses = new Map<unknown, Response>()
-  readonly #events: Fields[] = []
-  readonly #transcript: string[] = []
-  #hasExited = false
 
   constructor([program = '', ...args]: readonly string[]) {
     const child = (this.#child = spawn(program, args))
-    this.#closed = new Promise((resolve) => child.once('close', resolve)).then(() => (this.#hasExited = true))
-    child.on('error', ({ message }) => this.#transcript.push(`! ${message}`))
+    const emit = (line: string) => this.listeners.forEach((listener) => listener(line))
+    this.#closed = new Promise((resolve) => child.once('close', resolve)).then(() => (this.hasExited = true))
+    child.on('error', ({ message }) => emit(`! ${message}`))
     // A driver that has exited fails the next wait.
     child.stdin.on('error', () => {})
-    createInterface({ input: child.stdout }).on('line', (line) => this.#receive(line))
-    createInterface({ input: child.stderr }).on('line', (line) => this.#transcript.push(`! ${line}`))
+    createInterface({ input: child.stdout }).on('line', (line) => emit(`< ${line}`))
+    createInterface({ input: child.stderr }).on('line', (line) => emit(`! ${line}`))
+  }
+
+  write(line: string): void {
+    this.#child.stdin.write(`${line}\n`)
+  }
+
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL')
+    // If the command is a wrapper script, the driver itself exits when its input closes.
+    this.#child.stdin.destroy()
+    await this.#closed
+  }
+}
+
+/** One player's game. */
+export class Driver implements AsyncDisposable {
+  /** The ID of the latest command. */
+  lastId = 0
+  readonly #process: DriverProcess
+  readonly #game: number | undefined
+  readonly #responses = new Map<unknown, Response>()
+  readonly #events: Fields[] = []
+  readonly #transcript: string[] = []
+
+  /** `game` identifies this game in a process that runs several. */
+  constructor(process: DriverProcess, game?: number) {
+    this.#process = process
+    this.#game = game
+    process.listeners.add(this.#receive)
   }
 
   /** The last lines that the driver read and wrote. */
@@ -76,9 +103,9 @@ export class DriverProcess implements AsyncDisposable {
   /** Sends a command. If the command fails, the promise rejects with an error that has the client's `code`. */
   call<Call extends string>(call: Call, fields: Fields = {}): Promise<Result<Call>> {
     const id = ++this.lastId
-    const line = JSON.stringify({ id, call, ...fields })
+    const line = JSON.stringify({ game: this.#game, id, call, ...fields })
     this.#transcript.push(`> ${line}`)
-    this.#child.stdin.write(`${line}\n`)
+    this.#process.write(line)
     const outcome = this.waitFor(`a response to ${call}`, () => this.#responses.get(id)).then(
       ({ result, error }) => {
         if (error) throw Object.assign(new Error(error.message), { code: error.code })
@@ -110,34 +137,40 @@ export class DriverProcess implements AsyncDisposable {
   async waitFor<T>(what: string, read: () => T | undefined | false): Promise<T> {
     const { value } = await eventually(what, () => {
       const result = read()
-      return result || this.#hasExited ? { value: result } : undefined
+      return result || this.#process.hasExited ? { value: result } : undefined
     })
     if (!value) throw new Error(`The driver exited while the suite waited for ${what}.`)
     return value
   }
 
-  /** Ends the process as a crash would. */
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL')
-    // If the command is a wrapper script, the driver itself exits when its input closes.
-    this.#child.stdin.destroy()
-    await this.#closed
+  /** Ends the process as a crash would, along with any other games in it. */
+  kill(): Promise<void> {
+    return this.#process.kill()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.kill()
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#game === undefined) await this.kill()
+    // The call fails if the game has no session, or if its process was killed.
+    else await this.call('disconnect').catch(() => {})
+    this.#process.listeners.delete(this.#receive)
   }
 
-  #receive(line: string): void {
-    this.#transcript.push(`< ${line}`)
-    let message: Fields
-    try {
-      message = Object.fromEntries(Object.entries(JSON.parse(line)).filter(([, value]) => value !== null))
-    } catch {
-      // Game engines print their own messages to standard output.
-      return
-    }
+  readonly #receive = (line: string): void => {
+    const { game, ...message } = parseLine(line)
+    if (game !== undefined && this.#game !== undefined && game !== this.#game) return
+
+    this.#transcript.push(line)
     if ('event' in message) this.#events.push(message)
-    else this.#responses.set(message['id'], message)
+    else if ('id' in message) this.#responses.set(message['id'], message)
+  }
+}
+
+/** Returns the fields that are not null. Game engines also print their own messages, which have no fields. */
+function parseLine(line: string): Fields {
+  try {
+    const fields = Object.entries(JSON.parse(line.replace(/^< /, '')))
+    return Object.fromEntries(fields.filter(([, value]) => value !== null))
+  } catch {
+    return {}
   }
 }
