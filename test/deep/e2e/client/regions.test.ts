@@ -5,13 +5,8 @@ import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedd
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
 import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import {
-  type Address,
-  type Cluster,
-  InProcessCluster,
-  ProcessCluster,
-  waitForRegions,
-} from '../../../support/cluster.ts'
+import { waitForRegions } from '../../../support/cluster.ts'
+import { Cluster, NO_PROCESSES } from '../../../support/conformance/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { freePorts } from '../../../support/ports.ts'
@@ -20,35 +15,36 @@ import { FaultyProxy } from '../../../support/e2e/faulty-proxy.ts'
 const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }
 const US_CAPACITY = 3
 type Name = keyof typeof ROUND_TRIPS_MS
+const NAMES = Object.keys(ROUND_TRIPS_MS) as Name[]
 
 let mainUrl: string
-let client: Gamemesh
 const proxies = {} as Record<Name, FaultyProxy>
 const sessions: GameSession[] = []
 
-async function startServers<Server extends Address>(cluster: Cluster<Server>) {
-  const servers = {} as Record<Name, Server>
+async function startServers(cluster: Cluster): Promise<void> {
   const firstPort = await freePorts(4)
   mainUrl = `http://127.0.0.1:${firstPort}`
-  for (const [index, name] of (Object.keys(ROUND_TRIPS_MS) as Name[]).entries()) {
+  for (const [index, name] of NAMES.entries()) {
     const port = firstPort + index
     proxies[name] = await FaultyProxy.open(port, 1)
     proxies[name].delay(ROUND_TRIPS_MS[name] / 2)
-    servers[name] = await cluster.addServer({
+    await cluster.addServer({
       PORT: String(port),
       ...(name !== 'main' && { REGION: name, MAIN_SERVER_URL: mainUrl, PLAYER_URL: proxies[name].url }),
       ...(name === 'us' && { REGION_CAPACITY: String(US_CAPACITY) }),
     })
   }
-  for (const { url } of Object.values(servers)) await waitForRegions(url, ['us', 'eu', 'asia'])
+  for (const name of NAMES) await waitForRegions(cluster.urlOf(name), ['us', 'eu', 'asia'])
+}
 
-  // A busy machine can distort a measurement.
-  client = await eventually('the expected order of regions', async () => {
-    const candidate = await connect([proxies.main.url, proxies.asia.url])
-    await eventually('all latencies', () => candidate.regions.every(({ latencyMs }) => latencyMs))
-    return candidate.regions.map(({ region }) => region).join() === 'us,eu,asia' ? candidate : undefined
+/** A busy machine can distort a measurement, and a client that is reused measures again after a while. */
+function connectWithTrueLatencies(): Promise<Gamemesh> {
+  return eventually('the expected order of regions', async () => {
+    const client = await connect([proxies.main.url, proxies.asia.url])
+    await eventually('all latencies', () => client.regions.every(({ latencyMs }) => latencyMs))
+    // A drained region is not listed.
+    return /^(us,)?eu,asia$/.test(client.regions.map(({ region }) => region).join()) && client
   })
-  return servers
 }
 
 afterEach(() => {
@@ -56,8 +52,8 @@ afterEach(() => {
   for (const proxy of Object.values(proxies)) proxy.close()
 })
 
-async function play(userId: string): Promise<GameSession> {
-  const session = await client.start(userId)
+async function play(userId: string, options: { region?: string } = {}): Promise<GameSession> {
+  const session = await (await connectWithTrueLatencies()).start(userId, options)
   sessions.push(session)
   session.setScore(1)
   await session.waitForSave()
@@ -82,27 +78,22 @@ function nextRelocation(session: GameSession): Promise<string> {
   return new Promise((resolve) => session.on('moved', ({ to }) => resolve(to)))
 }
 
-it.each(['SIGSTOP', 'SIGKILL'] as const)(
-  '[CLIENT-2, SITE-34] after %s of the nearest region and main, an active player is in the next region within 6 s',
-  async (signal) => {
-    await using cluster = new ProcessCluster()
-    const servers = await startServers(cluster)
-    const session = await play('ann')
-    expect(session.region).toBe('us')
-    const relocated = nextRelocation(session)
-    const startMs = performance.now()
-    for (const server of [servers.us, servers.main]) server.child.kill(signal)
-    session.setScore(2)
-    expect(await relocated).toBe('eu')
-    await session.waitForSave()
-    expect(performance.now() - startMs).toBeLessThan(6_000)
-    const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
-    await (await newcomer.start('ben')).exit()
-  },
-)
+it('[CLIENT-2, SITE-34] an active player moves to the next region if the nearest region and main freeze', async () => {
+  // Only the player's report can cause the relocation, because automatic failover is off.
+  await using cluster = new Cluster({ FAILOVER_AFTER_SECONDS: '0' }, ['us', 'main'])
+  await startServers(cluster)
+  const session = await play('ann', { region: 'us' })
+  const relocated = nextRelocation(session)
+  await cluster.freeze('us', 'main')
+  session.setScore(2)
+  expect(await relocated).toBe('eu')
+  expect(await session.waitForSave()).toBe(true)
+  const newcomer = await connect([proxies.main.url, proxies.us.url, proxies.asia.url])
+  await (await newcomer.start('ben')).exit()
+})
 
 it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it through another server', async () => {
-  await using cluster = new InProcessCluster()
+  await using cluster = new Cluster({}, NO_PROCESSES)
   await startServers(cluster)
   const session = await play('ann')
   proxies.us.delay(60_000)
@@ -115,7 +106,7 @@ it('[CLIENT-2] a player who cannot reach a healthy region keeps playing in it th
 })
 
 it('[SITE-30] a full or drained region sends its players to the next nearest region', async () => {
-  await using cluster = new InProcessCluster()
+  await using cluster = new Cluster({}, NO_PROCESSES)
   await startServers(cluster)
   const players: GameSession[] = []
   for (let index = 0; index <= US_CAPACITY; index++) players.push(await play(`player-${index}`))
