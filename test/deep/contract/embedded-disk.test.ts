@@ -8,7 +8,7 @@ import { freePorts } from '../../support/ports.ts'
 import { FLUSH_CALLS } from './support/flush-order.ts'
 import { RecordedServer } from './support/recorded-server.ts'
 import { SmallDisk } from './support/small-disk.ts'
-import { failing } from './support/strace.ts'
+import { injectFault } from './support/strace.ts'
 import { itNeeding } from '../../support/needs.ts'
 
 const DISK_KIB = 1024
@@ -89,12 +89,12 @@ describe('a server whose disk fails', () => {
       await server.serve()
       await server.starts(5)
       for (const error of DISK_ERRORS) {
-        const restore = await failing(server.pid, { calls: FLUSH_CALLS, error })
+        const fault = await injectFault(server.pid, { calls: FLUSH_CALLS, effect: `error=${error}` })
         for (let index = 0; index < 3; index++) expect(await server.start()).toBe(false)
         expect(await server.readiness()).toBe(503)
         await server.expectConsistentHistory()
         expect((await fetch(`${server.url}/health`)).status).toBe(200)
-        await restore()
+        await fault[Symbol.asyncDispose]()
         await server.expectWritesResume()
       }
       await server.expectSurvivesRestart()
@@ -109,9 +109,9 @@ describe('a server whose disk fails', () => {
       await server.starts(5)
       const path = join(server.dataDir, DATA_FILE)
       for (const error of DISK_ERRORS) {
-        const restore = await failing(server.pid, { calls: ['pwrite64'], error, path })
+        const fault = await injectFault(server.pid, { calls: ['pwrite64'], effect: `error=${error}`, path })
         for (let index = 0; index < 3; index++) expect(await server.start()).toBe(false)
-        await restore()
+        await fault[Symbol.asyncDispose]()
         await server.expectWritesResume()
       }
       await server.expectSurvivesRestart()

@@ -1,12 +1,10 @@
 import { describe, expect } from '@jest/globals'
 import { exchanges, prematureResponses } from './support/flush-order.ts'
 import {
-  moveVisibilityDelayMs,
   SEQUENTIAL_STARTS,
   CONCURRENT_STARTS,
-  UNSAFE_FLUSH_MS,
-  VERY_SLOW_FLUSH_MS,
-  visibilityDelayMs,
+  showsUnflushedMove,
+  showsUnflushedSession,
   watchFlushes,
 } from './support/watched-flushes.ts'
 import { itNeeding } from '../../support/needs.ts'
@@ -21,11 +19,11 @@ describe('a server on the embedded store', () => {
   })
 
   it('[DSK-1] does not return a session that another server has not flushed yet', async () => {
-    expect(await visibilityDelayMs()).toBeGreaterThanOrEqual(VERY_SLOW_FLUSH_MS)
+    expect(await showsUnflushedSession()).toBe(false)
   })
 
   it('[DSK-1] reveals a move to nobody before it has been flushed', async () => {
-    expect(await moveVisibilityDelayMs()).toBeGreaterThanOrEqual(VERY_SLOW_FLUSH_MS)
+    expect(await showsUnflushedMove()).toBe(false)
   })
 })
 
@@ -37,6 +35,6 @@ describe('the flush check detects a server that does not wait for its disk', () 
   }
 
   it('[DSK-1] shows-early', async () => {
-    expect(await visibilityDelayMs('shows-early')).toBeLessThan(UNSAFE_FLUSH_MS)
+    expect(await showsUnflushedSession('shows-early')).toBe(true)
   })
 })

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '../../../support/eventually.ts'
 
 /** One system call. All threads use the same clock, so calls from different threads can be ordered. */
 export interface SystemCall {
@@ -17,12 +17,8 @@ export interface SystemCall {
 export class Trace {
   readonly #folder: string
 
-  private constructor(folder: string) {
+  constructor(folder: string) {
     this.#folder = folder
-  }
-
-  static async open(): Promise<Trace> {
-    return new Trace(await mkdtemp(join(tmpdir(), 'gamemesh-trace-')))
   }
 
   /**
@@ -42,15 +38,11 @@ export class Trace {
 
   /** Returns all calls, sorted by start time. */
   async calls(): Promise<SystemCall[]> {
-    const files = await readdir(this.#folder)
+    const files = (await readdir(this.#folder)).filter((file) => file.startsWith('thread.'))
     const texts = await Promise.all(files.map((file) => readFile(join(this.#folder, file), 'utf8')))
     return texts
       .flatMap((text) => text.split('\n').flatMap(parseCall))
       .toSorted((a, b) => a.startedS - b.startedS)
-  }
-
-  async close(): Promise<void> {
-    await rm(this.#folder, { recursive: true, force: true })
   }
 }
 
@@ -67,28 +59,37 @@ function parseCall(line: string): SystemCall[] {
   ]
 }
 
-/** Makes system calls of a running process fail, until the returned function is called. */
-export async function failing(
-  pid: number,
-  { calls, error, path }: { calls: readonly string[]; error: string; path?: string },
-): Promise<() => Promise<void>> {
+interface Fault {
+  readonly calls: readonly string[]
+  /** In strace's syntax, such as `error=EIO`. */
+  readonly effect: string
+  /** Limits the fault to this file. */
+  readonly path?: string
+}
+
+/** Tampers with the system calls of a running process, until the result is disposed of. */
+export async function injectFault(pid: number, { calls, effect, path }: Fault) {
   const names = calls.join(',')
   const where = path === undefined ? [] : ['-P', path]
-  const what = ['-e', `trace=${names}`, '-e', `inject=${names}:error=${error}`]
-  const tracer = spawn('strace', ['-f', '-p', String(pid), '-o', '/dev/null', ...where, ...what], {
+  const what = ['-e', `trace=${names}`, '-e', `inject=${names}:${effect}`]
+  const tracer = spawn('strace', ['-f', '-p', String(pid), ...where, ...what], {
     stdio: ['ignore', 'ignore', 'pipe'],
   })
-  let stderrOutput = ''
-  await new Promise<void>((resolve, reject) => {
-    tracer.stderr.setEncoding('utf8').on('data', (text: string) => {
-      stderrOutput += text
-      if (stderrOutput.includes(`Process ${pid} attached`)) resolve()
-    })
-    tracer.once('exit', () => reject(new Error(`strace cannot attach: ${stderrOutput}`)))
-  })
-  return async () => {
-    const ended = once(tracer, 'exit')
-    tracer.kill('SIGINT')
-    await ended
+  const exited = once(tracer, 'exit')
+  let output = ''
+  tracer.stderr.setEncoding('utf8').on('data', (text: string) => (output += text))
+  await eventually(
+    'strace attaches',
+    () => tracer.exitCode !== null || output.includes(`Process ${pid} attached`),
+  )
+  if (tracer.exitCode !== null) throw new Error(`strace cannot attach: ${output}`)
+
+  return {
+    /** Resolves once the process has entered one of the calls. */
+    entered: () => eventually(`a call of ${names}`, () => calls.some((call) => output.includes(`${call}(`))),
+    async [Symbol.asyncDispose]() {
+      tracer.kill('SIGINT')
+      await exited
+    },
   }
 }
