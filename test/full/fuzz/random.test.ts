@@ -8,7 +8,6 @@ import { peers } from '../../support/fuzz/peers.ts'
 const seed = campaignSeed()
 const campaign = {
   title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
-  isExhaustive: false,
   randomInputs: 250,
   seed,
   // Low enough that the strictest target, which accepts about 5% of inputs, never fails by chance.

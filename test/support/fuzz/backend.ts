@@ -50,6 +50,8 @@ async function startBackend() {
     STORAGE: 'embedded',
     HOST: '127.0.0.1',
     LOG_LEVEL: 'warn',
+    // A timeout on a busy machine would look like a failure.
+    REQUEST_TIMEOUT_SECONDS: '60',
     PLAYER_KEY,
     GUESTS: 'true',
     TRUST_PROXY: '1',

@@ -28,8 +28,8 @@ export interface Suite<S extends Servers> {
 
 export interface Campaign {
   readonly title: string
-  /** Runs every hostile value on every field before the random inputs. */
-  readonly isExhaustive: boolean
+  /** Runs every nth combination of a field and a hostile value before the random inputs. */
+  readonly stride?: number
   readonly randomInputs: number
   readonly seed: number
   /**
@@ -71,7 +71,9 @@ async function run<S extends Servers>(servers: S, target: Target<S>, campaign: C
   }
   const sendSample = async () => assert(await send([]), 'the valid sample was rejected')
   await sendSample()
-  const examples = campaign.isExhaustive ? everyEdit(sample).map((edit): [Edit[]] => [[edit]]) : []
+  const { stride } = campaign
+  const combinations = stride ? everyEdit(sample).filter((_, index) => index % stride === 0) : []
+  const examples = combinations.map((edit): [Edit[]] => [[edit]])
   const numRuns = examples.length + campaign.randomInputs
   let [sent, accepted] = [0, 0]
   const property = fc.asyncProperty(randomEdits(sample), async (edits) => {

@@ -11,7 +11,7 @@ class Raw {
 
 const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth)
 
-/** One value from each class of hostile input, as JSON source. */
+/** Hostile values as JSON source, with one row for each class. */
 const VALUES = [
   ['null', 'true', '[]', '{}', nested(3500)],
   ['""', '"5"', '"\\ud800"', '"\\u0000\\r\\n"', `"${'x'.repeat(3000)}"`],
