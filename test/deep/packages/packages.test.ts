@@ -1,63 +1,33 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { filesWithPlantedBugs } from '../../support/simulation/planted/find-in-files.ts'
 import { eventually } from '../../support/eventually.ts'
+import {
+  installed,
+  installPackages,
+  type Name,
+  NAMES,
+  project,
+  removePackages,
+  runReadmeExamples,
+} from '../../support/installed-packages.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readProjectFile, ROOT } from '../../support/project-files.ts'
 
 const run = promisify(execFile)
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const STRICT = ['--noEmit', '--strict', '--module', 'nodenext', '--skipLibCheck', 'false']
-const NAMES = ['gamemesh', '@gamemesh/mesh', '@gamemesh/client'] as const
 const SDKS = ['@gamemesh/mesh', '@gamemesh/client'] as const
-type Name = (typeof NAMES)[number]
 const { version, license, engines, devDependencies } = JSON.parse(readProjectFile('package.json'))
-const SERVERS = 3
 
-let folder: string
-
-/** A project that contains only the installed package. */
-const project = (name: Name) => join(folder, name)
-const installed = (name: Name) => join(project(name), 'node_modules', name)
-
-/** Returns the code block in this language from the package's README. */
-function example(name: Name, language: 'ts' | 'sh'): string {
-  const readme = readFileSync(join(installed(name), 'README.md'), 'utf8')
-  const blocks = readme.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))
-  return [...blocks].map(([, code]) => code).join('')
-}
-
-beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'gamemesh-packages-'))
-  const { stdout } = await run('npm', ['run', 'pack', '--', folder], { cwd: ROOT })
-  for (const name of NAMES) {
-    mkdirSync(project(name), { recursive: true })
-    writeFileSync(join(project(name), 'package.json'), '{"type":"module"}')
-    const tarball = `${name.replace('@', '').replace('/', '-')}-${version}.tgz`
-    const command = stdout.split('\n').find((line) => line.includes('npm install') && line.includes(tarball))
-    if (command === undefined) throw new Error(`"npm run pack" did not print how to install ${name}`)
-    await run('sh', ['-c', `${command} --no-audit --no-fund`], { cwd: project(name) })
-    writeFileSync(join(project(name), 'example.ts'), example(name, 'ts'))
-  }
-})
-
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+beforeAll(installPackages)
+afterAll(removePackages)
 
 it.each(NAMES)('[PACK-1] %s contains built modules and types, but no sources or tests', (name) => {
   const files = readdirSync(installed(name), { recursive: true, encoding: 'utf8' })
@@ -122,7 +92,7 @@ it('[PACK-4, MATCH-105] the custom server example is typed, runs from the tarbal
   const env = {
     PORT: String(port),
     STORAGE: 'embedded',
-    DATA_DIR: join(folder, 'custom-data'),
+    DATA_DIR: join(cwd, 'custom-data'),
     PLAYER_KEY: 'k'.repeat(32),
     MATCH_QUEUES: join(ROOT, 'examples/queues.json'),
   }
@@ -139,7 +109,7 @@ it('[PACK-4, MATCH-105] the custom server example is typed, runs from the tarbal
     return { authorization: `Bearer ${(await run(process.execPath, command, { cwd, env })).stdout.trim()}` }
   }
   try {
-    await eventually('the server', () => api.get('/health'))
+    await eventually('the server', () => api.get('/ready').expect(200))
     const [alice, operator] = [await bearer('--player', 'alice'), await bearer('moderator')]
     await api.post('/game/start').set(alice).send({ user_id: 'alice' }).expect(201)
     await api.get('/game/profile').expect(401)
@@ -175,48 +145,5 @@ it('[PACK-1] gamemesh/gossip exports the same API as @gamemesh/mesh', async () =
   expect(await listExports('gamemesh', 'gamemesh/gossip')).toBe(names)
 })
 
-/** Returns the folder that contains this Node version's executable. */
-async function folderOfNode(major: string): Promise<string> {
-  const args = ['--yes', `--package=node@${major}`, '--', 'node', '--print', 'process.execPath']
-  return dirname((await run('npx', args, { cwd: folder })).stdout.trim())
-}
-
-it.each(['22', '24', '26'])('[PACK-4] the examples in all READMEs work on Node %s', async (major) => {
-  const env = { ...process.env, PATH: `${await folderOfNode(major)}${delimiter}${process.env['PATH']}` }
-  const port = await freePorts(SERVERS)
-  const nodePort = await freePorts(2)
-  const withLocalPorts = (text: string) =>
-    text
-      .replaceAll('localhost:8080', `localhost:${port}`)
-      .replaceAll(/localhost:710(\d)/g, (_, digit) => `localhost:${nodePort + Number(digit) - 1}`)
-  const runExample = async (name: Name) => {
-    writeFileSync(join(project(name), 'example.ts'), withLocalPorts(example(name, 'ts')))
-    return (await run('node', ['example.ts'], { cwd: project(name), env })).stdout
-  }
-
-  expect(await runExample('@gamemesh/mesh')).toBe('two has joined\nfeature_x = true\n')
-
-  const commands = example('gamemesh', 'sh')
-  expect(commands).toMatch(/^\.\/node_modules\/\.bin\/gamemesh start$/m)
-  const request = withLocalPorts(/^curl .*/m.exec(commands)?.[0] ?? '')
-  const server = spawn('./node_modules/.bin/gamemesh', ['start', '--port', String(port)], {
-    cwd: project('gamemesh'),
-    env,
-    detached: true,
-    stdio: 'ignore',
-  })
-  try {
-    const response = await eventually('a session', async () => {
-      const { stdout } = await run('bash', ['-c', request])
-      return stdout.includes('session_id') ? stdout : undefined
-    })
-    expect(JSON.parse(response)).toMatchObject({ user_id: 'alice', status: 'active' })
-    const page = await fetch(`http://localhost:${port}/`)
-    expect(await page.text()).toMatch(/^<!doctype html>/i)
-    expect(await runExample('@gamemesh/client')).toMatch(/^alice plays in \w+$/m)
-  } finally {
-    // Signal the whole process group, as Ctrl-C does.
-    if (server.pid !== undefined) process.kill(-server.pid, 'SIGINT')
-    await once(server, 'exit')
-  }
-})
+// `test/full/packages` runs them on the later versions.
+it('[PACK-4] the examples in all READMEs work on Node 22', () => runReadmeExamples('22'))

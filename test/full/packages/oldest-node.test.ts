@@ -14,7 +14,7 @@ const CAMPAIGNS = [
   'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies)\\.',
 ].map((pattern) => `test/unit/lab/simulator/${pattern}`)
 
-/** `test/deep/packages` covers the versions between this one and the pinned one. */
+/** `later-nodes.test.ts` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
   const selection = ['--config', 'test/support/jest/unit.config.js', `^(?!.*(${CAMPAIGNS.join('|')}))`]
   const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
