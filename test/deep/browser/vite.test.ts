@@ -11,7 +11,6 @@ it('[DEV-640, DEV-641, DEV-642, DEV-643, DEV-644, RULES-852] a match on /seats c
   await using project = await startProject({ 'rules.ts': rules })
   await using browser = await openBrowser()
   const page = await browser.newPage()
-  page.setDefaultTimeout(120_000)
   const seat = (number: number) => page.frameLocator(`[title="Seat ${number}"]`)
   const overlay = seat(1).locator('vite-error-overlay')
 

@@ -9,7 +9,6 @@ it('[DEV-645] a match continues after changes to the server, the queues and .env
   await using project = await startProject()
   await using browser = await openBrowser()
   const page = await browser.newPage()
-  page.setDefaultTimeout(120_000)
   const seat = (number: number) => page.frameLocator(`[title="Seat ${number}"]`)
   await page.goto(`${project.url}/seats`)
   await seat(1).getByText('0 points').click()

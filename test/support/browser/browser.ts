@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { type Browser, type BrowserServer, chromium } from 'playwright-core'
+import { type Browser, type BrowserServer, chromium, type LaunchOptions } from 'playwright-core'
 import { installTool } from '../../../scripts/install-tool.ts'
 import { errorMessage } from '../../../src/base/errors.ts'
 
@@ -17,6 +17,8 @@ const SYSTEM_BROWSERS = [
   'C:/Program Files/Google/Chrome/Application/chrome.exe',
   'C:/Program Files (x86)/Microsoft/Edge/Application/msedge.exe',
 ]
+/** Replaces Playwright's 30 seconds, which a busy machine can reach. */
+const TIMEOUT_MS = 120_000
 const UNPACKED = join(import.meta.dirname, '../../../node_modules/.cache/gamemesh/browser')
 /** Use only the browser's bundled fonts, so that page widths are the same on every machine. */
 const FONTS = `<?xml version="1.0"?>
@@ -27,26 +29,33 @@ const FONTS = `<?xml version="1.0"?>
 /** Opens a browser connection, which the test file must close. Closing it also closes any open pages. */
 export async function openBrowser(): Promise<Browser> {
   const endpoint = process.env[BROWSER_ENDPOINT]
-  return endpoint === undefined ? chromium.launch(await launchOptions()) : chromium.connect(endpoint)
+  const browser = await (endpoint
+    ? chromium.connect(endpoint)
+    : launch((options) => chromium.launch(options)))
+  return browser.on('context', (context) => context.setDefaultTimeout(TIMEOUT_MS))
 }
 
 /** One browser process for all test files. */
-export async function startBrowser(): Promise<BrowserServer> {
+export function startBrowser(): Promise<BrowserServer> {
   const signals = { handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false }
-  return chromium.launchServer({ ...(await launchOptions()), ...signals, host: '127.0.0.1' })
+  return launch((options) => chromium.launchServer({ ...options, ...signals, host: '127.0.0.1' }))
 }
 
-/** Uses the system's Chromium if there is one, and the build from npm otherwise. */
-async function launchOptions() {
+/** Prefers the headless build from npm, because a desktop browser needs five times as much CPU time to open a page. */
+async function launch<T>(start: (options: LaunchOptions) => Promise<T>): Promise<T> {
   const args = ['--disable-gpu', '--font-render-hinting=none']
-  const installed = SYSTEM_BROWSERS.find((path) => existsSync(path))
-  if (installed !== undefined) return { executablePath: installed, args }
-  if (process.platform !== 'linux') throw new Error('install Google Chrome; the bundled browser needs Linux')
-  if (!existsSync(UNPACKED)) await download()
-  return {
-    executablePath: join(UNPACKED, 'chromium'),
-    args,
-    env: { ...process.env, FONTCONFIG_FILE: join(UNPACKED, 'fonts.conf') },
+
+  try {
+    if (process.platform !== 'linux' || process.arch !== 'x64')
+      throw new Error('install Google Chrome; the bundled browser needs Linux on x64')
+    if (!existsSync(UNPACKED)) await download()
+
+    const env = { ...process.env, FONTCONFIG_FILE: join(UNPACKED, 'fonts.conf') }
+    return await start({ executablePath: join(UNPACKED, 'chromium'), args, env })
+  } catch (error) {
+    const installed = SYSTEM_BROWSERS.find((path) => existsSync(path))
+    if (installed === undefined) throw error
+    return start({ executablePath: installed, args })
   }
 }
 

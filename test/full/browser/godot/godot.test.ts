@@ -47,7 +47,6 @@ const runScene = (url: string, home = newHome()) =>
 
 /** Opens the starter's page. If the browser starts, it moves, so that Godot is always next. */
 async function joinMatch(page: Page, url: string): Promise<number[]> {
-  page.setDefaultTimeout(120_000)
   await page.goto(url)
   await status(page, 'turn')
   if ((await page.getByRole('status').innerText()) !== 'Your turn') return []
