@@ -34,8 +34,10 @@ async function confirm(page: Page, name: string): Promise<void> {
   await page.getByRole('button', { name: 'Yes' }).click()
 }
 
+const waitForRow = (page: Page, name: RegExp) => page.getByRole('row', { name }).first().waitFor()
+
 /** Waits for a table row. Meanwhile, it polls the tickets of `userIds`, which keeps them in the queue. */
-function waitForRow(page: Page, name: RegExp, ...userIds: string[]) {
+function waitForQueueRow(page: Page, name: RegExp, ...userIds: string[]) {
   return eventually(`the page has the row ${name}`, async () => {
     for (const userId of userIds) await cluster.send('GET', `players/${userId}/ticket`)
     return (await page.getByRole('row', { name }).count()) > 0
@@ -48,10 +50,15 @@ it("[MATCH-80] shows each queue's matcher, size, waits and timeouts, and a match
   await page.getByRole('heading', { name: 'Recent matches' }).waitFor()
   await cluster.send('PUT', 'players/ann/ticket', { queue: 'arena' })
   await cluster.send('PUT', 'players/cat/ticket', { queue: 'blitz' })
-  await waitForRow(page, /^arena 1 [\d.]+ m?s 0 - - 0 0 game server main \(127\.0\.0\.1:\d+\)$/, 'ann', 'cat')
+  await waitForQueueRow(
+    page,
+    /^arena 1 [\d.]+ m?s 0 - - 0 0 game server main \(127\.0\.0\.1:\d+\)$/,
+    'ann',
+    'cat',
+  )
   await cluster.send('PUT', 'players/bob/ticket', { queue: 'arena' })
-  await waitForRow(page, /^arena 0 - 2 [\d.]+ m?s [\d.]+ m?s 0 0 /, 'ann', 'bob', 'cat')
-  await waitForRow(page, /^blitz 0 - 0 - - 1 0 shared state/, 'cat')
+  await waitForQueueRow(page, /^arena 0 - 2 [\d.]+ m?s [\d.]+ m?s 0 0 /, 'ann', 'bob', 'cat')
+  await waitForQueueRow(page, /^blitz 0 - 0 - - 1 0 shared state/, 'cat')
   expect(await pageWidth(page)).toBeLessThanOrEqual(375)
 
   await page

@@ -33,7 +33,7 @@ it('[CON-646, CON-647, CON-648] shows the connected players, and shows an operat
   const [ann, bob] = await Promise.all([client.start('ann'), client.start('<b>&bob')])
   const [match] = await Promise.all([ann.play('chat'), bob.play('chat')])
 
-  const page = await browser.newPage({ locale: 'en-US', viewport: { width: 375, height: 800 } })
+  await using page = await browser.newPage({ locale: 'en-US', viewport: { width: 375, height: 800 } })
   const state = page.getByRole('group', { name: 'State' })
   const view = page.getByRole('group', { name: 'Player’s view' })
   await page.goto(`${url}/#matches/${match.id}`)

@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { createRequire } from 'node:module'
 import { type AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
@@ -8,9 +6,10 @@ import type { Browser, Page, Request } from 'playwright-core'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import { GossiperNodes, isServing, update } from '../../support/e2e/gossiper-nodes.ts'
+import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
+import { visit } from '../../support/browser/visit.ts'
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { width: 360, height: 640 }
 
 const nodes = new GossiperNodes()
@@ -33,30 +32,11 @@ afterAll(async () => {
   await nodes.stopAll()
 })
 
-interface Visit {
-  readonly page: Page
-  /** Script errors and content security policy violations. */
-  readonly browserErrors: readonly string[]
-  /** The hosts that the page sent requests to. */
-  readonly hosts: ReadonlySet<string>
-}
-
-async function visit(port: number, options: Parameters<Browser['newPage']>[0] = {}): Promise<Visit> {
-  const page = await browser.newPage(options)
-  const browserErrors: string[] = []
-  const hosts = new Set<string>()
-  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
-  page.on('pageerror', (error) => browserErrors.push(error.message))
-  page.on('request', (request) => hosts.add(new URL(request.url()).host))
-  await page.goto(`http://localhost:${port}/`)
-  return { page, browserErrors, hosts }
-}
-
 const rows = (page: Page) => page.locator('#players tr').allInnerTexts()
 
 describe('the gossiper page', () => {
-  it('updates a score without a page load, and shows updates from other players', async () => {
-    const { page, browserErrors, hosts } = await visit(open)
+  it('updates a score without a page load, shows updates from other players, and explains why an update is invalid', async () => {
+    const { page, browserErrors, hosts } = await visit(browser, `http://localhost:${open}/`)
     await page.getByRole('textbox', { name: 'Player' }).fill('Zoë <b>')
     await page.getByRole('textbox', { name: 'Score' }).fill('9007199254740993')
     await page.getByRole('button', { name: 'Update' }).click()
@@ -71,12 +51,7 @@ describe('the gossiper page', () => {
     expect(new URL(page.url()).pathname).toBe('/')
     expect(browserErrors).toEqual([])
     expect([...hosts]).toEqual([`localhost:${open}`])
-    await page.close()
-  })
 
-  it('explains why an update is invalid', async () => {
-    const { page } = await visit(open)
-    await page.getByRole('textbox', { name: 'Player' }).fill('bob')
     await page.getByRole('textbox', { name: 'Score' }).fill('9223372036854775808')
     await page.getByRole('button', { name: 'Update' }).click()
     await page.getByRole('status').getByText('must be an integer').waitFor()
@@ -97,7 +72,7 @@ describe('the gossiper page', () => {
   })
 
   it('[GSP-9] prompts for the token if one is required', async () => {
-    const { page } = await visit(locked)
+    const { page } = await visit(browser, `http://localhost:${locked}/`)
     await page.getByLabel('Token').fill('s3cret')
     await page.getByRole('textbox', { name: 'Player' }).fill('carl')
     await page.getByRole('textbox', { name: 'Score' }).fill('4')
@@ -106,22 +81,13 @@ describe('the gossiper page', () => {
     await page.close()
   })
 
-  it.each(['light', 'dark'] as const)(
-    'is accessible and fits a phone screen in the %s theme',
-    async (colorScheme) => {
-      await update(open, 'x'.repeat(60), -1)
-      // The accessibility check is an injected script, which the page's content security policy would block.
-      const { page } = await visit(open, { viewport: PHONE, colorScheme, bypassCSP: true })
-      await page.getByRole('rowheader', { name: 'x'.repeat(60) }).waitFor()
-      expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(PHONE.width)
-      await page.evaluate(AXE)
-      const { violations } = await page.evaluate<{ violations: readonly { id: string; help: string }[] }>(
-        'axe.run()',
-      )
-      expect(violations.map(({ id, help }) => `${id}: ${help}`)).toEqual([])
-      await page.close()
-    },
-  )
+  it('is accessible in both themes, and fits a phone screen', async () => {
+    await update(open, 'x'.repeat(60), -1)
+    const { page } = await visit(browser, `http://localhost:${open}/`, { viewport: PHONE })
+    await page.getByRole('rowheader', { name: 'x'.repeat(60) }).waitFor()
+    await expectAccessibleInBothThemes(page)
+    await page.close()
+  })
 })
 
 /** Browsers do not send `Sec-Fetch-Site` to a non-loopback HTTP address. */

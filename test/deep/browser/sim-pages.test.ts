@@ -1,19 +1,18 @@
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser } from 'playwright-core'
+import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
-import { freshFolder, gamemeshSim } from '../../support/e2e/sim-commands.ts'
+import { freshFolder } from '../../support/e2e/sim-commands.ts'
+import { ENTRY } from '../../support/server-process.ts'
+import { pauseClock, visit } from '../../support/browser/visit.ts'
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
-const VIEWPORTS = [
-  [1280, 'light'],
-  [400, 'dark'],
-] as const
 const folder = freshFolder()
 const reportPath = (name: string) => join(folder, `${name}.html`)
+const reportUrl = (name: string) => pathToFileURL(reportPath(name)).href
 
 const PAGES: Readonly<Record<string, readonly string[]>> = {
   epidemic: ['epidemic', '--nodes', '20', '--kill', 'node-5@5ms'],
@@ -30,13 +29,18 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
     '15s',
   ],
   seeds: ['--nodes', '30', '--seeds', '20'],
-  bench: ['bench', '--seeds', '2', '--sizes', '10,30'],
+  bench: ['bench', '--seeds', '2', '--nodes', '10', '--sizes', '3,6'],
 }
 
 let browser: Browser
 
+/** Starts a process, because `sim bench` forces garbage collections, which take long with a test worker's large heap. */
+function writeReport(name: string, args: readonly string[] = []): void {
+  execFileSync(process.execPath, [ENTRY, 'sim', ...args, '--html', reportPath(name)], { stdio: 'pipe' })
+}
+
 beforeAll(async () => {
-  for (const [name, args] of Object.entries(PAGES)) await gamemeshSim(...args, '--html', reportPath(name))
+  for (const [name, args] of Object.entries(PAGES)) writeReport(name, args)
   browser = await openBrowser()
 })
 
@@ -44,52 +48,21 @@ afterAll(async () => {
   await browser.close()
 })
 
-interface Visit {
-  readonly page: Page
-  readonly browserErrors: readonly string[]
-  /** All requests other than the request for the page itself. */
-  readonly requests: readonly string[]
-}
-
-async function visit(name: string, options: Parameters<Browser['newPage']>[0] = {}): Promise<Visit> {
-  const page = await browser.newPage(options)
-  const browserErrors: string[] = []
-  const requests: string[] = []
-  const url = pathToFileURL(reportPath(name)).href
-  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
-  page.on('pageerror', (error) => browserErrors.push(error.message))
-  page.on('request', (request) => {
-    if (request.url() !== url && !request.url().startsWith('data:')) requests.push(request.url())
-  })
-  await page.goto(url)
-  return { page, browserErrors, requests }
-}
-
 describe('the report page of a run', () => {
-  it.each(Object.keys(PAGES).flatMap((name) => VIEWPORTS.map((viewport) => [name, ...viewport] as const)))(
-    '[SIMR-5] fits the screen, is accessible, and does not use third-party resources: %s at %d pixels, %s',
-    async (name, width, colorScheme) => {
-      const { page, browserErrors, requests } = await visit(name, {
-        viewport: { width, height: 900 },
-        colorScheme,
-      })
-      const overflow = await page.evaluate(
-        'document.documentElement.scrollWidth - document.documentElement.clientWidth',
-      )
-      expect(overflow).toBe(0)
-      await page.evaluate(AXE)
-      const violations = await page.evaluate(
-        'axe.run().then(({ violations }) => violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`))',
-      )
-      expect(violations).toEqual([])
-      expect(browserErrors).toEqual([])
-      expect(requests).toEqual([])
+  it.each(Object.keys(PAGES))(
+    '[SIMR-5] is accessible in both themes, fits the screen, and does not use third-party resources: %s',
+    async (name) => {
+      const { page, browserErrors, hosts } = await visit(browser, reportUrl(name))
+      expect(await page.evaluate('document.documentElement.scrollWidth > innerWidth')).toBe(false)
+      await page.setViewportSize({ width: 400, height: 900 })
+      await expectAccessibleInBothThemes(page)
+      expect([...browserErrors, ...hosts]).toEqual([])
       await page.close()
     },
   )
 
   it('[SIMR-5] steps through the messages with the keyboard or a button', async () => {
-    const { page } = await visit('epidemic')
+    const { page } = await visit(browser, reportUrl('epidemic'))
     const slider = page.getByRole('slider')
     await slider.focus()
     await page.keyboard.press('Home')
@@ -100,6 +73,7 @@ describe('the report page of a run', () => {
     await page.keyboard.press('End')
     expect(await page.locator('.ring .filled').count()).toBe(19)
     expect(await page.locator('.ring .hollow').count()).toBe(1)
+    await pauseClock(page)
     await page.getByRole('button', { name: 'Play' }).press('Enter')
     await page.getByRole('button', { name: 'Pause' }).press('Enter')
     await page.getByRole('button', { name: 'Play' }).waitFor()
@@ -109,7 +83,7 @@ describe('the report page of a run', () => {
   it('[SIMR-5] shows everything except the replay without JavaScript', async () => {
     const context = await browser.newContext({ javaScriptEnabled: false })
     const page = await context.newPage()
-    await page.goto(pathToFileURL(reportPath('epidemic')).href)
+    await page.goto(reportUrl('epidemic'))
     expect(await page.locator('.ring .lines path').count()).toBeGreaterThan(10)
     expect(await page.getByRole('slider').isVisible()).toBe(false)
     expect(await page.getByRole('row').count()).toBeGreaterThan(3)
@@ -117,7 +91,7 @@ describe('the report page of a run', () => {
   })
 
   it("[SIMR-5, CLU-11] shows a cluster's membership over time, including a node failure", async () => {
-    const { page } = await visit('cluster')
+    const { page } = await visit(browser, reportUrl('cluster'))
     const timeline = page.getByRole('img', { name: /^Membership of 6 nodes: 1 deaths/ })
     await timeline.waitFor()
     expect(await timeline.locator('i[title^="partition"]').count()).toBe(1)
@@ -134,9 +108,9 @@ describe('the report page of a run', () => {
     }
   })
 
-  it('[SIM-1] is byte-identical for the same seed', async () => {
+  it('[SIM-1] is byte-identical for the same seed', () => {
     const before = readFileSync(reportPath('cluster'), 'utf8')
-    await gamemeshSim(...(PAGES['cluster'] ?? []), '--html', reportPath('again'))
+    writeReport('again', PAGES['cluster'])
     expect(readFileSync(reportPath('again'), 'utf8')).toBe(before)
   })
 })

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { freePorts } from '../../support/ports.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
 import {
+  createGame,
   drop,
   openSeats,
   openTwoTabs,
   type Seat,
-  shell,
   startServing,
   status,
 } from '../../support/browser/generated-game.ts'
@@ -26,8 +26,7 @@ async function playOpening([first, second]: [Seat, Seat]) {
 
 await using cleanup = new AsyncDisposableStack()
 const game = join(cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'gamemesh-starter-'))).path, 'my-game')
-await shell(`./bin/gamemesh.js new '${game}'`, ROOT)
-await shell('npm install --prefer-offline --no-audit && npm run build', game)
+await createGame(game)
 
 const browser = cleanup.use(await openBrowser())
 const port = await freePorts(1)

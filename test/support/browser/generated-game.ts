@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { eventually } from '../eventually.ts'
+import { ROOT } from '../project-files.ts'
 import type { Env } from '../server-process.ts'
 
 /** Jest sets NODE_ENV, which would change what Vite builds. */
@@ -17,6 +18,12 @@ export async function shell(commands: string, cwd: string): Promise<string> {
     },
   )
   return stdout
+}
+
+/** Creates, installs and builds a project. */
+export async function createGame(folder: string): Promise<void> {
+  await shell(`./bin/gamemesh.js new '${folder}'`, ROOT)
+  await shell('npm install --prefer-offline --no-audit && npm run build', folder)
 }
 
 /** Runs shell commands until the result is disposed of, which acts as Ctrl-C. Resolves once `url` responds. */

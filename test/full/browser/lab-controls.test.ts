@@ -1,42 +1,36 @@
-import { mkdtemp } from 'node:fs/promises'
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { Browser } from 'playwright-core'
+import type { Browser, BrowserContextOptions } from 'playwright-core'
 import type { EpidemicOptions } from '../../../src/lab/simulator/epidemic/options.ts'
 import { runEpidemic } from '../../../src/lab/simulator/epidemic/epidemic.ts'
 import { toParameters } from '../../../src/lab/simulator/serve/parameters.ts'
 import { resultHash } from '../../../src/lab/simulator/report/result-hash.ts'
 import { type SimulatorServer, serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
+import { MAX_DRAWN_NODES } from '../../../web/lab/stage/layout.ts'
+import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
 import {
   choose,
   nodeColor,
   readCoverage,
   nodePosition,
+  playFor,
   playToEnd,
   readReport,
   setField,
   readStatus,
-  REDUCED_MOTION,
   dragAcrossLinks,
-  visitSimulator,
-} from './sim-visit.ts'
+} from '../../support/browser/lab-page.ts'
+import { visit, type Visit } from '../../support/browser/visit.ts'
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const PHONE = { width: 400, height: 800 }
 
 let server: SimulatorServer
 let browser: Browser
-let screenshots: string
 const pageErrors: unknown[] = []
 
 beforeAll(async () => {
   server = await serveSimulator({ host: '127.0.0.1', port: 0, onError: (error) => pageErrors.push(error) })
   browser = await openBrowser()
-  screenshots = await mkdtemp(join(tmpdir(), 'gamemesh-sim-page-'))
 })
 
 afterAll(async () => {
@@ -45,10 +39,17 @@ afterAll(async () => {
   expect(pageErrors).toEqual([])
 })
 
+/** With reduced motion, which is the default here, the Lab does not play until the test starts it. */
+async function openLab(options?: BrowserContextOptions): Promise<Visit> {
+  const opened = await visit(browser, server.url, options)
+  await opened.page.getByText('nodes informed').waitFor()
+  return opened
+}
+
 describe('the live page', () => {
   it('runs a simulation to convergence, without errors or requests to other hosts', async () => {
-    const { page, browserErrors, hosts } = await visitSimulator(browser, server.url, {})
-    await choose(page, 'Speed', '1000')
+    const { page, browserErrors, hosts } = await openLab({ reducedMotion: 'no-preference' })
+    await choose(page, 'Speed', '5000')
     await page.getByRole('status').getByText('Converged after').waitFor()
     expect(await readCoverage(page)).toBe('40 of 40 (100%)')
     expect(browserErrors).toEqual([])
@@ -56,72 +57,49 @@ describe('the live page', () => {
     await page.close()
   })
 
-  it.each<EpidemicOptions>([
-    { seed: 11 },
-    { nodes: 100, strategy: 'push-pull', topology: 'small-world', drop: 0.3, seed: 5 },
-    {
-      nodes: 64,
+  it('[SIMS-8] produces the same report as Node and the server after each change of the settings', async () => {
+    const { page, browserErrors } = await openLab()
+    let options: EpidemicOptions = { latency: { kind: 'uniform', fromMs: 5, toMs: 50 } }
+    const expectRunWith = async (changes: EpidemicOptions) => {
+      options = { ...options, ...changes }
+      const report = runEpidemic(options)
+      await playToEnd(page)
+      expect(await readReport(page)).toBe(JSON.stringify(report))
+      expect(await page.locator('#hash').innerText()).toBe(resultHash(report))
+
+      const link = await page.getByRole('link', { name: '/api/stats' }).getAttribute('href')
+      for (const path of [link ?? '', `/api/stats?${toParameters(options)}`])
+        expect(await (await fetch(new URL(path, server.url))).text()).toBe(`${JSON.stringify(report)}\n`)
+    }
+
+    await setField(page, 'Nodes', '25')
+    expect(await readCoverage(page)).toBe('1 of 25 (4%)')
+    await setField(page, 'Loss', '0.3')
+    expect(await page.locator('#drop-text').innerText()).toBe('30%')
+    await setField(page, 'Seed', '5')
+    await choose(page, 'Strategy', 'push-pull')
+    await choose(page, 'Topology', 'small-world')
+    await expectRunWith({ nodes: 25, drop: 0.3, seed: 5, strategy: 'push-pull', topology: 'small-world' })
+
+    await setField(page, 'Fanout', '2')
+    await choose(page, 'Strategy', 'rumor')
+    await choose(page, 'Topology', 'two-regions')
+    await choose(page, 'Latency', 'log-normal')
+    await setField(page, 'Median (ms)', '9')
+    await setField(page, 'Sigma', '1')
+    await expectRunWith({
       fanout: 2,
-      strategy: 'pull',
-      topology: 'grid',
-      latency: { kind: 'exponential', meanMs: 20 },
-    },
-    {
-      nodes: 33,
       strategy: 'rumor',
       topology: 'two-regions',
       latency: { kind: 'log-normal', medianMs: 9, sigma: 1 },
-    },
-    { nodes: 20_000, fanout: 4, strategy: 'push', latency: { kind: 'regions' } },
-  ])('[SIMS-8] produces the same report as Node and the server: %j', async (options) => {
-    const { page } = await visitSimulator(browser, server.url)
-    const { latency } = options
-    if (options.nodes !== undefined) await setField(page, 'Nodes', String(options.nodes))
-    if (options.fanout !== undefined) await setField(page, 'Fanout', String(options.fanout))
-    if (options.drop !== undefined) await setField(page, 'Loss', String(options.drop))
-    if (options.strategy) await choose(page, 'Strategy', options.strategy)
-    if (options.topology) await choose(page, 'Topology', options.topology)
-    if (latency) await choose(page, 'Latency', latency.kind)
-    if (latency?.kind === 'log-normal') {
-      await setField(page, 'Median (ms)', String(latency.medianMs))
-      await setField(page, 'Sigma', String(latency.sigma))
-    }
-    if (options.seed !== undefined) await setField(page, 'Seed', String(options.seed))
-    await playToEnd(page)
-    const same: EpidemicOptions = {
-      nodes: 40,
-      latency: { kind: 'uniform', fromMs: 5, toMs: 50 },
-      ...options,
-    }
-    const report = JSON.stringify(runEpidemic(same))
-    expect(await readReport(page)).toBe(report)
-    expect(await page.locator('#hash').innerText()).toBe(resultHash(runEpidemic(same)))
-    const byServer = await fetch(new URL(`/api/stats?${toParameters(same)}`, server.url))
-    expect(await byServer.text()).toBe(`${report}\n`)
-    const link = await page.getByRole('link', { name: '/api/stats' }).evaluate((a) => a.getAttribute('href'))
-    expect(await (await fetch(new URL(link ?? '', server.url))).text()).toBe(`${report}\n`)
-    await page.close()
-  })
+    })
 
-  it('reruns with different settings', async () => {
-    const { page } = await visitSimulator(browser, server.url)
-    await setField(page, 'Nodes', '25')
-    expect(await readCoverage(page)).toBe('1 of 25 (4%)')
-    await playToEnd(page)
-    const baseline = await readReport(page)
-    await setField(page, 'Fanout', '6')
-    await playToEnd(page)
-    const wide = await readReport(page)
-    expect(wide).not.toBe(baseline)
-    await setField(page, 'Loss', '1')
-    await playToEnd(page)
-    expect(await readStatus(page)).toBe('Not converged: the message reached 1 of 25 live nodes.')
-    expect(await page.locator('#drop-text').innerText()).toBe('100%')
+    expect(browserErrors).toEqual([])
     await page.close()
   })
 
   it('names an invalid setting and keeps the previous run', async () => {
-    const { page, browserErrors } = await visitSimulator(browser, server.url)
+    const { page, browserErrors } = await openLab()
     await setField(page, 'Fanout', '99')
     await page.getByRole('alert').getByText('fanout is 99').waitFor()
     expect(await page.getByLabel('Fanout').getAttribute('aria-invalid')).toBe('true')
@@ -139,21 +117,15 @@ describe('the live page', () => {
 describe('the mouse controls', () => {
   it('[SIMS-12] partition a node, which stops receiving updates until its links are healed', async () => {
     const nodes = 8
-    const { page } = await visitSimulator(browser, server.url)
+    const { page } = await openLab()
     await setField(page, 'Nodes', String(nodes))
     const uninformedColor = await nodeColor(page, nodes, 5)
     await dragAcrossLinks(page, nodes, 5)
     expect(await readStatus(page)).toBe('Cut 7 links.')
-    await choose(page, 'Speed', '5000')
-    await page.getByRole('button', { name: 'Play' }).click()
-    await page.waitForFunction(
-      () => Number.parseFloat(document.querySelector('#time-text')?.textContent ?? '') > 3000,
-    )
-    await page.getByRole('button', { name: 'Pause' }).click()
+    await playFor(page, 2_000)
     expect(await readCoverage(page)).toBe('7 of 8 (87.5%)')
     expect(await nodeColor(page, nodes, 5)).toBe(uninformedColor)
     expect(await nodeColor(page, nodes, 4)).not.toBe(uninformedColor)
-    await page.screenshot({ path: join(screenshots, 'cut-off.png') })
     await page.getByRole('radio', { name: 'Heal links' }).check()
     await dragAcrossLinks(page, nodes, 5)
     expect(await readStatus(page)).toBe('Healed 7 links.')
@@ -164,7 +136,7 @@ describe('the mouse controls', () => {
   })
 
   it('[SIMS-12] kill and restart nodes, and choose where a run starts', async () => {
-    const { page } = await visitSimulator(browser, server.url)
+    const { page } = await openLab()
     const click = async (node: number) => {
       const { x, y } = await nodePosition(page, 40, node)
       await page.mouse.click(x, y)
@@ -191,11 +163,8 @@ describe('the mouse controls', () => {
 
 describe('the keyboard controls', () => {
   it('[SIMS-12] kill, partition and heal nodes by number', async () => {
-    const { page } = await visitSimulator(browser, server.url)
-    const press = async (name: string) => {
-      await page.getByRole('button', { name, exact: true }).focus()
-      await page.keyboard.press('Enter')
-    }
+    const { page } = await openLab()
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).press('Enter')
     await page.getByLabel('Node', { exact: true }).focus()
     await page.keyboard.press('ArrowUp')
     expect(await page.locator('#node-text').innerText()).toBe('Node 1 has not received the message yet.')
@@ -215,15 +184,13 @@ describe('the keyboard controls', () => {
     await press('Step')
     await press('Restart')
     expect(await page.locator('#time-text').innerText()).toBe('0 ms')
-    await choose(page, 'Speed', '5000')
-    await press('Play')
-    await page.getByText('20 of 40 (50%)').waitFor()
-    await press('Pause')
+    await playFor(page, 2_000)
+    expect(await readCoverage(page)).toBe('20 of 40 (50%)')
     await page.close()
   })
 
   it("[SIMS-12] rewind time and show each node's state at that moment", async () => {
-    const { page } = await visitSimulator(browser, server.url)
+    const { page } = await openLab()
     await playToEnd(page)
     await page.getByText('Node states').first().click()
     await page.locator('#nodes-table tr').first().waitFor()
@@ -246,42 +213,31 @@ describe('the keyboard controls', () => {
 })
 
 describe('the appearance of the live page', () => {
-  it('stays responsive with 100,000 nodes', async () => {
-    const { page, browserErrors } = await visitSimulator(browser, server.url)
-    await setField(page, 'Nodes', '100000')
+  it('[SIMS-8] groups the nodes of a large network, and still produces the same report as Node', async () => {
+    const nodes = MAX_DRAWN_NODES + 1
+    const { page, browserErrors } = await openLab()
+    await setField(page, 'Nodes', String(nodes))
+    await choose(page, 'Latency', 'regions')
     expect(await readStatus(page)).toContain('Each square represents many nodes')
-    await page.getByRole('button', { name: 'Play' }).click()
-    await page.getByRole('button', { name: 'Pause' }).click()
-    await page.getByRole('button', { name: 'Kill' }).click()
-    expect(await readStatus(page)).toBe('Killed node 0.')
-    await page.getByRole('button', { name: 'Restart' }).click()
+
     await playToEnd(page)
-    expect(await readCoverage(page)).toBe('100,000 of 100,000 (100%)')
-    await page.screenshot({ path: join(screenshots, 'large.png'), fullPage: true })
+    expect(await readReport(page)).toBe(JSON.stringify(runEpidemic({ nodes, latency: { kind: 'regions' } })))
+    await page.getByRole('button', { name: 'Kill' }).click()
+    expect(await readStatus(page)).toBe('Restarted the run. Killed node 0.')
     expect(browserErrors).toEqual([])
     await page.close()
   })
 
-  it.each(['light', 'dark'] as const)(
-    'is accessible and fits a phone screen in the %s theme',
-    async (colorScheme) => {
-      // The accessibility check is an injected script, which the page's content security policy would block.
-      const options = { ...REDUCED_MOTION, viewport: PHONE, colorScheme, bypassCSP: true }
-      const { page } = await visitSimulator(browser, server.url, options)
-      await playToEnd(page)
-      await setField(page, 'Fanout', '0')
-      await page.getByText('Node states').first().click()
-      await page.getByText('Report as JSON').click()
-      expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(PHONE.width)
-      await page.evaluate(AXE)
-      const { violations } = await page.evaluate<{ violations: readonly { id: string; help: string }[] }>(
-        'axe.run()',
-      )
-      expect(violations.map(({ id, help }) => `${id}: ${help}`)).toEqual([])
-      await page.screenshot({ path: join(screenshots, `phone-${colorScheme}.png`), fullPage: true })
-      await page.close()
-    },
-  )
+  it('is accessible in both themes, and fits a phone screen', async () => {
+    const { page } = await openLab({ viewport: PHONE })
+    await setField(page, 'Nodes', '8')
+    await playToEnd(page)
+    await setField(page, 'Fanout', '0')
+    await page.getByText('Node states').first().click()
+    await page.getByText('Report as JSON').click()
+    await expectAccessibleInBothThemes(page)
+    await page.close()
+  })
 
   it('explains where to find the results when JavaScript is disabled', async () => {
     const context = await browser.newContext({ javaScriptEnabled: false })

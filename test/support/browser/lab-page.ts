@@ -1,36 +1,8 @@
-import type { Browser, Page } from 'playwright-core'
+import type { Page } from 'playwright-core'
 import type { Point } from '../../../web/lab/stage/geometry.ts'
 import { placeNodes } from '../../../web/lab/stage/layout.ts'
 import { nodePoint } from '../../../web/lab/stage/links.ts'
-
-export interface Visit {
-  readonly page: Page
-  /** Script errors and content security policy violations. */
-  readonly browserErrors: readonly string[]
-  /** The hosts that the page sent requests to. */
-  readonly hosts: ReadonlySet<string>
-}
-
-type PageOptions = NonNullable<Parameters<Browser['newPage']>[0]>
-
-/** Reduced motion disables autoplay, so that the test controls when time advances. */
-export const REDUCED_MOTION: PageOptions = { reducedMotion: 'reduce', viewport: { width: 1280, height: 900 } }
-
-export async function visitSimulator(
-  browser: Browser,
-  url: string,
-  options: PageOptions = REDUCED_MOTION,
-): Promise<Visit> {
-  const page = await browser.newPage(options)
-  const browserErrors: string[] = []
-  const hosts = new Set<string>()
-  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
-  page.on('pageerror', (error) => browserErrors.push(error.message))
-  page.on('request', (request) => request.url().startsWith('http') && hosts.add(new URL(request.url()).host))
-  await page.goto(url)
-  await page.getByText('nodes informed').waitFor()
-  return { page, browserErrors, hosts }
-}
+import { pauseClock } from './visit.ts'
 
 export async function setField(page: Page, label: string, value: string): Promise<void> {
   const field = page.getByLabel(label, { exact: true })
@@ -50,6 +22,18 @@ export async function playToEnd(page: Page): Promise<void> {
     .getByRole('status')
     .getByText(/converged/i)
     .waitFor()
+}
+
+/** Plays for a time on the page's clock, so that the run cannot end before it is paused. */
+export async function playFor(page: Page, simulatedMs: number): Promise<void> {
+  const speed = 5_000
+  await choose(page, 'Speed', String(speed))
+  await pauseClock(page)
+
+  await page.getByRole('button', { name: 'Play' }).press('Enter')
+  await page.clock.runFor((simulatedMs / speed) * 1_000)
+  await page.getByRole('button', { name: 'Pause' }).press('Enter')
+  await page.clock.resume()
 }
 
 export const readStatus = (page: Page) => page.getByRole('status').innerText()

@@ -68,7 +68,6 @@ itWithDotnet(
     await waitForRegions(1)
 
     const page = await browser.newPage()
-    page.setDefaultTimeout(TIMEOUT_MS)
     await page.goto(`${await serveGame(cleanup)}/?url=${cluster.url}`)
     const bot = promisify(execFile)(program, [...args, 'bot', cluster.url], { timeout: TIMEOUT_MS })
     bot.catch(() => {})
