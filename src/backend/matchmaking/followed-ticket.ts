@@ -115,7 +115,11 @@ export class FollowedTicket {
 
   hint(position: TicketPosition): void {
     const { state } = this
-    if (!isBefore(positionOf(state), position)) return
+    if (!isBefore(positionOf(state), position)) {
+      // After the seat has ended, its match still gets rows, such as rematch offers, but no longer sends them to the feeds.
+      if (state && this.#seat && !this.isOpen) this.#deliver(state)
+      return
+    }
 
     const [ticketVersion, matchVersion] = position
     if (this.#seat && this.isOpen && ticketVersion === state?.ticket.version)

@@ -259,8 +259,6 @@ it('[GAME-842, GAME-863] shows a name with HTML as text, keeps it through a with
   await host.getByText('wants a rematch').waitFor({ state: 'detached' })
 
   await click(host, 'Rematch')
-  await status(host, 'Waiting for a rematch')
-  await friend.reload()
   await status(friend, `${name} wants a rematch.`)
   await click(friend, 'Rematch')
   for (const page of [host, friend]) await status(page, /turn$/)

@@ -220,6 +220,30 @@ describe('a rematch offer', () => {
     expect((await rematch('ann')).match?.status).toBe('running')
   })
 
+  it('[LOBBY-762] reaches a player on the same server right after the end', async () => {
+    const { match, rematch, connect, advance } = await startMatch({}, ['bob', 'cy'])
+    const bob = connect('bob')
+    await advance(5_000)
+    await match.end(OPERATOR, null)
+
+    await rematch('cy')
+    await advance(1)
+    expect(bob.latest()).toMatchObject(waiting('cy'))
+  })
+
+  it('[LOBBY-762] reaches a player on the same server who has just withdrawn', async () => {
+    const { rematch, next, connect, advance } = await finishMatch({}, ['bob', 'cy'])
+    const bob = connect('bob')
+    await rematch('bob')
+    await advance(5_000)
+    await next.leave('bob')
+    await advance(1)
+
+    await rematch('cy')
+    await advance(1)
+    expect(bob.latest()).toMatchObject(waiting('cy'))
+  })
+
   it('[LOBBY-762] is sent by another server if the first one crashes after seating the player', async () => {
     const { match, rematch, connect, advance, faults, memory, main, get } = await finishMatch()
     const bob = connect('bob')
