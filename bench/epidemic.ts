@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpus, loadavg } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { runEpidemic } from '../src/lab/simulator/epidemic/epidemic.ts'
-import { median } from '../test/support/load/statistics.ts'
+import { median } from './statistics.ts'
 
 /**
  * `npm run bench -- epidemic [rounds]` measures the CPU time and peak memory of the epidemic simulator. Each network

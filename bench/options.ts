@@ -12,6 +12,7 @@ const SCENARIO_NAMES = [
   'long-stall',
   'statements',
   'round-trips',
+  'site-loss',
   'many-servers',
   'abandoned',
   'leaderboard',

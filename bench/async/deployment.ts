@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../test/support/eventually.ts'
 import { startStudioServer, WEBHOOK_ENV } from '../../test/support/studio-server.ts'
 import { QUEUES, startProxiedCluster } from '../../test/support/load/deployment.ts'
-import { PLAYER_KEY } from '../../test/support/load/timed-play/arena.ts'
-import { GAME_SETTINGS } from '../../test/support/load/play/players.ts'
+import { PLAYER_KEY } from '../load/timed-play/arena.ts'
+import { GAME_SETTINGS } from '../play/players.ts'
 
 export const ASYNC_QUEUE = 'daily'
 /** Covers the first sweep of each shard, which reads a day of reminders. */

@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { WebSocket } from 'ws'
-import { playerToken } from '../../test/support/load/timed-play/arena.ts'
-import type { Move, View } from '../../test/support/load/play/rules.ts'
-import { type Seat, Table } from '../../test/support/load/play/table.ts'
+import { playerToken } from '../load/timed-play/arena.ts'
+import type { Move, View } from '../play/rules.ts'
+import { type Seat, Table } from '../play/table.ts'
 import { ASYNC_QUEUE, type Deployment } from './deployment.ts'
 import type { TicketData } from './rules.ts'
 

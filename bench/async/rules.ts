@@ -1,8 +1,8 @@
 // The card game of the `play` benchmark, with three days per move.
 import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
-import { reduce as reduceLive, type State } from '../../test/support/load/play/rules.ts'
+import { reduce as reduceLive, type State } from '../play/rules.ts'
 
-export { view } from '../../test/support/load/play/rules.ts'
+export { view } from '../play/rules.ts'
 
 export const TURN_MS = 3 * 24 * 3_600_000
 

@@ -6,7 +6,7 @@ import { connect } from '../../src/client/index.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import type { Row } from '../matches/report.ts'
 import { Cluster, sumMetric } from '../../test/support/load/server-cluster.ts'
-import { median, percentile } from '../../test/support/load/statistics.ts'
+import { median, percentile } from '../statistics.ts'
 import { invalidFlood, matchFlood, startFlood, ticketFlood } from './flood.ts'
 import { PLAYER_KEY, QUEUES, QuizTable } from './quiz.ts'
 

@@ -3,7 +3,7 @@ import { type Site, SITES } from '../../test/support/sites/addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../test/support/sites/network.ts'
 import { Rig } from '../../test/support/sites/rig.ts'
 import type { Row } from '../matches/report.ts'
-import { median, percentile } from '../../test/support/load/statistics.ts'
+import { median, percentile } from '../statistics.ts'
 import { matchFlood, startFlood } from './flood.ts'
 import { type Answer, PLAYER_KEY, QUEUES, QuizTable } from './quiz.ts'
 

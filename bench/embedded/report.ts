@@ -1,5 +1,5 @@
 import type { PartResult } from '../part.ts'
-import { median } from '../../test/support/load/statistics.ts'
+import { median } from '../statistics.ts'
 import type { WrkResult } from './wrk.ts'
 
 /** `target` is the maximum CPU time per request, as a multiple of the baseline's. */

@@ -1,21 +1,25 @@
 // Scenarios in which a fault hits a cluster under load.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { DUEL_QUEUES, writeQueueFile } from '../../test/support/queues.ts'
+import { REALISTIC_ROUND_TRIPS } from '../../test/support/sites/network.ts'
+import { Rig } from '../../test/support/sites/rig.ts'
+import { recoveryTimes, runOutage } from '../../test/support/sites/scenarios/outage.ts'
 import { createApi } from '../../test/support/sites/api.ts'
-import { percentile } from '../../test/support/load/statistics.ts'
+import { median, percentile } from '../statistics.ts'
 import {
   type Deployment,
+  LEAD_IN_MS,
+  limitCapacity,
   measureStatements,
+  measureSteadyLoad,
   POLL_CYCLE_SECONDS,
   startDeployment,
 } from '../../test/support/load/deployment.ts'
 import { type Player, type Population, SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
-import { countPerSecond, recoverySeconds } from '../../test/support/load/recovery.ts'
+import { countPerSecond, recoverySeconds } from './recovery.ts'
 import { atLeast, atMost, type Check, report, type Scenario, type Timeline } from './scenario.ts'
 
 export const TYPICAL_PLAYERS = { size: 400, inMatches: 0.1 }
-const WARM_UP_MS = 10_000
-/** How long the cluster runs at its limited capacity before the fault. */
-const LEAD_IN_MS = 5_000
 /** Long enough to see that a recovery within the target lasts. */
 const AFTER_FAULT_MS = 30_000
 const AFTER_REGION_LOSS_MS = 55_000
@@ -103,6 +107,22 @@ export function regionLoss(fault: 'killed' | 'frozen', load: number): Scenario {
   }
 }
 
+export const siteLoss: Scenario = async () => {
+  await using stack = new AsyncDisposableStack()
+  const rig = stack.adopt(await Rig.start(), (started) => started.stop())
+  await rig.startServers({ MATCH_QUEUES: writeQueueFile(rig.folder, DUEL_QUEUES) })
+  rig.network.roundTrips = REALISTIC_ROUND_TRIPS
+  const outage = await runOutage(rig, { fault: 'cutOff', lost: 'eu', nearest: 'us' })
+  const seconds = recoveryTimes(outage, 'eu').map((ms) => ms / 1_000)
+  const title = "The main server's site is cut off"
+  return {
+    checks: [
+      atMost(`${title}: its median player saves a score again`, median(seconds), 6, ' s'),
+      atMost(`${title}: its slowest player does`, Math.max(...seconds), 9.5, ' s'),
+    ],
+  }
+}
+
 export const longStall: Scenario = async (directory) => {
   const ttlSeconds = 30
   await using deployment = await startDeployment(directory, { size: 100 }, ttlSeconds)
@@ -135,23 +155,6 @@ export const longStall: Scenario = async (directory) => {
       await checkLosses(title, deployment),
     ],
   }
-}
-
-export async function measureSteadyLoad({ proxy }: Pick<Deployment, 'proxy'>): Promise<number> {
-  await sleep(WARM_UP_MS)
-  return measureStatements(proxy, POLL_CYCLE_SECONDS)
-}
-
-/** Sets the capacity so that the steady load uses the given share of it. */
-export async function limitCapacity(
-  { proxy }: Pick<Deployment, 'proxy'>,
-  steady: number,
-  share: number,
-): Promise<number> {
-  proxy.capacity = steady / share
-  console.error(`  ${steady.toFixed(0)} of ${proxy.capacity.toFixed(0)} statements per second are in use`)
-  await sleep(LEAD_IN_MS)
-  return proxy.capacity
 }
 
 async function checkLosses(title: string, { proxy, population }: Deployment): Promise<Check> {

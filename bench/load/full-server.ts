@@ -9,10 +9,10 @@ import { createApi } from '../../test/support/sites/api.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import { Cluster, inParallel } from '../../test/support/load/server-cluster.ts'
 import { cpuMicros, peakMemoryMiB } from '../../test/support/load/server-usage.ts'
-import { percentile } from '../../test/support/load/statistics.ts'
+import { percentile } from '../statistics.ts'
 import { Pacer } from '../../test/support/load/pacer.ts'
 import { SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
-import { promptShare } from '../../test/support/load/recovery.ts'
+import { promptShare } from './recovery.ts'
 import { atLeast, report, type Scenario } from './scenario.ts'
 
 /** Outside a match, the real client pings after ten ticks without a message, or two after an unacknowledged one. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { createApi } from '../../test/support/sites/api.ts'
 import { Cluster, inParallel } from '../../test/support/load/server-cluster.ts'
-import { percentile } from '../../test/support/load/statistics.ts'
+import { percentile } from '../statistics.ts'
 import { startServers } from '../../test/support/load/deployment.ts'
 import { atMost, report, type Scenario } from './scenario.ts'
 

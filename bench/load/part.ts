@@ -4,7 +4,7 @@ import type { ScenarioName } from '../options.ts'
 import type { Part } from '../part.ts'
 import { drawChart } from './chart.ts'
 import { abandonedSessions, leaderboard, manyServers, roundTrips, statements } from './costs.ts'
-import { longStall, regionLoss, stall, surge } from './faults.ts'
+import { longStall, regionLoss, siteLoss, stall, surge } from './faults.ts'
 import { fullCassandra, fullEmbedded } from './full-server.ts'
 import { massRelocation } from './mass-relocation.ts'
 import { formatChecks, formatRow, meetsTargets, type Outcome, type Scenario } from './scenario.ts'
@@ -28,6 +28,7 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'long-stall': longStall,
   statements,
   'round-trips': roundTrips,
+  'site-loss': siteLoss,
   'many-servers': manyServers,
   abandoned: abandonedSessions,
   leaderboard,

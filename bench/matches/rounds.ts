@@ -1,6 +1,6 @@
 import type { Offer } from '../../src/backend/matchmaking/ticket.ts'
 import { queueWith, runBackfill, runRound, vacancy } from '../../test/support/backend/matcher-samples.ts'
-import { mean, median, percentile } from '../../test/support/load/statistics.ts'
+import { mean, median, percentile } from '../statistics.ts'
 import { Population, REGIONS } from './population.ts'
 import type { Row } from './report.ts'
 

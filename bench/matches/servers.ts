@@ -3,7 +3,7 @@ import type { TestKeyspace } from '../../test/support/cassandra/keyspaces.ts'
 import { DUEL_QUEUES } from '../../test/support/queues.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
 import { allMatched, matchErrors, type WaitingPlayer } from '../../test/support/waiting-player.ts'
-import { percentile } from '../../test/support/load/statistics.ts'
+import { percentile } from '../statistics.ts'
 import { type Cluster, inParallel, sumMetric } from '../../test/support/load/server-cluster.ts'
 import type { Row } from './report.ts'
 

@@ -1,9 +1,9 @@
 import { POLL_CYCLE_SECONDS } from '../../test/support/load/deployment.ts'
 import { atMost, type Check, formatChecks, meetsTargets, report } from '../load/scenario.ts'
 import type { Part } from '../part.ts'
-import { percentile } from '../../test/support/load/statistics.ts'
-import { startMeteredCluster } from '../../test/support/load/play/metered-cluster.ts'
-import { LOG_ENTRY_BYTES } from '../../test/support/load/play/rules.ts'
+import { percentile } from '../statistics.ts'
+import { startMeteredCluster } from './metered-cluster.ts'
+import { LOG_ENTRY_BYTES } from './rules.ts'
 
 const MATCHES_PER_GROUP = 50
 /** The last of these moves stores a match's second chunk. */

@@ -5,7 +5,7 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import { connect } from '../../src/backend/storage/cassandra/connection/connect.ts'
 import { runtime } from '../../test/support/cassandra/keyspaces.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
-import { median } from '../../test/support/load/statistics.ts'
+import { median } from '../statistics.ts'
 import { ACTIVE_PLAYERS, Game } from './game.ts'
 
 const SMALL_GAME = 1_000

@@ -1,5 +1,5 @@
 import { formatValue } from '../load/scenario.ts'
-import { median } from '../../test/support/load/statistics.ts'
+import { median } from '../statistics.ts'
 import { type Capacity, MAX_P99_MS } from './capacity.ts'
 import type { CoreShares } from './running-system.ts'
 import type { Round, Throughput } from './throughput.ts'

@@ -1,6 +1,6 @@
 // Saturates each system in turn. All systems stay up, so that a machine whose speed drifts affects them alike.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Table } from '../../test/support/load/play/table.ts'
+import type { Table } from '../play/table.ts'
 import { openFileLimit } from './linux.ts'
 import type { SaturationOptions } from './options.ts'
 import { type CoreShares, type Machine, RunningSystem } from './running-system.ts'

@@ -1,6 +1,6 @@
 import { type Site, SITES } from '../../test/support/sites/addresses.ts'
 import type { PartResult } from '../part.ts'
-import { median } from '../../test/support/load/statistics.ts'
+import { median } from '../statistics.ts'
 
 /** Long enough that processing time cannot hide a round trip. */
 export const ROUND_TRIP_MS = 320

@@ -1,5 +1,5 @@
 import { atMost, type Check } from '../load/scenario.ts'
-import { median } from '../../test/support/load/statistics.ts'
+import { median } from '../statistics.ts'
 
 /** A map that keeps a small object for each user ID exceeds this. */
 const MAX_BYTES_PER_PLAYER = 100

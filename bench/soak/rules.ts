@@ -1,7 +1,7 @@
 // The card game with large views. Small ones would take the whole run to fill the view cache, which looks like a leak.
-import { type State, view as smallView } from '../../test/support/load/play/rules.ts'
+import { type State, view as smallView } from '../play/rules.ts'
 
-export { reduce } from '../../test/support/load/play/rules.ts'
+export { reduce } from '../play/rules.ts'
 
 const PADDING = 'x'.repeat(8_000)
 

@@ -4,8 +4,8 @@ import { WebSocket } from 'ws'
 import { errorMessage } from '../../src/base/errors.ts'
 import type { GameSession } from '../../src/client/index.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
-import { connectPlayer, startMatch } from '../../test/support/load/play/players.ts'
-import type { Table } from '../../test/support/load/play/table.ts'
+import { connectPlayer, startMatch } from '../play/players.ts'
+import type { Table } from '../play/table.ts'
 
 export const AWAY_SECONDS = 5
 const VISIT_INTERVAL_MS = 250

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, request } from 'undici'
 import { WebSocket } from 'ws'
-import { playerToken } from '../../../test/support/load/timed-play/arena.ts'
-import type { Duel } from '../../../test/support/load/timed-play/duel.ts'
+import { playerToken } from './arena.ts'
+import type { Duel } from './duel.ts'
 
 /** Each attack waits for its response, so that a flood cannot saturate this process, which also measures. */
 const LOOPS_PER_ATTACK = 4

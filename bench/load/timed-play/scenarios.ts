@@ -1,12 +1,11 @@
 // Scenarios that judge a fault by what the players of timed matches experience.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sumMetric } from '../../../test/support/load/server-cluster.ts'
-import { percentile } from '../../../test/support/load/statistics.ts'
-import { measureStatements } from '../../../test/support/load/deployment.ts'
-import { limitCapacity, measureSteadyLoad } from '../faults.ts'
+import { percentile } from '../../statistics.ts'
+import { limitCapacity, measureSteadyLoad, measureStatements } from '../../../test/support/load/deployment.ts'
 import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
-import { type Arena, startArena, waitUntil } from '../../../test/support/load/timed-play/arena.ts'
-import type { Duel } from '../../../test/support/load/timed-play/duel.ts'
+import { type Arena, startArena, waitUntil } from './arena.ts'
+import type { Duel } from './duel.ts'
 import {
   type Experience,
   hasResumed,
@@ -15,9 +14,9 @@ import {
   summarize,
   timerDelayMs,
   waitsMs,
-} from '../../../test/support/load/timed-play/experience.ts'
+} from './experience.ts'
 import { HostilePlayer } from './hostile-player.ts'
-import { TURN_MS } from '../../../test/support/load/timed-play/rules.ts'
+import { TURN_MS } from '../../../test/support/load/timed-rules.ts'
 
 const MATCHES = 100
 /** Additional matches, which show whether timers fire. */

@@ -1,5 +1,5 @@
 // boardgame.io on the same LMDB settings as the limit. It sends the views before it saves the state.
-import { deal, type Move, playCard, type State } from '../../../test/support/load/play/rules.ts'
+import { deal, type Move, playCard, type State } from '../../play/rules.ts'
 import { view } from '../rules.ts'
 import { HOST, openDatabase, PORT, requirePeer } from './environment.ts'
 

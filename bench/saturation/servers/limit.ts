@@ -1,7 +1,7 @@
 // The least that a durable server can do: it runs the rules, and syncs the state to disk before it sends the views.
 import { createServer } from 'node:http'
 import { type WebSocket, WebSocketServer } from 'ws'
-import { deal, type Move, playCard, type State } from '../../../test/support/load/play/rules.ts'
+import { deal, type Move, playCard, type State } from '../../play/rules.ts'
 import { view } from '../rules.ts'
 import { HOST, openDatabase, PLAYER_KEY, PORT } from './environment.ts'
 import { authenticate, type Join } from './join.ts'

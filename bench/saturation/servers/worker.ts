@@ -1,5 +1,5 @@
 // Runs in workerd, with one Durable Object per match. workerd delays outgoing messages until earlier writes are on disk.
-import { deal, playCard, type State } from '../../../test/support/load/play/rules.ts'
+import { deal, playCard, type State } from '../../play/rules.ts'
 import { view } from '../rules.ts'
 import { authenticate } from './join.ts'
 

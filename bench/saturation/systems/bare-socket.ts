@@ -1,5 +1,5 @@
 // The limit and workerd share a protocol: a client sends a move, and both players receive their views.
-import type { Seat } from '../../../test/support/load/play/table.ts'
+import type { Seat } from '../../play/table.ts'
 import { RawWebSocket, type Wire } from '../wire.ts'
 import { playerToken, readTurn, serverScript, type System } from './system.ts'
 

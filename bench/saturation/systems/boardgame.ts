@@ -1,4 +1,4 @@
-import type { Seat } from '../../../test/support/load/play/table.ts'
+import type { Seat } from '../../play/table.ts'
 import { RawHttpClient, RawWebSocket, type Wire } from '../wire.ts'
 import { readTurn, serverScript, type System } from './system.ts'
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import type { Env } from '../../../test/support/server-process.ts'
-import type { Seat } from '../../../test/support/load/play/table.ts'
+import type { Seat } from '../../play/table.ts'
 import { numberAfter, type Wire } from '../wire.ts'
 
 export const PLAYER_KEY = 'the key that signs the tokens of the benchmark'

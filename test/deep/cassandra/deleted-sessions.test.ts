@@ -36,10 +36,6 @@ async function eraseAndReplayStart() {
 }
 
 describe('an erasure', () => {
-  it('[DEL-1] works immediately after the schema is created', async () => {
-    expect(await open().eraseUser('nobody')).toEqual([])
-  })
-
   it('[DEL-4] removes the rows of a duplicate start request whose list entry was already repaired', async () => {
     const server = open()
     const { session } = await server.start(newStart())

@@ -2,16 +2,20 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { eventually } from '../../support/eventually.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
-
-const DEADLINE_MS = 20_000
+import {
+  inTime,
+  runtime,
+  emptyKeyspace,
+  type TestKeyspace,
+  TIMEOUT_MS,
+} from '../../support/cassandra/keyspaces.ts'
 
 describe('derived rows', () => {
   let keyspace: TestKeyspace
   let store: SessionStore
 
   beforeAll(async () => {
-    keyspace = await testKeyspace()
+    keyspace = await emptyKeyspace()
     store = await keyspace.open()
   })
   afterAll(async () => {
@@ -20,11 +24,10 @@ describe('derived rows', () => {
   })
 
   const startWith = (overrides: StartCommand) =>
-    inTime(DEADLINE_MS, (deadline) => store.start(overrides, deadline))
+    inTime(TIMEOUT_MS, (deadline) => store.start(overrides, deadline))
   const exit = (id: string, nowMs: number) =>
-    inTime(DEADLINE_MS, (deadline) => store.exit(id, nowMs, deadline))
-  const find = (id: string) =>
-    inTime(DEADLINE_MS, (deadline) => store.find(id, runtime.wallNowMs(), deadline))
+    inTime(TIMEOUT_MS, (deadline) => store.exit(id, nowMs, deadline))
+  const find = (id: string) => inTime(TIMEOUT_MS, (deadline) => store.find(id, runtime.wallNowMs(), deadline))
   const command = (overrides: { userId?: string } = {}) => ({
     sessionId: runtime.newId(),
     userId: `user-${runtime.newId()}`,
@@ -90,7 +93,7 @@ describe('derived rows', () => {
       return stored?.['status'] === 'exited' && stored
     })
     expect(row).toMatchObject({ status: 'exited', exited_at: new Date(session.startedAtMs + 5) })
-    const active = await inTime(DEADLINE_MS, (deadline) =>
+    const active = await inTime(TIMEOUT_MS, (deadline) =>
       store.listActive({ region: 'eu', nowMs: runtime.wallNowMs(), limit: 100 }, deadline),
     )
     expect(active.sessions.map(({ sessionId }) => sessionId)).not.toContain(session.sessionId)

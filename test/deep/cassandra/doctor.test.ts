@@ -1,36 +1,32 @@
-import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runGamemesh } from '../../support/e2e/gamemesh-process.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
+import { callCli } from '../../support/cli.ts'
+import { InProcessCluster } from '../../support/cluster.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { SECRET_RULES } from '../../support/queues.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
 import { readCassandraRows } from '../../support/stored-rows.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { runtime, emptyKeyspace, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 let keyspace: TestKeyspace
 
 beforeAll(async () => {
-  keyspace = await testKeyspace()
+  keyspace = await emptyKeyspace()
 })
 afterAll(() => keyspace.drop())
 
 // own-node/credentials.test.ts covers a periodic commit log and a missing permission.
 it('[SITE-21] doctor accepts a single node with group commit', async () => {
-  const environment = { CASSANDRA_HOSTS: testHosts().join(','), CASSANDRA_KEYSPACE: keyspace.name }
-  const { stdout } = await runGamemesh(['doctor'], { folder: tmpdir(), environment }).finished
+  const { stdout } = await callCli(['doctor'], { environment: keyspace.env })
   expect(stdout).toMatch(/^note +the keyspace \(SimpleStrategy:1 on 1 node, QUORUM\) does not survive/m)
   expect(stdout).toMatch(/^ok +every Cassandra node has suitable settings \(commitlog_sync\)/m)
   expect(stdout).not.toMatch(/^warn/m)
 })
 
 it('[UPG-102] doctor runs the rules on a match in Cassandra, and changes no row', async () => {
-  await using cluster = new ProcessCluster({
-    STORAGE: 'cassandra',
-    CASSANDRA_HOSTS: testHosts().join(','),
-    CASSANDRA_KEYSPACE: keyspace.name,
+  await using cluster = new InProcessCluster({
+    ...keyspace.env,
     MATCH_QUEUES: { solo: { teams: 1, team_size: 1, rules: SECRET_RULES, async: true } },
   })
   const server = await cluster.addServer()
@@ -40,7 +36,7 @@ it('[UPG-102] doctor runs the rules on a match in Cassandra, and changes no row'
     body: JSON.stringify({ queue: 'solo', lobby: 'new' }),
   })
   expect(await response.json()).toMatchObject({ match: { status: 'running' } })
-  await server.kill()
+  await server.close()
 
   // The server's lease expires by itself.
   const readRows = async () =>

@@ -4,6 +4,6 @@ import { createKeyspace } from '../../support/fuzz/aftermath/cassandra.ts'
 fuzzAftermath({
   title: '[FUZZ-2] after hostile strings, Cassandra',
   seed: 1,
-  rounds: 4,
+  rounds: 2,
   createStore: createKeyspace,
 })

@@ -14,7 +14,7 @@ import {
 import { Server } from '../../support/contract/contract-servers.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
 type Send = () => Promise<cassandra.types.ResultSet>
 
@@ -45,8 +45,7 @@ export function useInterceptedServers() {
   const stores: SessionRepository[] = []
 
   beforeAll(async () => {
-    keyspace = await testKeyspace()
-    await (await keyspace.open()).close()
+    keyspace = await emptyKeyspace()
     connection = await connect(keyspace.options, runtime, silentLogger)
   })
   afterAll(async () => {

@@ -1,28 +1,20 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { ProcessCluster } from '../../support/cluster.ts'
+import { InProcessCluster, ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { DUEL_QUEUES } from '../../support/queues.ts'
 import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 
-const MAX_RESUME_MS = 10_000
 const MAX_PLAYERS = 800
 
 let keyspace: TestKeyspace
 
 beforeAll(async () => {
-  keyspace = await testKeyspace()
+  keyspace = await emptyKeyspace()
 })
 afterAll(() => keyspace.drop())
 
-function createCluster(): ProcessCluster {
-  return new ProcessCluster({
-    MATCH_QUEUES: DUEL_QUEUES,
-    STORAGE: 'cassandra',
-    CASSANDRA_HOSTS: testHosts().join(','),
-    CASSANDRA_KEYSPACE: keyspace.name,
-  })
-}
+const settings = () => ({ ...keyspace.env, MATCH_QUEUES: DUEL_QUEUES })
 
 const readMatches = () => keyspace.cql('SELECT data FROM KS.matches')
 
@@ -32,7 +24,7 @@ async function connect(stack: DisposableStack, count: number, urls: (index: numb
 }
 
 it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => {
-  await using cluster = createCluster()
+  await using cluster = new InProcessCluster(settings())
   using stack = new DisposableStack()
   // A server offers tickets only to servers that define the queue alike, so each of these is its own matcher.
   const a = await cluster.addServer({ INSTANCE_ID: 'a' })
@@ -47,7 +39,7 @@ it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => 
 
   // A void match shows that both matchers claimed the same ticket.
   while ((await countVoided()) === voidedBefore && players.length < MAX_PLAYERS) {
-    const wave = await connect(stack, 40, (index) => [index % 2 === 0 ? a.url : b.url])
+    const wave = await connect(stack, 20, (index) => [index % 2 === 0 ? a.url : b.url])
     for (const [index, player] of wave.entries()) stack.use(player.openTab(index % 2 === 0 ? b.url : a.url))
     await Promise.all(wave.map((player) => player.play()))
     await allMatched(wave)
@@ -57,10 +49,12 @@ it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => 
   expect(await countVoided()).toBeGreaterThan(voidedBefore)
 })
 
-it('[MATCH-37] matching resumes within 10 seconds after the matcher is killed, and no ticket is lost', async () => {
-  await using cluster = createCluster()
+// `bench matches` checks how soon it resumes.
+it('[MATCH-37] matching resumes after the matcher is killed, and no ticket is lost', async () => {
+  await using cluster = new InProcessCluster(settings())
+  await using processes = new ProcessCluster(settings())
   using stack = new DisposableStack()
-  const main = await cluster.addServer()
+  const main = await processes.addServer()
   const [eu, us] = await Promise.all([
     cluster.addServer({ REGION: 'eu', MAIN_SERVER_URL: main.url }),
     cluster.addServer({ REGION: 'us', MAIN_SERVER_URL: main.url }),
@@ -79,7 +73,6 @@ it('[MATCH-37] matching resumes within 10 seconds after the matcher is killed, a
   // Main dies right after its first match, while other claims are in flight.
   const played = Promise.all(racing.map((player) => player.play()))
   await Promise.any(racing.map((player) => player.matched))
-  const killedAtMs = performance.now()
   await main.kill()
   await Promise.all(partners.map((player, index) => player.play({ pool: waiting[index]?.userId })))
   await played
@@ -87,6 +80,4 @@ it('[MATCH-37] matching resumes within 10 seconds after the matcher is killed, a
   const players = [...waiting, ...partners, ...racing]
   await allMatched(players)
   expect(matchErrors(players, await readMatches())).toEqual([])
-  const resumedAtMs = await Promise.any(partners.map((player) => player.matched))
-  expect(resumedAtMs - killedAtMs).toBeLessThan(MAX_RESUME_MS)
 })

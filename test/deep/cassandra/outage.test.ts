@@ -10,7 +10,7 @@ import {
   inTime,
   runtime,
   testHosts,
-  testKeyspace,
+  emptyKeyspace,
   type TestKeyspace,
 } from '../../support/cassandra/keyspaces.ts'
 
@@ -87,7 +87,7 @@ describe('while Cassandra is unavailable', () => {
   let store: SessionStore & HasNodes
 
   beforeAll(async () => {
-    keyspace = await testKeyspace()
+    keyspace = await emptyKeyspace()
     proxy = new TcpProxy(testHosts()[0] ?? '')
     await proxy.open()
     store = await keyspace.open({ contactPoints: [proxy.address], timeoutMs: STATEMENT_TIMEOUT_MS })

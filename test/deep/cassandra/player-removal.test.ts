@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
+import { inTime, TIMEOUT_MS } from '../../support/cassandra/keyspaces.ts'
 import { eventually } from '../../support/eventually.ts'
 import {
   BLUE,
@@ -35,11 +36,12 @@ const untilNoTraces = (text: string) =>
   eventually(`no row contains "${text}"`, async () => (await traces(text)).length === 0 || undefined)
 
 /** Returns a server that crashes after it has sent `count` statements. */
-function crashingServer(count: number) {
+function crashingServer(count: number, onCrash = () => {}) {
   let sent = 0
   return server(async (_, send) => {
-    if (++sent > count) throw new Error('crashed')
-    return send()
+    if (++sent <= count) return send()
+    onCrash()
+    throw new Error('crashed')
   })
 }
 
@@ -72,12 +74,13 @@ describe('erasing a player', () => {
       const id = `crash ${count};`
       await populate(id)
       const before = await server().read(id)
-      hasCrashed = await crashingServer(count)
-        .erase(id)
-        .then(
-          () => false,
-          () => true,
-        )
+      // The crash also ends the call, which would otherwise retry its reads until the deadline.
+      hasCrashed = await inTime(TIMEOUT_MS, (deadline) =>
+        crashingServer(count, () => deadline.cancel('crashed')).store.erase(id, NOW, NOW, deadline),
+      ).then(
+        () => false,
+        () => true,
+      )
       expect([before, undefined]).toContainEqual(await server().read(id))
       await server().erase(id)
       expect(await traces(id)).toEqual([])

@@ -6,9 +6,14 @@ import { connect, type Connection } from '../../../src/backend/storage/cassandra
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { DriverPlayerTables } from '../../../src/backend/storage/cassandra/players/driver-tables.ts'
 import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import {
+  inTime,
+  runtime,
+  emptyKeyspace,
+  type TestKeyspace,
+  TIMEOUT_MS,
+} from '../../support/cassandra/keyspaces.ts'
 
-const DEADLINE_MS = 20_000
 export const SECOND = 1_000_000_000n
 export const NOW = 1_700_000_000n * SECOND
 export const HOUR_AHEAD = NOW + 3_600n * SECOND
@@ -21,8 +26,7 @@ export let connection: Connection
 /** Gives the calling test file its own keyspace. */
 export function usePlayerKeyspace(): void {
   beforeAll(async () => {
-    keyspace = await testKeyspace()
-    await (await keyspace.open()).close()
+    keyspace = await emptyKeyspace()
     connection = await connect(keyspace.options, runtime, silentLogger)
   })
   afterAll(async () => {
@@ -60,20 +64,20 @@ export function server(intercept: Intercept = (_, send) => send(), forWrites = c
     runtime: { ...runtime, monotonicNowMs: () => runtime.monotonicNowMs() + skippedMs },
     log: silentLogger,
   })
-  const best = () => inTime(DEADLINE_MS, (deadline) => store.best(100, deadline))
+  const best = () => inTime(TIMEOUT_MS, (deadline) => store.best(100, deadline))
   return {
+    store,
     best,
     skipTime: (ms: number) => (skippedMs += ms),
     write: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
-    remove: (id: string, now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.removeScore(id, now, deadline)),
-    erase: (id: string) => inTime(DEADLINE_MS, (deadline) => store.erase(id, NOW, NOW, deadline)),
+      inTime(TIMEOUT_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
+    remove: (id: string, now = NOW) => inTime(TIMEOUT_MS, (deadline) => store.removeScore(id, now, deadline)),
+    erase: (id: string) => inTime(TIMEOUT_MS, (deadline) => store.erase(id, NOW, NOW, deadline)),
     writeProtectedMetadata: (id: string, json: string, now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.writeProtectedMetadata(id, json, now, deadline)),
+      inTime(TIMEOUT_MS, (deadline) => store.writeProtectedMetadata(id, json, now, deadline)),
     readProtectedMetadata: (id: string) =>
-      inTime(DEADLINE_MS, (deadline) => store.readProtectedMetadata(id, deadline)),
-    read: async (id: string) => (await inTime(DEADLINE_MS, (deadline) => store.read([id], deadline))).get(id),
+      inTime(TIMEOUT_MS, (deadline) => store.readProtectedMetadata(id, deadline)),
+    read: async (id: string) => (await inTime(TIMEOUT_MS, (deadline) => store.read([id], deadline))).get(id),
     /** Returns the scores with which the ranking lists the player. */
     ranked: async (id: string) =>
       (await best()).filter((player) => player.id === id).map(({ state }) => state.score),

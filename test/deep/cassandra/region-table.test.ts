@@ -1,14 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { newStart } from './intercepted-servers.ts'
-import { inTime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
-
-const DEADLINE_MS = 20_000
+import { inTime, emptyKeyspace, type TestKeyspace, TIMEOUT_MS } from '../../support/cassandra/keyspaces.ts'
 
 describe('sessions_by_region_and_user', () => {
   let keyspace: TestKeyspace
 
   beforeEach(async () => {
-    keyspace = await testKeyspace()
+    keyspace = await emptyKeyspace()
   })
   afterEach(() => keyspace.drop())
 
@@ -16,7 +14,7 @@ describe('sessions_by_region_and_user', () => {
   const play = async (options: { regionTable?: boolean }) => {
     const store = await keyspace.open(options)
     const start = newStart()
-    await inTime(DEADLINE_MS, async (deadline) => {
+    await inTime(TIMEOUT_MS, async (deadline) => {
       await store.start(start, deadline)
       await store.exit(start.sessionId, start.nowMs, deadline)
     })
@@ -36,7 +34,7 @@ describe('sessions_by_region_and_user', () => {
     const store = await keyspace.open()
     const start = newStart()
     const { sessionId, userId, region, nowMs } = start
-    await inTime(DEADLINE_MS, async (deadline) => {
+    await inTime(TIMEOUT_MS, async (deadline) => {
       await store.start(start, deadline)
       await store.relocate(sessionId, { to: 'elsewhere', nowMs }, deadline)
       await store.eraseUser(userId, deadline)

@@ -4,20 +4,24 @@ import { connect } from '../../../src/backend/storage/cassandra/connection/conne
 import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
 import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
 import { SessionRepository } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { eventually } from '../../support/eventually.ts'
+import {
+  inTime,
+  runtime,
+  emptyKeyspace,
+  type TestKeyspace,
+  TIMEOUT_MS,
+} from '../../support/cassandra/keyspaces.ts'
 
-const DEADLINE_MS = 20_000
-const EVENTUALLY_MS = 20_000
-const POLL_MS = 50
 const FAST = { pageSize: 3, concurrency: 2, pauseMs: 1, passIntervalMs: 10 }
-const SETTINGS = { policy: 'resume', ttlMs: 60_000 } as const
+const SETTINGS = { policy: 'resume', ttlMs: 3_600_000 } as const
 const SESSIONS = 10
 
 describe('the repair sweep on Cassandra', () => {
   let keyspace: TestKeyspace
 
   beforeAll(async () => {
-    keyspace = await testKeyspace()
+    keyspace = await emptyKeyspace()
   })
   afterAll(() => keyspace.drop())
 
@@ -35,7 +39,7 @@ describe('the repair sweep on Cassandra', () => {
           idFrom: 'here' as const,
           mayRepeat: false,
         }
-        return (await inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))).session
+        return (await inTime(TIMEOUT_MS, (deadline) => store.start(command, deadline))).session
       }),
     )
     await store.close()
@@ -54,13 +58,11 @@ describe('the repair sweep on Cassandra', () => {
     })
     repository.run()
     try {
-      const endMs = runtime.monotonicNowMs() + EVENTUALLY_MS
       const statuses = async () => {
         const rows = await keyspace.cql('SELECT session_id, status FROM KS.sessions')
         return new Map(rows.map((row) => [row['session_id'], row['status']]))
       }
-      while ((await statuses()).size < SESSIONS && runtime.monotonicNowMs() < endMs)
-        await runtime.sleep(POLL_MS)
+      await eventually('every row is rebuilt', async () => (await statuses()).size === SESSIONS)
       const wanted = sessions.map(({ sessionId, startedAtMs }): [string, string] => [
         sessionId,
         startedAtMs === nowMs ? 'active' : 'expired',

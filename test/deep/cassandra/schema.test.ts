@@ -14,7 +14,15 @@ import {
   openCassandraSessionStore,
   updateCassandraSettings,
 } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { eventually } from '../../support/eventually.ts'
+import {
+  emptyKeyspace,
+  inTime,
+  runtime,
+  testKeyspace,
+  type TestKeyspace,
+  TIMEOUT_MS,
+} from '../../support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
 async function closed(opening: Promise<SessionStore>): Promise<void> {
@@ -200,10 +208,13 @@ describe('replication', () => {
   })
   afterAll(() => keyspace.drop())
 
-  it('[CAS-2] matches the configuration', async () => {
+  it('[CAS-2, DEL-1] matches the configuration, and an erasure works as soon as the schema exists', async () => {
     const [local] = await keyspace.cql('SELECT data_center FROM system.local')
     const dataCenter: string = local?.['data_center']
-    await closed(keyspace.open({ replication: { class: 'NetworkTopologyStrategy', [dataCenter]: 1 } }))
+    const store = await keyspace.open({ replication: { class: 'NetworkTopologyStrategy', [dataCenter]: 1 } })
+    // An erasure reads indexes, which Cassandra builds in the background.
+    const erasure = inTime(TIMEOUT_MS, (deadline) => store.eraseUser('nobody', deadline))
+    expect(await erasure.finally(() => store.close())).toEqual([])
     const [row] = await keyspace.cql(
       'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?',
       [keyspace.name],
@@ -223,26 +234,32 @@ describe('replication', () => {
 
 describe('connecting', () => {
   it('[CAS-6] times out if no host is listening, and the error lists the hosts', async () => {
-    const opening = openCassandraSessionStore(
-      {
-        contactPoints: ['127.0.0.1:1', '[::1]:2'],
-        keyspace: 'unreachable',
-        consistency: 'QUORUM',
-        serialConsistency: 'SERIAL',
-        connectTimeoutMs: 1_500,
-        sessionSettings: DEFAULT_SESSION_SETTINGS,
-      },
-      runtime,
-      noStoreEvents,
-      silentLogger,
-    )
-    await expect(opening).rejects.toThrow(
-      /^could not connect to Cassandra at 127.0.0.1:1, \[::1\]:2 within 1.5 s \(.*127.0.0.1:1: .*ECONNREFUSED/,
+    const open = () =>
+      openCassandraSessionStore(
+        {
+          contactPoints: ['127.0.0.1:1', '[::1]:2'],
+          keyspace: 'unreachable',
+          consistency: 'QUORUM',
+          serialConsistency: 'SERIAL',
+          connectTimeoutMs: 1_500,
+          sessionSettings: DEFAULT_SESSION_SETTINGS,
+        },
+        runtime,
+        noStoreEvents,
+        silentLogger,
+      )
+    const message =
+      /^could not connect to Cassandra at 127.0.0.1:1, \[::1\]:2 within 1.5 s \(.*127.0.0.1:1: .*ECONNREFUSED/
+    // On a busy machine, the timeout can come before the first connection is refused.
+    await eventually('the error has a reason', () =>
+      expect(open())
+        .rejects.toThrow(message)
+        .then(() => true),
     )
   })
 
   it('[CAS-6] fails for an unknown data center, and the error lists the available data centers', async () => {
-    const keyspace = await testKeyspace()
+    const keyspace = await emptyKeyspace()
     try {
       const [local] = await keyspace.cql('SELECT data_center FROM system.local')
       await expect(keyspace.open({ localDataCenter: 'atlantis' })).rejects.toThrow(

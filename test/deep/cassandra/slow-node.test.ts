@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import { expect, it } from '@jest/globals'
 import { connect } from '../../../src/backend/storage/cassandra/connection/connect.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
@@ -5,31 +6,37 @@ import { BlackholeProxy } from '../../support/blackhole-proxy.ts'
 import { CapacityProxy } from '../../support/capacity-proxy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { cassandraOptions, runtime, testHosts } from '../../support/cassandra/keyspaces.ts'
+import { cassandraOptions, runtime, testHosts, TIMEOUT_MS } from '../../support/cassandra/keyspaces.ts'
 
 const QUERY = 'SELECT key FROM system.local'
-/** Longer than the server waits for the response to its heartbeat. */
-const VERDICT_MS = 2_500
 
-async function openNode(address: string) {
+/** `sleep` is how long the server waits for the response to a heartbeat. */
+async function openNode(address: string, sleep = (ms: number) => runtime.sleep(ms)) {
   const options = { ...cassandraOptions('unused'), contactPoints: [address] }
-  const connection = await connect(options, runtime, silentLogger)
+  const connection = await connect(options, { ...runtime, sleep }, silentLogger)
   const { client } = connection
   const events: string[] = []
   client.on('hostDown', () => events.push('down')).on('hostUp', () => events.push('up'))
-  const read = (readTimeout = 20_000) => client.execute(QUERY, [], { prepare: true, readTimeout })
+  const read = (readTimeout = TIMEOUT_MS) => client.execute(QUERY, [], { prepare: true, readTimeout })
   await read()
   const timeOut = (count: number) =>
     Promise.all(Array.from({ length: count }, () => expect(read(100)).rejects.toThrow(/before timeout/)))
-  return { events, read, timeOut, [Symbol.asyncDispose]: () => connection.close() }
+  const { connections }: { connections: { netClient: Socket }[] } = Object(client.hosts.values()[0]).pool
+  const bytesRead = () => connections.map(({ netClient }) => netClient.bytesRead)
+  return { events, bytesRead, read, timeOut, [Symbol.asyncDispose]: () => connection.close() }
 }
 
 it.concurrent('[LOAD-5] a node stays up while hundreds of statements time out in its queue', async () => {
   using proxy = await CapacityProxy.start(testHosts()[0] ?? '')
-  await using node = await openNode(proxy.address)
+  const verdict = Promise.withResolvers<void>()
+  await using node = await openNode(proxy.address, () => verdict.promise)
+  const before = node.bytesRead()
   proxy.capacity = 0
   await node.timeOut(300)
-  await runtime.sleep(VERDICT_MS)
+  await eventually('the node has responded to a heartbeat on every connection', () =>
+    node.bytesRead().every((bytes, index) => bytes > (before[index] ?? 0)),
+  )
+  verdict.resolve()
   proxy.capacity = Infinity
   await node.read()
   expect(node.events).toEqual([])

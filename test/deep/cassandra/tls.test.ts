@@ -4,7 +4,15 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { createServer, type Server } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import type { TlsOptions } from '../../../src/backend/storage/cassandra/options.ts'
+import { eventually } from '../../support/eventually.ts'
+import {
+  inTime,
+  TIMEOUT_MS,
+  testHosts,
+  emptyKeyspace,
+  type TestKeyspace,
+} from '../../support/cassandra/keyspaces.ts'
 
 const file = (name: string) => fileURLToPath(new URL(`tls/${name}`, import.meta.url))
 
@@ -36,7 +44,7 @@ describe('TLS to Cassandra', () => {
   let contactPoints: string[]
 
   beforeAll(async () => {
-    keyspace = await testKeyspace()
+    keyspace = await emptyKeyspace()
     server = await tlsProxy(new URL(`tcp://${testHosts()[0]}`), sockets)
     contactPoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`]
   })
@@ -48,20 +56,24 @@ describe('TLS to Cassandra', () => {
 
   it('[CAS-6] accepts a certificate signed by the configured CA', async () => {
     const store = await keyspace.open({ contactPoints, tls: { caFile: file('cert.pem') } })
-    await inTime(20_000, (deadline) => store.check(deadline))
+    await inTime(TIMEOUT_MS, (deadline) => store.check(deadline))
     await store.close()
   })
 
+  /** Retries, because on a busy machine the timeout can come before the first handshake has failed. */
+  const expectRejection = (tls: TlsOptions, message: RegExp) =>
+    eventually('the error has a reason', async () => {
+      await expect(keyspace.open({ contactPoints, tls, connectTimeoutMs: 500 })).rejects.toThrow(message)
+      return true
+    })
+
   it('[CAS-6] rejects a certificate from another CA, and reports the reason', async () => {
-    for (const tls of [{ caFile: file('other-ca.pem') }, {}]) {
-      const opening = keyspace.open({ contactPoints, tls, connectTimeoutMs: 1_000 })
-      await expect(opening).rejects.toThrow(/^could not connect to Cassandra at .* \(.*certificate/)
-    }
+    for (const tls of [{ caFile: file('other-ca.pem') }, {}])
+      await expectRejection(tls, /^could not connect to Cassandra at .* \(.*certificate/)
   })
 
   it('[CAS-6] rejects a certificate issued for another host name', async () => {
     const tls = { caFile: file('cert.pem'), serverName: 'cassandra.example' }
-    const opening = keyspace.open({ contactPoints, tls, connectTimeoutMs: 1_000 })
-    await expect(opening).rejects.toThrow(/^could not connect to Cassandra at .* \(.*cassandra\.example/)
+    await expectRejection(tls, /^could not connect to Cassandra at .* \(.*cassandra\.example/)
   })
 })

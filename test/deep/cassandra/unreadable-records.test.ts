@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withCassandraTransfer } from '../../../src/backend/storage/cassandra/transfer/transfer-store.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
 import { callApi } from '../../support/call-api.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -16,9 +16,7 @@ afterAll(() => keyspace.drop())
 
 const newCluster = () =>
   new InProcessCluster({
-    STORAGE: 'cassandra',
-    CASSANDRA_HOSTS: testHosts().join(),
-    CASSANDRA_KEYSPACE: keyspace.name,
+    ...keyspace.env,
     MATCH_QUEUES: { solo: { teams: 1, team_size: 1, rules: SECRET_RULES, async: true } },
   })
 

@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { startCassandraStore } from '../../support/load/cassandra-store.ts'
 import { startSession } from '../../support/load/population.ts'
-import { PLAYER_KEY, playerToken } from '../../support/load/timed-play/arena.ts'
+import { PLAYER_KEY } from '../../support/server-environment.ts'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import type { GameSession } from '../../../src/client/index.ts'
 import { ROOT } from '../../support/project-files.ts'
 import { CapacityProxy, sumCounts } from '../../support/capacity-proxy.ts'
@@ -69,7 +70,9 @@ it('[RULES-841] six clients get exactly their log entries although a server is k
   const players = await Promise.all(
     REGIONS.map(async (region, index) => {
       const userId = `${region}-${index}`
-      const session = await startSession([main.url], userId, region, { token: playerToken(userId) })
+      const session = await startSession([main.url], userId, region, {
+        token: signPlayerToken(PLAYER_KEY, userId),
+      })
       cleanup.defer(() => session.disconnect())
       return joinMatch(session)
     }),

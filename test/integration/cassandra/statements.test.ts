@@ -1,10 +1,6 @@
 // Counts the statements that real servers send to Cassandra for each of the frequent operations.
-import { mkdtempDisposableSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { startDeployment } from '../../support/load/deployment.ts'
-import { percentile } from '../../support/load/statistics.ts'
+import { startInProcessDeployment } from '../../support/load/deployment.ts'
 import { sumCounts } from '../../support/capacity-proxy.ts'
 import { eventually } from '../../support/eventually.ts'
 import { createApi } from '../../support/sites/api.ts'
@@ -16,19 +12,18 @@ const NOT_BACKGROUND =
   /^(?!SELECT active_session)\w+ (?!servers$|cluster_values$|match_cursors$|leaderboard_state$)/
 
 it('[LOAD-10] a start, an exit, a score, a match move and a relocated player each cost only a few statements', async () => {
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-statements-'))
-  await using deployment = await startDeployment(directory.path, { size: 2, isIdle: true })
+  await using deployment = await startInProcessDeployment({ size: 2, isIdle: true })
   const { proxy, population, eu } = deployment
   const takeCount = () => sumCounts(proxy.takeCounts(), NOT_BACKGROUND)
   /** Returns a low percentile, because polls and sweeps fall into some of the samples. */
   async function count(operation: (index: number) => Promise<unknown>): Promise<number> {
-    const samples = []
+    const samples: number[] = []
     takeCount()
     for (let index = 0; index < SAMPLES; index++) {
       await operation(index)
       samples.push(takeCount())
     }
-    return percentile(samples, 0.3)
+    return samples.toSorted((a, b) => a - b)[Math.floor(SAMPLES * 0.3)] ?? Number.NaN
   }
 
   const api = createApi(eu.url)
@@ -46,7 +41,7 @@ it('[LOAD-10] a start, an exit, a score, a match move and a relocated player eac
   await population.join({ size: PLAYERS, isIdle: true })
   const stranded = population.players.filter(({ home }) => home === 'eu')
   takeCount()
-  await eu.stop()
+  await eu.close()
   await eventually('every player has relocated', async () =>
     stranded.every(({ relocatedAtMs }) => relocatedAtMs),
   )

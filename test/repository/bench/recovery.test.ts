@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { recoverySeconds } from '../../support/load/recovery.ts'
+import { recoverySeconds } from '../../../bench/load/recovery.ts'
 
 /** Ten scores per second for 30 s. */
 function scores(latencyMs: (second: number) => number) {

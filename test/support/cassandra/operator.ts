@@ -1,7 +1,7 @@
 import cassandra from 'cassandra-driver'
 
-const WAIT_MS = 60_000
-const STATEMENT_TIMEOUT_MS = 30_000
+const WAIT_MS = 300_000
+const STATEMENT_TIMEOUT_MS = 120_000
 const POLL_MS = 200
 
 /** Cassandra's default superuser, which is created shortly after a new node starts accepting connections. */

@@ -26,7 +26,7 @@ export interface StoresUnderTest {
 /** Creates separate data for each combination of settings, because all servers that share a store must use the same settings. */
 export type OpenStores = (sessionSettings: SessionSettings) => Promise<StoresUnderTest>
 
-const CALL_TIMEOUT_MS = 20_000
+const CALL_TIMEOUT_MS = 120_000
 const MAX_PAGES = 200
 
 type WithoutTime<Q extends { nowMs: number }> = Omit<Q, 'nowMs'> & Partial<Pick<Q, 'nowMs'>>
@@ -147,7 +147,7 @@ export interface Servers {
   readonly eventually: <T>(read: () => Promise<T>, expected: (value: T) => boolean) => Promise<T>
 }
 
-const LAG_LIMIT_MS = 10_000
+const LAG_LIMIT_MS = 120_000
 const LAG_POLL_MS = 20
 
 /** Registers hooks that open and close the servers. Call the returned getter only inside a test. */

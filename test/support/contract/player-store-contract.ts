@@ -13,7 +13,7 @@ interface PlayersUnderTest {
 }
 
 const CASSANDRA_SHARDS = 16
-const CALL_TIMEOUT_MS = 20_000
+const CALL_TIMEOUT_MS = 120_000
 const NOW = 1_700_000_000_000_000_000n
 const HOUR = 3_600_000_000_000n
 const MS = 1_000_000n

@@ -13,21 +13,21 @@ import { stringRules } from './rules/strings.ts'
 
 export type { OpenStores, StoresUnderTest } from './contract-servers.ts'
 
-/** Generous, because the same suite runs on a cold Cassandra. */
-
 /**
  * The contract that every session store must satisfy. Each test uses unique users and regions, so runs can share the
  * same data.
  */
 export function sessionStoreContract(name: string, open: OpenStores): void {
   describe(`session store: ${name}`, () => {
-    const servers = useServers(open)
-    startAndExitRules(servers)
-    ownerRules(servers)
-    listRules(servers)
-    raceRules(servers)
-    stringRules(servers)
-    rejectionRules(servers)
+    describe('the default settings', () => {
+      const servers = useServers(open)
+      startAndExitRules(servers)
+      ownerRules(servers)
+      listRules(servers)
+      raceRules(servers)
+      stringRules(servers)
+      rejectionRules(servers)
+    })
     policyRules(open)
     expiryRules(open)
     relocationRules(open)

@@ -27,7 +27,7 @@ export interface Campaign {
   readonly harms?: readonly Harm[]
   /** The maximum duration of a fault. */
   readonly maxHarmMs?: number
-  /** The storage nodes. One of them is also disrupted in every other round. */
+  /** The storage nodes. One of them is also disrupted in the first round, and then in every other one. */
   readonly stores?: readonly Victim[]
   /** Called at the end of each round. */
   readonly onRound?: (round: RoundReport) => void
@@ -91,7 +91,7 @@ function chooseVictims(campaign: Campaign, round: number, random: RandomStream):
   const victims = SERVER_NAMES.filter((_, index) => chosen.includes(index)).map((name) =>
     servers.victim(name, pickRandom(random, harms) ?? 'kill'),
   )
-  const store = round % 2 === 0 ? pickRandom(random, stores) : undefined
+  const store = round % 2 === 1 ? pickRandom(random, stores) : undefined
   if (store) victims.splice(integerBelow(random, victims.length + 1), 0, store)
   return victims
 }

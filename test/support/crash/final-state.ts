@@ -1,11 +1,9 @@
+import { eventually } from '../eventually.ts'
 import type { Client } from './client.ts'
 import type { Call, Found, ReportedSession } from './history.ts'
 import { SERVER_NAMES, type ServerName } from './server-names.ts'
 
 const READERS = 12
-/** A recovered server may briefly reject calls while circuit breakers are open or its Cassandra node is starting. */
-const ATTEMPTS = 100
-const PAUSE_MS = 100
 
 /**
  * Once all servers have recovered, retries unacknowledged requests with the same key on several servers, as real
@@ -38,14 +36,12 @@ function buildRetries(calls: readonly Call[]): Retry[] {
   })
 }
 
-async function retryUntilResponse<T extends { readonly kind: string }>(send: () => Promise<T>): Promise<T> {
-  for (let attempts = 1; ; attempts++) {
+/** A recovered server may briefly reject calls while circuit breakers are open or its Cassandra node is starting. */
+function retryUntilResponse<T extends { readonly kind: string }>(send: () => Promise<T>): Promise<T> {
+  return eventually('a response after all servers are back', async () => {
     const outcome = await send()
-    if (outcome.kind !== 'unanswered') return outcome
-    if (attempts === ATTEMPTS)
-      throw new Error(`no answer in ${ATTEMPTS} attempts though all servers are back`)
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
-  }
+    return outcome.kind !== 'unanswered' && outcome
+  })
 }
 
 /** Lists every user's sessions, and looks up by ID each session that these calls returned. */
@@ -61,13 +57,12 @@ export async function readFinalState(
       outcome.kind === 'answered' && 'session' in outcome ? [outcome.session.sessionId] : [],
     ),
   )
-  await forEachConcurrently(
-    users,
-    async (user, server) => void listed.set(user, await client.list(server, user)),
+  // A read that fails is retried, because a busy server may shed it. A read that finds nothing is not.
+  await forEachConcurrently(users, (user, server) =>
+    eventually(`the sessions of ${user}`, async () => listed.set(user, await client.list(server, user))),
   )
-  await forEachConcurrently(
-    [...ids],
-    async (id, server) => void lookedUp.set(id, await client.lookUp(server, id)),
+  await forEachConcurrently([...ids], (id, server) =>
+    eventually(`the session ${id}`, async () => lookedUp.set(id, await client.lookUp(server, id))),
   )
   return { listed, lookedUp }
 }
@@ -75,7 +70,7 @@ export async function readFinalState(
 /** Runs a few calls at a time, rotating through the servers. */
 async function forEachConcurrently<T>(
   items: readonly T[],
-  work: (item: T, server: ServerName) => Promise<void>,
+  work: (item: T, server: ServerName) => Promise<unknown>,
 ): Promise<void> {
   const waiting = items.entries()
   await Promise.all(

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CapacityProxy, sumCounts } from '../capacity-proxy.ts'
+import { emptyKeyspace, testHosts } from '../cassandra/keyspaces.ts'
+import { type Address, type Cluster as AnyCluster, InProcessCluster } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../ports.ts'
 import type { Env } from '../server-process.ts'
@@ -11,6 +13,9 @@ import { Population, type PopulationOptions } from './population.ts'
 export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
 /** A server reads each connected session this often, so every period of this length has the same idle load. */
 export const POLL_CYCLE_SECONDS = 30
+const WARM_UP_MS = 10_000
+/** How long the cluster runs at its limited capacity before a fault. */
+export const LEAD_IN_MS = 5_000
 /** A match has one player in each region, so the queue must not limit latency. */
 export const QUEUES = { duel: { teams: 2, team_size: 1, latency_ms: [10_000, 10_000] } }
 
@@ -36,7 +41,19 @@ export async function startDeployment(directory: string, players: PopulationOpti
   return Object.assign(stack.move(), { proxy, population, ...servers })
 }
 
-export async function startServers(cluster: Cluster) {
+/** Like `startDeployment`, but the servers run in this process, which is far cheaper. */
+export async function startInProcessDeployment(players: PopulationOptions, env: Env = {}) {
+  await using stack = new AsyncDisposableStack()
+  const keyspace = stack.use(await emptyKeyspace())
+  const proxy = stack.use(await CapacityProxy.start(testHosts()[0] ?? ''))
+  const settings = { ...keyspace.env, CASSANDRA_HOSTS: proxy.address, SESSION_TTL_SECONDS: '300', ...env }
+  const servers = await startServers(stack.use(new InProcessCluster(settings)))
+  const population = stack.use(new Population(servers.urls))
+  await population.join(players)
+  return Object.assign(stack.move(), { proxy, population, ...servers })
+}
+
+export async function startServers<Member extends Address>(cluster: AnyCluster<Member>) {
   const main = await cluster.addServer({ MATCH_QUEUES: QUEUES })
   const addServer = async (name: string, REGION: string) => {
     const PORT = String(await freePorts(1))
@@ -63,4 +80,21 @@ export async function measureStatements(proxy: CapacityProxy, seconds: number, p
     .map(([name, count]) => `${name}: ${(count / seconds).toFixed(1)}`)
   console.error(`  ${rates.join(', ')}`)
   return sumCounts(counts, pattern) / seconds
+}
+
+export async function measureSteadyLoad({ proxy }: Pick<Deployment, 'proxy'>): Promise<number> {
+  await sleep(WARM_UP_MS)
+  return measureStatements(proxy, POLL_CYCLE_SECONDS)
+}
+
+/** Sets the capacity so that the steady load uses the given share of it. */
+export async function limitCapacity(
+  { proxy }: Pick<Deployment, 'proxy'>,
+  steady: number,
+  share: number,
+): Promise<number> {
+  proxy.capacity = steady / share
+  console.error(`  ${steady.toFixed(0)} of ${proxy.capacity.toFixed(0)} statements per second are in use`)
+  await sleep(LEAD_IN_MS)
+  return proxy.capacity
 }

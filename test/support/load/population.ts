@@ -100,6 +100,14 @@ export class Population implements Disposable {
     return first?.savedAtMs ?? Infinity
   }
 
+  /** Waits until each of the players has saved a score that it sent after this call. */
+  async waitForNewScores(players: readonly Player[] = this.players): Promise<void> {
+    const nowMs = performance.now()
+    await eventually('every player has saved a new score', () =>
+      players.every((player) => this.firstSaveMs(player, nowMs) < Infinity),
+    )
+  }
+
   /** Stops playing and disconnects every player. */
   stop(): void {
     this.scorePacer[Symbol.dispose]()

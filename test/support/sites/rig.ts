@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import cassandra from 'cassandra-driver'
 import { operator } from '../cassandra/operator.ts'
-import type { CassandraCluster, ClusterNode } from '../cassandra/cluster.ts'
+import type { CassandraCluster, ClusterNode, ClusterRequest } from '../cassandra/cluster.ts'
 import { ownCassandra, TEST_FOLDER } from '../cassandra/own.ts'
 import { waitForRegions } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
@@ -17,6 +17,8 @@ import { atAddress } from './site-process.ts'
 /** Each site has a regional server with the site's name. Main runs in eu. */
 export const SERVERS = ['main', ...SITES] as const
 export type ServerName = (typeof SERVERS)[number]
+
+export type RigOptions = Pick<ClusterRequest, 'neverKilled'>
 
 const READ_FROM_THREE_REPLICAS =
   "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'none' AND view_name = 'none'"
@@ -47,7 +49,7 @@ export class Rig {
   #env: Env = {}
 
   /** Starts Cassandra without delays, because creating a schema takes many round trips. It starts no servers. */
-  static async start(): Promise<Rig> {
+  static async start(options: RigOptions = {}): Promise<Rig> {
     const hosts = SITES.flatMap((site) => [addressOf(site), addressOf(site, 'proxy')])
     const firstPort = await freePorts(PORT_COUNT, hosts)
     const rig = new Rig(
@@ -56,7 +58,7 @@ export class Rig {
     )
     removeOnExit(rig.folder)
     try {
-      await rig.#startCassandra()
+      await rig.#startCassandra(options)
       return rig
     } catch (error) {
       await rig.stop()
@@ -98,9 +100,13 @@ export class Rig {
       args: [ENTRY, 'start'],
       env: { ...this.#defaultEnv(name), ...this.#env },
     })
-    const server = new ServerProcess(options)
-    this.#servers.set(name, server)
-    await server.waitUntilReady()
+    // Retries, as a supervisor would, because a server exits if it cannot reach Cassandra within 10 s.
+    await eventually(`${name} has started`, async () => {
+      const server = new ServerProcess(options)
+      this.#servers.set(name, server)
+      await server.waitUntilReady()
+      return true
+    })
   }
 
   async stopServers(): Promise<void> {
@@ -144,7 +150,7 @@ export class Rig {
     await rm(this.folder, { recursive: true, force: true })
   }
 
-  async #startCassandra(): Promise<void> {
+  async #startCassandra(options: RigOptions): Promise<void> {
     for (const site of SITES)
       for (let offset = 0; offset < PORT_COUNT; offset++)
         await this.network.expose(site, this.#firstPort + offset)
@@ -158,6 +164,7 @@ export class Rig {
         storagePort: this.#firstPort + PORTS.storage,
         jmxPort: 0,
       },
+      ...options,
       settings: NODE_SETTINGS,
       folder: this.folder,
     })

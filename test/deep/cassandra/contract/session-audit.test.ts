@@ -1,14 +1,10 @@
 import { it } from '@jest/globals'
-import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { noStoreEvents } from '../../../support/no-events.ts'
+import { emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { checkSessionAudit } from '../../../support/contract/session-audit-contract.ts'
 
 it('[CON-44] the Cassandra audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
-  const keyspace = await testKeyspace()
-  const open = () => openCassandraSessionStore(keyspace.options, runtime, noStoreEvents, silentLogger)
-  const stores = [await open(), await open()] as const
+  const keyspace = await emptyKeyspace()
+  const stores = [await keyspace.open(), await keyspace.open()] as const
   try {
     await checkSessionAudit(stores, async ({ userId, sessionId }) => {
       // Gamemesh rebuilds either row from the other, so a loss requires deleting both.

@@ -1,12 +1,13 @@
-import { afterAll } from '@jest/globals'
-import { testHosts, type TestKeyspace, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { afterEach } from '@jest/globals'
+import { emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { sessionEventsContract } from '../../../support/contract/session-events-contract.ts'
 
-const keyspaces: TestKeyspace[] = []
-afterAll(() => Promise.all(keyspaces.map((keyspace) => keyspace.drop())))
+let keyspace: TestKeyspace
 
 sessionEventsContract(async () => {
-  const keyspace = await testKeyspace()
-  keyspaces.push(keyspace)
-  return { STORAGE: 'cassandra', CASSANDRA_HOSTS: testHosts().join(','), CASSANDRA_KEYSPACE: keyspace.name }
+  keyspace = await emptyKeyspace()
+  return keyspace.env
 })
+
+// This hook comes after the contract's own, which stops the servers.
+afterEach(() => keyspace.drop())

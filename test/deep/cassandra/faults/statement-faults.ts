@@ -1,5 +1,5 @@
 import cassandra from 'cassandra-driver'
-import { between, integerBelow, type RandomStream } from '../../../../src/base/rng.ts'
+import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import type { Connection } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
 
 const { consistencies, responseErrorCodes } = cassandra.types
@@ -74,17 +74,19 @@ const FAULTS: Readonly<Record<Kind, readonly Fault[]>> = {
   ],
 }
 
-/** The names of all injectable faults, as they appear in the counts. */
+/** The names of all injectable faults. */
 export const FAULT_NAMES: readonly string[] = Object.entries(FAULTS).flatMap(([kind, faults]) =>
   faults.map(({ name }) => `${kind}: ${name}`),
 )
 
-/** Wraps the driver's client and makes a given fraction of statements fail. */
+/** Wraps the driver's client and makes a given fraction of statements fail. The faults of each kind take turns. */
 export class StatementFaults {
   readonly #random: RandomStream
   readonly #share: number
   readonly #late = new Set<Promise<unknown>>()
-  readonly counts = new Map<string, number>()
+  readonly #turns: Record<Kind, number> = { decision: 0, write: 0, read: 0 }
+  /** The names of the faults that were injected. */
+  readonly injected = new Set<string>()
   isOn = true
 
   constructor(random: RandomStream, share: number) {
@@ -127,10 +129,9 @@ export class StatementFaults {
   async #send(kind: Kind, send: Send): Promise<cassandra.types.ResultSet> {
     if (!this.isOn || this.#random.next() >= this.#share) return send()
     const faults = FAULTS[kind]
-    const fault = faults[integerBelow(this.#random, faults.length)]
+    const fault = faults[this.#turns[kind]++ % faults.length]
     if (!fault) throw new Error('every kind of statement has faults')
-    const counted = `${kind}: ${fault.name}`
-    this.counts.set(counted, (this.counts.get(counted) ?? 0) + 1)
+    this.injected.add(`${kind}: ${fault.name}`)
     if (fault.applied === 'twice') {
       await send()
       return send()

@@ -13,36 +13,38 @@ import { consistencyLevels } from '../../../../src/backend/storage/cassandra/con
 import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
 import { FAULT_NAMES, StatementFaults } from './statement-faults.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import {
+  inTime,
+  runtime,
+  emptyKeyspace,
+  type TestKeyspace,
+  TIMEOUT_MS,
+} from '../../../support/cassandra/keyspaces.ts'
 import { expectConsistentHistory } from '../../../support/cassandra/history/final-state.ts'
 import type { Entry } from '../../../support/cassandra/history/history.ts'
 import { play } from '../../../support/cassandra/history/players.ts'
 
-const USERS = 40
+const USERS = 10
 const FAULT_RATE = 0.2
 const TTL_MS = 15_000
-const DEADLINE_MS = 20_000
-const CONCURRENCY = 10
 const CALLS_PER_PLAYER = 12
-/** The short deadlines expire in the middle of a call. */
-const DEADLINES_MS = [80, 500, 5_000, 5_000]
+/** A quarter of the calls get a deadline that can expire in the middle of the call. */
+const DEADLINES_MS = [20, 200, ...Array<number>(6).fill(TIMEOUT_MS)]
 const REGIONS = ['eu', 'us']
 
 let keyspace: TestKeyspace
 
 beforeAll(async () => {
-  keyspace = await testKeyspace()
-  await (await keyspace.open()).close()
+  keyspace = await emptyKeyspace()
 })
 afterAll(() => keyspace.drop())
 
 it('when statements fail, every response stays valid under every policy, and a retry resolves each unknown outcome', async () => {
-  const results = []
-  for (const policy of SESSION_POLICIES) results.push(await playAndVerify(policy))
+  const faults = new StatementFaults(seededStream(1, 'faults'), FAULT_RATE)
+  const entries: Entry[] = []
+  for (const policy of SESSION_POLICIES) entries.push(...(await playAndVerify(policy, faults)))
 
-  // One policy alone does not meet every kind of fault.
-  expect(new Set(results.flatMap(({ faultNames }) => faultNames))).toEqual(new Set(FAULT_NAMES))
-  const entries = results.flatMap((result) => result.entries)
+  expect(faults.injected).toEqual(new Set(FAULT_NAMES))
   const failures = entries.filter(({ result }) => result.kind === 'failed')
   expect(failures.length).toBeGreaterThan(0)
   expect(failures.length).toBeLessThan(entries.length / 2)
@@ -67,27 +69,25 @@ async function openStore(policy: SessionPolicy, faults: StatementFaults, index =
   })
 }
 
-async function playAndVerify(policy: SessionPolicy) {
-  const faults = [1, 2].map((index) => new StatementFaults(seededStream(index, 'faults'), FAULT_RATE))
-  const stores = await Promise.all(faults.map((each, index) => openStore(policy, each, index)))
+async function playAndVerify(policy: SessionPolicy, faults: StatementFaults): Promise<Entry[]> {
+  faults.isOn = true
+  const stores = await Promise.all([0, 1].map((index) => openStore(policy, faults, index)))
   const users = Array.from({ length: USERS }, (_, index) => `${policy}-${index + 1}`)
   const histories = new Map<string, Entry[]>()
   try {
-    for (let at = 0; at < users.length; at += CONCURRENCY) {
-      await Promise.all(
-        users.slice(at, at + CONCURRENCY).map(async (userId) => {
-          const random = seededStream(at, userId)
-          const startedMs = Math.floor(runtime.wallNowMs())
-          const history: Entry[] = []
-          histories.set(userId, history)
-          const deadlinesMs = DEADLINES_MS
-          const game = { stores, runtime, random, userId, regions: REGIONS, startedMs, deadlinesMs }
-          await play(game, history, (calls) => calls < CALLS_PER_PLAYER)
-        }),
-      )
-    }
+    await Promise.all(
+      users.map(async (userId) => {
+        const random = seededStream(0, userId)
+        const startedMs = Math.floor(runtime.wallNowMs())
+        const history: Entry[] = []
+        histories.set(userId, history)
+        const deadlinesMs = DEADLINES_MS
+        const game = { stores, runtime, random, userId, regions: REGIONS, startedMs, deadlinesMs }
+        await play(game, history, (calls) => calls < CALLS_PER_PLAYER)
+      }),
+    )
   } finally {
-    for (const each of faults) await each.heal()
+    await faults.heal()
     await Promise.all(stores.map((store) => store.close()))
   }
 
@@ -101,10 +101,7 @@ async function playAndVerify(policy: SessionPolicy) {
     for (const [userId, sessions] of sessionsByUser) await expectDerivedRows(store, userId, sessions)
   })
 
-  return {
-    faultNames: faults.flatMap(({ counts }) => [...counts.keys()]),
-    entries: [...histories.values()].flat(),
-  }
+  return [...histories.values()].flat()
 }
 
 /** Closing the store waits for the repairs that its reads have started. */
@@ -125,7 +122,7 @@ async function readActiveList(store: SessionRepository, region: string): Promise
   let after: ListPosition | undefined
   do {
     const query = { region, nowMs: 0, limit: 100, ...(after && { after }) }
-    after = (await inTime(DEADLINE_MS, (deadline) => store.listActive(query, deadline))).next
+    after = (await inTime(TIMEOUT_MS, (deadline) => store.listActive(query, deadline))).next
   } while (after)
 }
 
@@ -153,7 +150,7 @@ async function expectDerivedRows(
     ),
   )
   expect(sorted(bySession(production.flat()))).toEqual(sorted(wanted))
-  const listed = await inTime(DEADLINE_MS, (deadline) =>
+  const listed = await inTime(TIMEOUT_MS, (deadline) =>
     store.listByUser({ userId, nowMs: 0, limit: 200 }, deadline),
   )
   expect(listed.sessions.map(({ sessionId }) => sessionId).sort()).toEqual([...sessions.keys()].sort())

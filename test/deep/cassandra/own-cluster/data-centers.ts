@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
-import { DEADLINE_MS, start } from '../../../support/sites/scenarios/play.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { inTime, runtime, TIMEOUT_MS } from '../../../support/cassandra/keyspaces.ts'
+import { start } from '../../../support/sites/scenarios/play.ts'
 import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const STARTS = 50
@@ -19,9 +20,10 @@ export function dataCenterTests(): void {
 
     it('[CAS-6] defaults to the data center of the first contact point that responds', async () => {
       const silent = `127.0.0.99:${rig.node('eu').host.split(':')[1]}`
-      const store = await open({
-        contactPoints: [silent, rig.node('us').host, rig.node('eu').host, rig.node('asia').host],
-      })
+      const contactPoints = [silent, rig.node('us').host, rig.node('eu').host, rig.node('asia').host]
+      // On a busy machine, a contact point can take longer to respond than a server waits for it.
+      const patientClock = { ...runtime, deadline: () => runtime.deadline(TIMEOUT_MS) }
+      const store = await open({ contactPoints }, silentLogger, patientClock)
       try {
         expect(await usedBy(store)).toBe('us')
       } finally {
@@ -65,7 +67,7 @@ export function dataCenterTests(): void {
         expect(results.filter(({ outcome }) => outcome === 'created')).toHaveLength(1)
         for (const store of stores) {
           const query = { userId, status: 'active' as const, nowMs: runtime.wallNowMs(), limit: 10 }
-          const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listByUser(query, deadline))
+          const { sessions } = await inTime(TIMEOUT_MS, (deadline) => store.listByUser(query, deadline))
           expect(sessions).toEqual([results[0]?.session])
         }
       } finally {
@@ -88,10 +90,10 @@ export function dataCenterTests(): void {
             const { session } = await start(eu)
             const { sessionId, startedAtMs } = session
             const seenMs = startedAtMs + ttlMs / 4
-            const kept = await inTime(DEADLINE_MS, (deadline) => eu.keepAlive(sessionId, seenMs, deadline))
+            const kept = await inTime(TIMEOUT_MS, (deadline) => eu.keepAlive(sessionId, seenMs, deadline))
             expect(kept).toEqual({ session, expiresAtMs: seenMs + ttlMs })
             const lookUp = (nowMs: number) =>
-              inTime(DEADLINE_MS, (deadline) => us.find(sessionId, nowMs, deadline))
+              inTime(TIMEOUT_MS, (deadline) => us.find(sessionId, nowMs, deadline))
             expect(await lookUp(seenMs + ttlMs - 1)).toEqual(session)
             expect(await lookUp(seenMs + ttlMs)).toMatchObject({
               status: 'expired',

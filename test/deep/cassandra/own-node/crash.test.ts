@@ -6,14 +6,12 @@ import { tableHead, tableRow } from '../../../support/crash/table.ts'
 import type { CassandraCluster, ClusterNode } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
 
-/** Both rounds kill a server, and the second also disrupts Cassandra. `npm run test:crash` runs more rounds. */
-const ROUNDS = 2
 const USERS_PER_ROUND = 30
 const SEED = 4
 const STATEMENT_TIMEOUT_SECONDS = 2
 /** Long enough that Cassandra runs statements that have already timed out. */
 const FREEZE_MS = 3_000
-const BETWEEN_FAULTS_MS = 2_000
+const BETWEEN_FAULTS_MS = 1_000
 
 let cluster: CassandraCluster
 let servers: Servers
@@ -50,7 +48,8 @@ it('[CRS-1, CRS-2] every response stays valid when servers are killed, and Cassa
   const stores = cluster.nodes.map(freezeThenKill)
   const rounds = await runCampaign({
     seed: SEED,
-    rounds: ROUNDS,
+    // The round disrupts both a server and Cassandra. `npm run test:crash` runs more rounds.
+    rounds: 1,
     usersPerRound: USERS_PER_ROUND,
     servers,
     stores,

@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type cassandra from 'cassandra-driver'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
@@ -10,11 +8,10 @@ import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/sessi
 import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
 import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
 import type { CassandraCluster } from '../../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../../support/cassandra/own.ts'
-import { inTime } from '../../../support/cassandra/keyspaces.ts'
+import { inTime, TIMEOUT_MS } from '../../../support/cassandra/keyspaces.ts'
 import { FIRST_USER, operator } from '../../../support/cassandra/operator.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
@@ -40,13 +37,11 @@ const SECRET = 'correct-horse-battery-staple'
 const WRONG_SECRET = 'wrong-horse-battery-staple'
 /** Longer than the test timeout, so that the test fails if a rejection waits for this timeout. */
 const CONNECT_TIMEOUT_MS = 3_600_000
-const DEADLINE_MS = 10_000
 
 const runtime = systemRuntime()
 
 let cluster: CassandraCluster
 let admin: cassandra.Client
-let names = 0
 /** Everything that a test's stores and servers have logged, thrown or printed. */
 const outputs: (readonly string[])[] = []
 
@@ -75,13 +70,7 @@ async function makeUser(name: string): Promise<void> {
 
 type Credentials = Pick<CassandraOptions, 'username' | 'password'>
 
-/** Each test gets a new keyspace, so that tests do not share state. */
-function newKeyspace(): string {
-  names += 1
-  return `game_${names}`
-}
-
-async function open(credentials: Credentials, keyspace = newKeyspace()): Promise<SessionStore> {
+async function open(credentials: Credentials, keyspace = 'game'): Promise<SessionStore> {
   const { log, lines } = recordingLogger()
   outputs.push(lines)
   const options: CassandraOptions = {
@@ -90,6 +79,7 @@ async function open(credentials: Credentials, keyspace = newKeyspace()): Promise
     keyspace,
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
+    timeoutMs: TIMEOUT_MS,
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
     sessionSettings: DEFAULT_SESSION_SETTINGS,
   }
@@ -124,9 +114,9 @@ async function startAndExit(store: SessionStore): Promise<void> {
     idFrom: 'here' as const,
     mayRepeat: false,
   }
-  const started = await inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))
+  const started = await inTime(TIMEOUT_MS, (deadline) => store.start(command, deadline))
   expect(started).toMatchObject({ outcome: 'created', session: { sessionId } })
-  const ended = await inTime(DEADLINE_MS, (deadline) => store.exit(sessionId, Date.now(), deadline))
+  const ended = await inTime(TIMEOUT_MS, (deadline) => store.exit(sessionId, Date.now(), deadline))
   expect(ended).toMatchObject({ outcome: 'ended', session: { sessionId } })
 }
 
@@ -165,7 +155,7 @@ describe('a Cassandra cluster that requires credentials', () => {
 describe('a Cassandra user without permissions', () => {
   it('[CAS-6] gets an immediate error that explains the fix, and can start a server once the fix is applied', async () => {
     await makeUser('guest')
-    const keyspace = newKeyspace()
+    const keyspace = 'guest'
     const guest: Credentials = { username: 'guest', password: SECRET }
     const first = await rejectionOf(open(guest, keyspace))
     expect(first).toMatch(
@@ -193,70 +183,45 @@ describe('a Cassandra user without permissions', () => {
 })
 
 describe('CLI commands against a Cassandra cluster that requires credentials', () => {
-  let folder: string
-
-  beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'gamemesh-credentials-'))
+  const settings = (password?: string) => ({
+    STORAGE: 'cassandra',
+    CASSANDRA_HOSTS: cluster.hosts.join(','),
+    CASSANDRA_KEYSPACE: 'game',
+    CASSANDRA_TIMEOUT_SECONDS: '60',
+    ...(password !== undefined && { CASSANDRA_USERNAME: 'game', CASSANDRA_PASSWORD: password }),
   })
-  afterAll(() => rmSync(folder, { recursive: true }))
-
-  const run = (command: string, port: number, password?: string, keyspace = newKeyspace()) =>
-    runGamemesh([command], {
-      folder,
-      environment: {
-        HOST: '127.0.0.1',
-        PORT: String(port),
-        LOG_LEVEL: 'debug',
-        CASSANDRA_HOSTS: cluster.hosts.join(','),
-        CASSANDRA_KEYSPACE: keyspace,
-        ...(password !== undefined && { CASSANDRA_USERNAME: 'game', CASSANDRA_PASSWORD: password }),
-      },
-    })
 
   it('[CAS-6] use CASSANDRA_USERNAME and CASSANDRA_PASSWORD, and never print the password', async () => {
-    const port = await freePorts(1)
-    const server = run('serve', port, SECRET)
-    try {
-      await eventually('the server is ready', async () => {
-        return (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined
-      })
-    } finally {
-      server.signal('SIGTERM')
-      const { stdout, stderr } = await server.finished
-      outputs.push([stdout, stderr])
-    }
-    expect(outputs.flat().join('')).toContain('cassandra driver')
-    expect(await server.finished).toMatchObject({ status: 0, stderr: '' })
+    await using servers = new ProcessCluster({ ...settings(SECRET), LOG_LEVEL: 'debug' })
+    const server = await servers.addServer()
+    expect(await server.stop()).toBe(0)
+    outputs.push([server.log()])
+    expect(server.log()).toContain('cassandra driver')
   })
 
   it('[SITE-21] doctor warns about a periodic commit log, or about lacking permission to read the setting', async () => {
-    const [port, keyspace] = [await freePorts(1), newKeyspace()]
+    await using servers = new InProcessCluster({ ...settings(SECRET), CASSANDRA_KEYSPACE: 'doctor' })
+    await servers.addServer()
     const doctor = async () => {
-      const { stdout, stderr, status } = await run('doctor', port, SECRET, keyspace).finished
+      const { stdout, stderr, status } = await servers.run(['doctor'], { LOG_LEVEL: 'debug' })
       outputs.push([stdout, stderr])
       return { stdout, status }
     }
-    const server = run('serve', port, SECRET, keyspace)
-    try {
-      await eventually('the server has joined the cluster', async () => {
-        return (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined
-      })
-      const denied = await doctor()
-      expect(denied.stdout).toMatch(/^warn .* cannot be read: .*permission/m)
-      const [grant = ''] = /GRANT .*/.exec(denied.stdout) ?? []
-      await admin.execute(grant)
-      const periodic = await doctor()
-      expect(periodic.stdout).toMatch(/^warn +commitlog_sync is periodic.*\n.*commitlog_sync: group/m)
-      expect([denied.status, periodic.status]).toEqual([0, 0])
-    } finally {
-      server.signal('SIGTERM')
-      await server.finished
-    }
+
+    const denied = await doctor()
+    expect(denied.stdout).toMatch(/^warn .* cannot be read: .*permission/m)
+    const [grant = ''] = /GRANT .*/.exec(denied.stdout) ?? []
+    await admin.execute(grant)
+    const periodic = await doctor()
+    expect(periodic.stdout).toMatch(/^warn +commitlog_sync is periodic.*\n.*commitlog_sync: group/m)
+    expect([denied.status, periodic.status]).toEqual([0, 0])
   })
 
   it('[CAS-6] print one line and exit with status 1 if the credentials are missing or wrong', async () => {
     for (const password of [undefined, WRONG_SECRET]) {
-      const { status, stdout, stderr } = await run('serve', 0, password).finished
+      const environment = { ...settings(password), HOST: '127.0.0.1', PORT: '0', LOG_LEVEL: 'debug' }
+      const { status, stdout, stderr } = await runGamemesh(['serve'], { folder: tmpdir(), environment })
+        .finished
       outputs.push([stdout, stderr])
       expect(stderr.trim().split('\n')).toEqual([
         expect.stringMatching(/^gamemesh: Cassandra at .* CASSANDRA_USERNAME and CASSANDRA_PASSWORD$/),

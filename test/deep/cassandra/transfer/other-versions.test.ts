@@ -16,13 +16,7 @@ import type { OpenedStore } from '../../../../src/backend/storage/opened-store.t
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
 import { version } from '../../../../src/platform/version.ts'
-import {
-  inTime,
-  runtime,
-  testHosts,
-  testKeyspace,
-  type TestKeyspace,
-} from '../../../support/cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { InProcessCluster } from '../../../support/cluster.ts'
 import { samplePlayers } from '../../../support/sample-players.ts'
 
@@ -32,15 +26,8 @@ let cluster: InProcessCluster
 
 beforeEach(async () => {
   cleanup = new AsyncDisposableStack()
-  keyspace = cleanup.adopt(await testKeyspace(), (held) => held.drop())
-  cluster = cleanup.use(
-    new InProcessCluster({
-      STORAGE: 'cassandra',
-      CASSANDRA_HOSTS: testHosts().join(),
-      CASSANDRA_KEYSPACE: keyspace.name,
-      CASSANDRA_TIMEOUT_SECONDS: '20',
-    }),
-  )
+  keyspace = cleanup.use(await testKeyspace())
+  cluster = cleanup.use(new InProcessCluster(keyspace.env))
 })
 afterEach(() => cleanup.disposeAsync())
 

@@ -14,7 +14,7 @@ import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedd
 import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
 import { UNUSED_IMPORT } from '../../../../src/backend/storage/transfer.ts'
 import { msToNanos } from '../../../../src/mesh/crdt/hlc.ts'
-import { runtime, testHosts, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { callCli } from '../../../support/cli.ts'
 import { noStoreEvents } from '../../../support/no-events.ts'
 import { readCassandraRows, readEmbeddedRows, tablesContaining } from '../../../support/stored-rows.ts'
@@ -50,7 +50,7 @@ function run(place: Place, ...args: string[]) {
     typeof place === 'string'
       ? { DATA_DIR: place }
       : {
-          CASSANDRA_HOSTS: testHosts().join(),
+          ...place.env,
           CASSANDRA_KEYSPACE: place.name,
           CASSANDRA_REGION_TABLE: 'true',
         }
@@ -120,8 +120,8 @@ async function dumpFolder(name: string) {
 
 /** Fills both stores with the same calls, and moves the data of each into a new store of the other kind. */
 async function fillAndTransfer() {
-  const original = cleanup.adopt(await testKeyspace(), (keyspace) => keyspace.drop())
-  const imported = cleanup.adopt(await testKeyspace(), (keyspace) => keyspace.drop())
+  const original = cleanup.use(await emptyKeyspace())
+  const imported = cleanup.use(await emptyKeyspace())
   const earlierClock = Object.assign(Object.create(runtime), { wallNowMs: () => FILLED_AT_MS })
   await withStore('original', (store) => fillStore(store, deadline), earlierClock)
   await withStore(original, (store) => fillStore(store, deadline))

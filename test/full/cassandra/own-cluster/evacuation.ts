@@ -3,9 +3,9 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { Evacuation } from '../../../../src/backend/regions/failover/evacuation.ts'
 import type { ServerLease } from '../../../../src/backend/regions/discovery/server-registry.ts'
 import type { ListPosition, SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
+import { inTime, TIMEOUT_MS, runtime } from '../../../support/cassandra/keyspaces.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { DEADLINE_MS, exit, find, mapConcurrently, start } from '../../../support/sites/scenarios/play.ts'
+import { exit, find, mapConcurrently, start } from '../../../support/sites/scenarios/play.ts'
 import { open, rig, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
 
 const SESSIONS = 150
@@ -121,10 +121,10 @@ async function readList(store: SessionStore, region: string): Promise<void> {
   let after: ListPosition | undefined
   do {
     const query = { region, nowMs: runtime.wallNowMs(), limit: 100, ...(after && { after }) }
-    after = (await inTime(DEADLINE_MS, (deadline) => store.listActive(query, deadline))).next
+    after = (await inTime(TIMEOUT_MS, (deadline) => store.listActive(query, deadline))).next
   } while (after)
 }
 
 function count(store: SessionStore, region: string): Promise<number> {
-  return inTime(DEADLINE_MS, (deadline) => store.countActive(region, deadline))
+  return inTime(TIMEOUT_MS, (deadline) => store.countActive(region, deadline))
 }

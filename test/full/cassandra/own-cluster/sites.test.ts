@@ -1,7 +1,7 @@
 // These tests share one file because they share one rig.
 import { describe } from '@jest/globals'
 import { useRealisticDelays, useRig } from '../../../support/sites/scenarios/shared-rig.ts'
-import { siteLossTests } from '../../../support/sites/scenarios/site-loss.ts'
+import { siteLossTests } from './site-loss.ts'
 import { commitLevelTests } from './commit-level.ts'
 import { erasureTests } from './erasure.ts'
 import { evacuationTests } from './evacuation.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { type Move, type State, TURN_MS } from '../../../support/load/timed-play/rules.ts'
+import { type Move, type State, TURN_MS } from '../../../support/load/timed-rules.ts'
 import { writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
 import { connect, type GameSession, type Match } from '../../../../src/client/index.ts'
 import { inTime, testHosts, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'

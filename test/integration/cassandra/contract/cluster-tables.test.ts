@@ -1,13 +1,9 @@
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { openCassandraSessionStore } from '../../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { noStoreEvents } from '../../../support/no-events.ts'
+import { runtime, emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { clusterTablesContract } from '../../../support/contract/cluster-tables-contract.ts'
 
 clusterTablesContract('Cassandra', async () => {
-  const keyspace = await testKeyspace()
-  const open = () => openCassandraSessionStore(keyspace.options, runtime, noStoreEvents, silentLogger)
-  const stores = [await open(), await open()] as const
+  const keyspace = await emptyKeyspace()
+  const stores = [await keyspace.open(), await keyspace.open()] as const
   return {
     servers: stores,
     pause: () => runtime.sleep(50),

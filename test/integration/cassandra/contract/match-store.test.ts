@@ -6,7 +6,7 @@ import { connect, type Connection } from '../../../../src/backend/storage/cassan
 import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
 import { CassandraMatchStore } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { matchScanContract } from '../../../support/contract/match-scan-contract.ts'
 import { matchStoreClient, matchStoreContract, row } from '../../../support/contract/match-store-contract.ts'
 
@@ -16,8 +16,7 @@ let keyspace: TestKeyspace
 let connection: Connection
 
 beforeAll(async () => {
-  keyspace = await testKeyspace()
-  await (await keyspace.open()).close()
+  keyspace = await emptyKeyspace()
   connection = await connect(keyspace.options, runtime, silentLogger)
 })
 afterAll(async () => {

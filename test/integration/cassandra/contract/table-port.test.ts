@@ -2,14 +2,11 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { connect } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
 import { DriverTables } from '../../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
 import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { runtime, testKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { runtime, emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
 import { tablePortContract } from '../../../support/contract/table-port-contract.ts'
 
 tablePortContract('Cassandra', async () => {
-  const keyspace = await testKeyspace()
-  // Opening a store creates the schema. The tests then use the tables directly.
-  const store = await keyspace.open()
-  await store.close()
+  const keyspace = await emptyKeyspace()
   const connection = await connect(keyspace.options, runtime, silentLogger)
   const tables = new DriverTables(connection, keyspace.name, consistencyLevels(keyspace.options))
   return {

@@ -1,10 +1,8 @@
 import { expect } from '@jest/globals'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { inTime } from '../keyspaces.ts'
+import { inTime, TIMEOUT_MS } from '../keyspaces.ts'
 import { type Entry, violations } from './history.ts'
-
-const DEADLINE_MS = 20_000
 
 /**
  * Reads all of a user's sessions and retries every start, to check that every recorded response still holds. Returns
@@ -27,7 +25,7 @@ export async function expectConsistentHistory(
     const session = sessions.get(sessionId)
     if (!session) continue
     const command = { sessionId, userId, region: 'xx', nowMs, idFrom: 'elsewhere', mayRepeat: true } as const
-    const retried = await inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))
+    const retried = await inTime(TIMEOUT_MS, (deadline) => store.start(command, deadline))
     expect(retried).toEqual({ outcome: 'repeated', session })
   }
   return sessions
@@ -51,7 +49,7 @@ async function readSessions(
   const ids = new Set([...history.map(({ sessionId }) => sessionId), ...returned])
   const sessions = new Map<string, Session>()
   for (const id of ids) {
-    const found = await inTime(DEADLINE_MS, (deadline) => store.find(id, nowMs, deadline))
+    const found = await inTime(TIMEOUT_MS, (deadline) => store.find(id, nowMs, deadline))
     if (found) sessions.set(id, found)
   }
   return sessions

@@ -82,6 +82,15 @@ const NO_VERIFIER = ['-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificatio
 const NO_MBEANS = ['-Dorg.apache.cassandra.disable_mbean_registration=true']
 /** Flushing to disk takes most of a schema change's time, and a node that is never killed can skip it. */
 const NEVER_KILLED = ['-Dcassandra.unsafesystem=true', '-Dcassandra.test.flush_local_schema_changes=false']
+/**
+ * A killed process loses nothing that it has written, so tests need no fsync. Cassandra's coarse clock, which ticks
+ * every 2 ms by default, is half of an idle node's CPU time. Benchmarks keep the defaults.
+ */
+const UNDER_JEST = [
+  '-Dcassandra.skip_sync=true',
+  '-Dcassandra.approximate_time_precision_ms=50',
+  '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4',
+]
 
 export function cassandraArguments(
   jars: string,
@@ -93,6 +102,7 @@ export function cassandraArguments(
     ...FAST_JIT,
     ...NO_VERIFIER,
     ...(neverKilled ? NEVER_KILLED : []),
+    ...(process.env['GAMEMESH_TEST_FOLDER'] ? UNDER_JEST : []),
     `-javaagent:${join(jars, AGENT_JAR)}`,
     ...MEMORY,
     ...PLATFORM,

@@ -1,4 +1,4 @@
-import { testHosts, testKeyspace } from '../../cassandra/keyspaces.ts'
+import { emptyKeyspace } from '../../cassandra/keyspaces.ts'
 import type { Store } from './transfer.ts'
 
 /**
@@ -6,13 +6,9 @@ import type { Store } from './transfer.ts'
  * expire only in the embedded store that imports them.
  */
 export async function createKeyspace(cleanup: AsyncDisposableStack): Promise<Store> {
-  const keyspace = cleanup.adopt(await testKeyspace(), (created) => created.drop())
+  const keyspace = cleanup.use(await emptyKeyspace())
   return {
-    env: {
-      CASSANDRA_HOSTS: testHosts().join(),
-      CASSANDRA_KEYSPACE: keyspace.name,
-      CASSANDRA_TIMEOUT_SECONDS: '60',
-    },
+    env: keyspace.env,
     async expireCursors() {
       for (const { shard } of await keyspace.cql('SELECT shard FROM KS.match_cursors'))
         await keyspace.cql('DELETE FROM KS.match_cursors WHERE shard = ? IF EXISTS', [shard])

@@ -106,7 +106,7 @@ export async function runOutage(
 
   const matchedAfterMs = await matching
   await rig.startServer(nearest)
-  const startAtNewServer = await api(nearest).start(randomUUID())
+  const startAtNewServer = await withRetries(() => api(nearest).start(randomUUID()))
 
   await exitSessions(api(nearest), toExitElsewhere)
   // Only a site that is cut off can respond during the outage.
@@ -162,17 +162,22 @@ export function recoveryMs(scores: Resident['scores'], lostAtMs: number): number
   return (longest?.savedAtMs ?? Infinity) - lostAtMs
 }
 
-function newUserIds(): string[] {
+/** Returns how long the lost site's players could not save a score. */
+export function recoveryTimes({ residents, lostAtMs }: Outage, lost: Site): number[] {
+  return residents.filter(({ site }) => site === lost).map(({ scores }) => recoveryMs(scores, lostAtMs))
+}
+
+export function newUserIds(): string[] {
   return Array.from({ length: LAST_MOMENT_USERS }, () => randomUUID())
 }
 
-function startSessions(api: Api): Promise<string[]> {
+export function startSessions(api: Api): Promise<string[]> {
   return Promise.all(
     newUserIds().map(async (userId) => (await expectOk(() => api.start(userId))).body.session_id ?? ''),
   )
 }
 
-async function exitSessions(api: Api, sessionIds: readonly string[]): Promise<void> {
+export async function exitSessions(api: Api, sessionIds: readonly string[]): Promise<void> {
   await Promise.all(sessionIds.map((sessionId) => expectOk(() => api.exit(sessionId))))
 }
 
@@ -183,7 +188,7 @@ async function expectOk(send: () => Promise<ApiResponse>): Promise<ApiResponse> 
 }
 
 /** Retries connection failures and 5xx responses, as a client would. */
-async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
+export async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
   let response: ApiResponse | undefined
   await eventually('the server responds', async () => {
     response = await send().catch(() => undefined)
@@ -193,6 +198,6 @@ async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiRespons
 }
 
 /** Returns the session's status, or the HTTP status if the lookup failed. */
-function outcome({ ok, status, body }: ApiResponse): string {
+export function outcome({ ok, status, body }: ApiResponse): string {
   return String(ok ? body.status : status)
 }

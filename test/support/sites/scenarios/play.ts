@@ -1,9 +1,7 @@
 import type { ExitResult, SessionStore, StartResult } from '../../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { inTime, runtime } from '../../cassandra/keyspaces.ts'
+import { inTime, runtime, TIMEOUT_MS } from '../../cassandra/keyspaces.ts'
 
-/** Long enough for two consecutive statement timeouts of 5 s each. */
-export const DEADLINE_MS = 10_000
 const CONCURRENCY = 20
 
 export function start(
@@ -20,18 +18,18 @@ export function start(
     idFrom: 'here' as const,
     mayRepeat: false,
   }
-  return inTime(DEADLINE_MS, (deadline) => store.start(command, deadline))
+  return inTime(TIMEOUT_MS, (deadline) => store.start(command, deadline))
 }
 
 export function find(store: SessionStore, sessionId: string): Promise<Session | undefined> {
-  return inTime(DEADLINE_MS, (deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
+  return inTime(TIMEOUT_MS, (deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
 }
 
 export function exit(
   store: SessionStore,
   { sessionId, startedAtMs }: Session,
 ): Promise<ExitResult | undefined> {
-  return inTime(DEADLINE_MS, (deadline) => store.exit(sessionId, startedAtMs + 1, deadline))
+  return inTime(TIMEOUT_MS, (deadline) => store.exit(sessionId, startedAtMs + 1, deadline))
 }
 
 export async function mapConcurrently<Item, Result>(

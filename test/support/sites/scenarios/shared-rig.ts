@@ -10,8 +10,8 @@ import type { CassandraOptions } from '../../../../src/backend/storage/cassandra
 import { noStoreEvents } from '../../no-events.ts'
 import { SITES } from '../addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../network.ts'
-import { Rig } from '../rig.ts'
-import { runtime } from '../../cassandra/keyspaces.ts'
+import { Rig, type RigOptions } from '../rig.ts'
+import { runtime, TIMEOUT_MS } from '../../cassandra/keyspaces.ts'
 import { operator } from '../../cassandra/operator.ts'
 import { find, start } from './play.ts'
 
@@ -27,9 +27,9 @@ export let admin: cassandra.Client
  * Starts one rig and one keyspace for the calling file, because starting them takes half a minute. Each group of tests
  * must leave the rig healed, without delays and without servers.
  */
-export function useRig(): void {
+export function useRig(options?: RigOptions): void {
   beforeAll(async () => {
-    rig = await Rig.start()
+    rig = await Rig.start(options)
     admin = await operator(defaultOptions().contactPoints)
     await (await open({})).close()
   }, START_TIMEOUT_MS)
@@ -49,8 +49,12 @@ export function useRealisticDelays(): void {
   })
 }
 
-export function open(overrides: Partial<CassandraOptions>, log = silentLogger): Promise<SessionStore> {
-  return openCassandraSessionStore({ ...defaultOptions(), ...overrides }, runtime, noStoreEvents, log)
+export function open(
+  overrides: Partial<CassandraOptions>,
+  log = silentLogger,
+  clock = runtime,
+): Promise<SessionStore> {
+  return openCassandraSessionStore({ ...defaultOptions(), ...overrides }, clock, noStoreEvents, log)
 }
 
 export async function setSessionTtl(ttlMs: number): Promise<void> {
@@ -64,6 +68,7 @@ export function defaultOptions(): CassandraOptions {
     consistency: 'QUORUM',
     serialConsistency: 'SERIAL',
     replication: { class: 'NetworkTopologyStrategy', eu: 1, us: 1, asia: 1 },
+    connectTimeoutMs: TIMEOUT_MS,
     sessionSettings: SETTINGS,
   }
 }

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import cassandra from 'cassandra-driver'
+import { operator } from '../../cassandra/operator.ts'
 import { eventually } from '../../eventually.ts'
 import { type Site, SITES } from '../addresses.ts'
 import type { Rig } from '../rig.ts'
 import { matchErrors, WaitingPlayer } from '../../waiting-player.ts'
-import { admin } from './shared-rig.ts'
 
 /** Shorter than the other waits during an outage, so that unmatched tickets fail only their own test. */
 const MATCH_TIMEOUT_MS = 60_000
@@ -51,10 +51,11 @@ export async function queueTickets(rig: Rig, lost: Site, nearest: Site) {
 
     async findErrors(): Promise<string[]> {
       const query = 'SELECT data FROM game_backend.matches'
+      const admin = await operator(SITES.map((site) => rig.node(site).host))
       // A node that has just returned can still be too slow for a read from all replicas.
       const { rows } = await eventually('every site returns its matches', () =>
         admin.execute(query, [], { consistency: cassandra.types.consistencies.all }),
-      )
+      ).finally(() => admin.shutdown())
       return matchErrors(players, rows)
     },
 

@@ -40,6 +40,16 @@ async function startDuel() {
   }
 }
 
+it("[LOAD-502] an idle player's match costs at most 0.2 statements per second", async () => {
+  // That leaves 0.1 for the poll of the player's session. `bench play` counts both on Cassandra.
+  const { faults, advance, read, write } = await startDuel()
+  const spies = [read, write, jest.spyOn(faults.store, 'putEntry')]
+  await advance(120_000)
+
+  const statements = spies.reduce((sum, spy) => sum + spy.mock.calls.length, 0)
+  expect(statements / 2 / 120).toBeLessThanOrEqual(0.2)
+})
+
 describe('a move', () => {
   it('[LOAD-500] costs one write and one message, and no broadcast', async () => {
     const { match, bobMoves, bobSees, read, write, sent } = await startDuel()

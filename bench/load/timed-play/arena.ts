@@ -1,20 +1,23 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { BlackholeProxy } from '../../blackhole-proxy.ts'
-import { waitForRegions } from '../../cluster.ts'
-import { eventually } from '../../eventually.ts'
-import { freePorts } from '../../ports.ts'
-import type { Env, ServerProcess } from '../../server-process.ts'
-import { startStudioServer, WEBHOOK_ENV } from '../../studio-server.ts'
-import { type Cluster, inParallel } from '../server-cluster.ts'
-import { QUEUES, startProxiedCluster } from '../deployment.ts'
-import { startSession } from '../population.ts'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { BlackholeProxy } from '../../../test/support/blackhole-proxy.ts'
+import { waitForRegions } from '../../../test/support/cluster.ts'
+import { eventually } from '../../../test/support/eventually.ts'
+import { freePorts } from '../../../test/support/ports.ts'
+import type { Env, ServerProcess } from '../../../test/support/server-process.ts'
+import { startStudioServer, WEBHOOK_ENV } from '../../../test/support/studio-server.ts'
+import { type Cluster, inParallel } from '../../../test/support/load/server-cluster.ts'
+import { QUEUES, startProxiedCluster } from '../../../test/support/load/deployment.ts'
+import { startSession } from '../../../test/support/load/population.ts'
 import { Duel } from './duel.ts'
-import type { State } from './rules.ts'
+import type { State } from '../../../test/support/load/timed-rules.ts'
 
 export const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
-const QUEUE = { ...QUEUES.duel, rules: join(import.meta.dirname, 'rules.ts') }
+const QUEUE = {
+  ...QUEUES.duel,
+  rules: join(import.meta.dirname, '../../../test/support/load/timed-rules.ts'),
+}
 const CONCURRENCY = 16
 /** Covers a whole turn and the time that players get to reconnect, or the first retry of a webhook. */
 const WAIT_TIMEOUT_MS = 30_000

@@ -1,7 +1,7 @@
 // Turns the records of duels into what their players experienced.
 import type { PlayedDuel } from './arena.ts'
 import type { Duel } from './duel.ts'
-import { TURN_MS } from './rules.ts'
+import { TURN_MS } from '../../../test/support/load/timed-rules.ts'
 
 export type Experience = ReturnType<typeof summarize>
 

@@ -1,16 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { median } from '../../load/statistics.ts'
-import { writeQueueFile } from '../../queues.ts'
-import type { Site } from '../addresses.ts'
-import { WEBHOOK_ENV } from '../../studio-server.ts'
-import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'
-import { rig } from './shared-rig.ts'
-import { type ResultReceiver, startResultReceiver } from './undelivered-results.ts'
+import { writeQueueFile } from '../../../support/queues.ts'
+import { WEBHOOK_ENV } from '../../../support/studio-server.ts'
+import { type Outage, recoveryMs, runOutage, type Scenario } from '../../../support/sites/scenarios/outage.ts'
+import { rig } from '../../../support/sites/scenarios/shared-rig.ts'
+import {
+  type ResultReceiver,
+  startResultReceiver,
+} from '../../../support/sites/scenarios/undelivered-results.ts'
 
-/** The median player must meet the target. The slowest one gets more time, to allow for a busy machine. */
-const TARGET_RECOVERY_MS = 6_000
-const MAX_RECOVERY_MS = 9_500
-
+/** `bench load --scenario site-loss` checks how soon the players recover. */
 export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario>>): void {
   let receiver: ResultReceiver
   beforeAll(async () => {
@@ -22,7 +20,7 @@ export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario
     await rig.stopServers()
   })
 
-  describe.each(Object.entries(scenariosByTitle))('when %s', (title, scenario) => {
+  describe.each(Object.entries(scenariosByTitle))('when %s', (_title, scenario) => {
     const { lost, nearest } = scenario
     // The outbox takes half a minute to retry, so only one scenario waits for it.
     const hasResults = scenario.fault === 'kill'
@@ -30,7 +28,6 @@ export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario
 
     beforeAll(async () => {
       outage = await runOutage(rig, scenario, hasResults ? receiver : undefined)
-      console.log(summarize(title, lost, outage))
     })
     afterAll(() => rig.heal())
 
@@ -55,8 +52,6 @@ export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario
       ).toEqual(
         residents.map(({ site }) => ({ site, region: site === lost ? nearest : site, isPlaying: true })),
       )
-      expect(median(recoveryTimes(outage, lost))).toBeLessThan(TARGET_RECOVERY_MS)
-      expect(Math.max(...recoveryTimes(outage, lost))).toBeLessThan(MAX_RECOVERY_MS)
     })
 
     it('[LOSS-1] the failed site never reports a session as active after it has ended at another site', () => {
@@ -91,32 +86,4 @@ function wrongLookups({ lookups }: Outage): Outage['lookups'] {
 
 function newVisits({ visits, lostAtMs }: Outage): Outage['visits'] {
   return visits.filter(({ beganAtMs }) => beganAtMs > lostAtMs)
-}
-
-function recoveryTimes({ residents, lostAtMs }: Outage, lost: Site): number[] {
-  return residents.filter(({ site }) => site === lost).map(({ scores }) => recoveryMs(scores, lostAtMs))
-}
-
-function summarize(title: string, lost: Site, outage: Outage): string {
-  const { lookups, residents, lostAtMs, races, exitedElsewhere } = outage
-  const range = (values: number[]) =>
-    `${(Math.min(...values) / 1_000).toFixed(1)} to ${(Math.max(...values) / 1_000).toFixed(1)} s`
-  const count = <T>(items: readonly T[], predicate: (item: T) => unknown) =>
-    `${items.filter(predicate).length} of ${items.length}`
-  const wrongIds = new Set(wrongLookups(outage).map(({ sessionId }) => sessionId))
-  const sessionIds = [...new Set(lookups.map(({ sessionId }) => sessionId))]
-  const visits = newVisits(outage)
-  const displaced = residents.filter(({ site }) => site === lost)
-  const otherScores = residents.flatMap(({ site, scores }) => (site === lost ? [] : scores))
-  return [
-    `When ${title}:`,
-    `${count(sessionIds, (id) => !wrongIds.has(id))} acknowledged sessions were correct at both remaining sites`,
-    `${count(visits, ({ error }) => !error)} new players connected, in ${range(visits.map(({ beganAtMs, liveAtMs = Infinity }) => liveAtMs - beganAtMs))}`,
-    `its players saved scores again after ${range(recoveryTimes(outage, lost))} (target: 6 s)`,
-    `their sessions relocated to ${[...new Set(displaced.map(({ region }) => region))].join(' and ')} after ${range(displaced.map(({ relocatedAtMs = Infinity }) => relocatedAtMs - lostAtMs))}`,
-    `the other players' scores were saved in ${range(otherScores.map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs))}`,
-    `waiting tickets were matched after ${range([...outage.tickets.matchedAfterMs])}`,
-    `${count(races, (ids) => new Set(ids).size > 1)} racing users got two sessions`,
-    `${count([...exitedElsewhere.during, ...exitedElsewhere.after], (found) => found === 'active')} lookups at the lost site reported an exited session as active`,
-  ].join('\n  ')
 }

@@ -6,18 +6,11 @@ interface Score {
 const PROMPT_MS = 1_000
 const HEALTHY_SHARE = 0.9
 const WINDOW_SECONDS = 5
-const RECENT_MS = 3_000
 
 /** Returns the share of the scores sent in the period that were saved within 1 s. */
 export function promptShare(scores: readonly Score[], fromMs: number, toMs: number): number {
   const sent = scores.filter(({ sentAtMs }) => sentAtMs >= fromMs && sentAtMs < toMs)
   return sent.filter(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs <= PROMPT_MS).length / sent.length
-}
-
-/** Returns true if 90% of the recent scores were saved within 1 s. */
-export function isKeepingUp(scores: readonly Score[], nowMs: number): boolean {
-  const toMs = nowMs - PROMPT_MS
-  return promptShare(scores, toMs - RECENT_MS, toMs) >= HEALTHY_SHARE
 }
 
 /**

@@ -1,5 +1,5 @@
 // A card game for two, in which a move swaps a card with the deck. Every measured system runs these functions.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 export const HAND_SIZE = 7
 /** A timer is always pending, but fires during a measurement only if a move shortens it. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { GamemeshError, GameSession, Match } from '../../../../src/client/index.ts'
-import type { Move, State } from './rules.ts'
+import type { GamemeshError, GameSession, Match } from '../../../src/client/index.ts'
+import type { Move, State } from '../../../test/support/load/timed-rules.ts'
 
 const MIN_THINKING_MS = 1_000
 const MAX_THINKING_MS = 7_000
