@@ -13,23 +13,8 @@ const WITH_TOOLS = '(integration|deep|full)'
 /**
  * The tests, grouped by what they need, as patterns relative to `test/`. A file belongs to the
  * first project that matches it. Jest runs a project's setup only if one of its files is selected.
- *
- * The site tests measure real failovers, so they run in a separate phase, in which only low-priority
- * simulations share the machine.
  */
 const PROJECTS = [
-  {
-    name: 'sites',
-    pattern: `${WITH_TOOLS}/cassandra/own-cluster/sites`,
-    setup: 'check-own-cluster.ts',
-    phase: 'sites',
-  },
-  {
-    name: 'simulations',
-    pattern: '(deep|full)/(bench|lab/simulator|simulation)/',
-    phase: 'sites',
-    workerSetup: ['lower-priority.ts'],
-  },
   { name: 'own-node', pattern: `${WITH_TOOLS}/cassandra/own-node/`, setup: 'check-own-node.ts' },
   { name: 'own-cluster', pattern: `${WITH_TOOLS}/cassandra/own-cluster/`, setup: 'check-own-cluster.ts' },
   { name: 'cassandra', pattern: `${WITH_TOOLS}/cassandra/`, setup: 'start-cassandra.ts' },
@@ -62,12 +47,11 @@ function createProjects(tiers, rootDir) {
   const inTiers = `(?=${tiers.map((tier) => TIER_FOLDERS[tier]).join('|')})`
   const projects = []
 
-  for (const { name, pattern, setup = 'global-setup.ts', phase = 'main', workerSetup = [] } of PROJECTS) {
+  for (const { name, pattern, setup = 'global-setup.ts', workerSetup = [] } of PROJECTS) {
     projects.push({
       displayName: name,
       rootDir,
-      // Jest runs projects with different runner options one after the other.
-      runner: [`${SUPPORT}/runner.js`, { phase }],
+      runner: `${SUPPORT}/runner.js`,
       transform: {},
       testRegex: String.raw`^${toPattern(rootDir)}/test/${inTiers}${pattern}.*\.test\.ts$`,
       testPathIgnorePatterns: projects.map((earlier) => earlier.testRegex),

@@ -49,7 +49,6 @@ describe.each([
     ['simulation/fleet', 'quick', 'node'],
     ['support/cassandra', 'quick', 'node'],
     ['deep/mesh', 'deep', 'node'],
-    ['deep/lab/simulator', 'deep', 'simulations'],
     ['deep/cassandra/own-node', 'deep', 'own-node'],
     ['full/cassandra/own-cluster', 'full', 'own-cluster'],
     ['full/browser', 'full', 'browser'],
