@@ -8,7 +8,9 @@ const ratings = new Ratings(process.env['RATINGS_FILE'] ?? 'ratings.db')
 await serve({
   defaults: { STORAGE: 'embedded', MATCH_QUEUES: join(import.meta.dirname, 'queues.json') },
 
-  beforeTicket({ userId, pool }) {
+  beforeTicket({ userId, queue, pool }) {
+    if (queue !== 'ranked') return
+
     // Two friends could meet in a pool of their own and trade wins.
     if (pool !== '')
       throw Object.assign(new Error('Ranked play has no pools.'), { status: 403, expose: true })
@@ -19,7 +21,8 @@ await serve({
 
   // If this hook throws or the server crashes, Gamemesh delivers the event again.
   onMatchEvent({ type, data }) {
-    if (type === 'match.ended' && data.queue === 'ranked') ratings.record(data)
+    // Friends could trade wins in a private match.
+    if (type === 'match.ended' && data.queue === 'ranked' && !data.private) ratings.record(data)
   },
 
   routes(app, { allow }) {

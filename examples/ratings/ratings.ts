@@ -31,10 +31,12 @@ export class Ratings {
    * are saved in one transaction, so only the first result counts.
    */
   record({ match_id, started_at, teams, result }: EndedMatch): void {
-    const [first, second] = teams.flat().map(({ user_id }) => user_id)
+    const [first, second, third] = teams.flat().map(({ user_id }) => user_id)
+    if (!first || !second || third) return
+
     // A match that expired or failed has no result, and an operator can end one with any value.
     const winner = (result as Partial<Result> | null)?.winner
-    if (!first || !second || (winner !== first && winner !== second && winner !== null)) return
+    if (winner !== first && winner !== second && winner !== null) return
 
     this.#db.exec('BEGIN IMMEDIATE')
     try {
