@@ -16,7 +16,7 @@ import type { Feed } from './feed.ts'
 import { type MatchFeedDeps, SocketMatchFeed } from './match-feed.ts'
 import { CLOSE } from './protocol.ts'
 
-/** An HTTP connection has one request in flight. Without a limit, a few sockets could fill the load shedder's queue. */
+/** An HTTP connection has one request in flight. Without a limit, the sockets of 100 guests could fill the load shedder's queue. */
 export const MAX_MOVES_IN_FLIGHT = 5
 
 export interface SocketMove {

@@ -116,7 +116,7 @@ export class FollowedTicket {
   hint(position: TicketPosition): void {
     const { state } = this
     if (!isBefore(positionOf(state), position)) {
-      // After the seat has ended, its match still gets rows, such as rematch offers, but no longer sends them to the feeds.
+      // A match stops sending to a feed when the seat ends, so deliver later rows, such as rematch offers, here.
       if (state && this.#seat && !this.isOpen) this.#deliver(state)
       return
     }

@@ -49,7 +49,7 @@ export class TicketRows {
   }
 
   /** Returns true if the match has claimed the player's ticket, or is among the player's open asynchronous matches. */
-  async namesMatch(userId: string, matchId: string, deadline: Deadline): Promise<boolean> {
+  async hasTicketFor(userId: string, matchId: string, deadline: Deadline): Promise<boolean> {
     const ticket = await readRow<Ticket>(this.#store, 'tickets', userId, 'serial', deadline)
     return ticket?.matchId === matchId || (ticket?.history?.openMatchIds?.includes(matchId) ?? false)
   }

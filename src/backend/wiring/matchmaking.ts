@@ -57,7 +57,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     matchChanged: (match, previous) => monitor.matchChanged(match, previous),
     hasSocket: (member): boolean => followedTickets.hasSocket(member),
     hasTicketFor: (userId, matchId, deadline): Promise<boolean> =>
-      ticketRows.namesMatch(userId, matchId, deadline),
+      ticketRows.hasTicketFor(userId, matchId, deadline),
     seatChanged: (userId, position): void => followedTickets.changed(userId, position),
     offerSeats: (offer, isWithdrawn): void => offers.add({ offer, isWithdrawn }),
     isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
