@@ -35,5 +35,5 @@ export function gossiperFixture(overrides: Partial<GossiperAppDeps> = {}) {
 
 export const toProblem = ({ status, type, body }: Response) => ({ ...body, status, type })
 
-const CERTIFICATES = new URL('../../integration/contract/mesh-transport/certificates/', import.meta.url)
+const CERTIFICATES = new URL('../../support/certificates/', import.meta.url)
 export const certificate = (name: string) => readFileSync(new URL(`${name}.pem`, CERTIFICATES), 'utf8')

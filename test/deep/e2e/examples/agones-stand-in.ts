@@ -11,7 +11,7 @@ import { ROOT } from '../../../support/project-files.ts'
 
 const SERVER_CERT = join(ROOT, 'test/deep/cassandra/tls/cert.pem')
 const SERVER_KEY = join(ROOT, 'test/deep/cassandra/tls/key.pem')
-const CLIENT_CERTIFICATES = join(ROOT, 'test/integration/contract/mesh-transport/certificates')
+const CLIENT_CERTIFICATES = join(ROOT, 'test/support/certificates')
 
 const metadataKey = z.string().regex(/^([a-z\d.-]{1,253}\/)?[a-z\d]([\w.-]{0,61}[a-z\d])?$/i)
 const labels = z.record(metadataKey, z.string().regex(/^([a-z\d]([\w.-]{0,61}[a-z\d])?)?$/i))

@@ -10,9 +10,7 @@ import { GossiperNodes, clusterOf } from '../../../support/e2e/gossiper-nodes.ts
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 
-const CERTIFICATES = fileURLToPath(
-  new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
-)
+const CERTIFICATES = fileURLToPath(new URL('../../../support/certificates/', import.meta.url))
 const at = (name: string) => `${CERTIFICATES}${name}.pem`
 const tls = (name: string, authority = 'authority') => [
   `--tls-cert=${at(name)}`,

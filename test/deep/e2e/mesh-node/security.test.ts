@@ -9,9 +9,7 @@ import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
 import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
 
-const CERTIFICATES = fileURLToPath(
-  new URL('../../../integration/contract/mesh-transport/certificates/', import.meta.url),
-)
+const CERTIFICATES = fileURLToPath(new URL('../../../support/certificates/', import.meta.url))
 const mesh = new MeshNodes()
 
 afterAll(async () => {

@@ -24,7 +24,8 @@ export async function unusedAddress(): Promise<string> {
   return `127.0.0.1:${await freePorts(1)}`
 }
 
-const certificate = (name: string) => fileURLToPath(new URL(`certificates/${name}.pem`, import.meta.url))
+const certificate = (name: string) =>
+  fileURLToPath(new URL(`../../../support/certificates/${name}.pem`, import.meta.url))
 
 export function certificateFiles(node: string, authority = 'authority'): MutualTlsFiles {
   return {

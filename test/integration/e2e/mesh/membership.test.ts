@@ -110,7 +110,7 @@ describe('joining', () => {
 
 describe('certificates', () => {
   it('[MESH-2] admit nodes signed by the same CA, and can be reloaded', async () => {
-    const certificates = new URL('../../contract/mesh-transport/certificates/', import.meta.url)
+    const certificates = new URL('../../../support/certificates/', import.meta.url)
     for (const part of ['one.pem', 'one-key.pem', 'foreign.pem', 'foreign-key.pem', 'authority.pem'])
       copyFileSync(new URL(part, certificates), join(folder, part))
     const files = (name: string) => {
