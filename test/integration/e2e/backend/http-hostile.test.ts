@@ -8,8 +8,14 @@ import { type FakeServer, serveFake } from '../../../support/e2e/fake-server.ts'
 import { parseResponses, Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
 import { itNeeding } from '../../../support/needs.ts'
 
-/** Short timeouts keep the tests of slow clients fast. */
-const BOUNDS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50, stalledMs: 2_000 }
+/** No test reaches these, so a timeout cannot reject a request or close a connection. */
+const LONG_TIMEOUTS = {
+  headersTimeoutMs: 600_000,
+  requestTimeoutMs: 600_000,
+  stalledMs: 600_000,
+  keepAliveMs: 600_000,
+}
+const SHORT_TIMEOUTS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50 }
 const BODY = '{"user_id":"u"}'
 
 function expectProblem(response: WireResponse | undefined, status: number, code?: string): void {
@@ -27,7 +33,7 @@ let fakes: FakeServer['fakes']
 const wires: Wire[] = []
 
 beforeAll(async () => {
-  ;({ server, fakes } = await serveFake(BOUNDS))
+  ;({ server, fakes } = await serveFake(LONG_TIMEOUTS))
 })
 afterEach(() => {
   for (const { socket } of wires.splice(0)) socket.destroy()
@@ -241,10 +247,8 @@ describe('an invalid request', () => {
     ['GET /health', ''],
     ['GET /docs/swagger-ui.css', ''],
   ])('[HTTP-34] an endless body closes the connection: %s %j', async (line, headers) => {
-    // With these timeouts, only the limit on discarded bytes can end the upload.
-    const patient = await serveFake({ requestTimeoutMs: 600_000, stalledMs: 600_000, keepAliveMs: 600_000 })
     const request = start(`${headers}Transfer-Encoding: chunked\r\n`, '').replace('POST /game/start', line)
-    const connection = wire(patient.server.port).write(request)
+    const connection = wire().write(request)
     const chunk = `10000\r\n${'a'.repeat(0x10000)}\r\n`
     const more = () => {
       while (connection.socket.writable && connection.socket.write(chunk));
@@ -252,7 +256,6 @@ describe('an invalid request', () => {
     connection.socket.on('drain', more)
     more()
     await connection.closed
-    await patient.server.close(0)
     expect(connection.socket.bytesWritten).toBeLessThan(64 * MAX_DISCARDED_BYTES)
   })
 
@@ -293,6 +296,13 @@ describe('an invalid request', () => {
 })
 
 describe('a slow client', () => {
+  let impatient: FakeServer['server']
+
+  beforeAll(async () => {
+    impatient = (await serveFake(SHORT_TIMEOUTS)).server
+  })
+  afterAll(() => impatient.close(0))
+
   it.each([
     ['sends nothing', ''],
     ['stops in the request line', 'GET /hea'],
@@ -301,14 +311,16 @@ describe('a slow client', () => {
     ['stops in a chunk', start('Transfer-Encoding: chunked\r\n', 'f\r\n{"user')],
     ['sends nothing after 100 Continue', start('Expect: 100-continue\r\nContent-Length: 15\r\n', '')],
   ])('[HTTP-38] gets 408 and is disconnected if it %s', async (_what, request) => {
-    const connection = wire().write(request)
+    const connection = wire(impatient.port).write(request)
     const [response] = await connection.responses()
     expectProblem(response, 408, 'request_timeout')
     await connection.closed
   })
 
   it('[HTTP-38] is disconnected if it stalls in the body of a rejected request', async () => {
-    const connection = wire().write('POST /nothing HTTP/1.1\r\nHost: x\r\nContent-Length: 15\r\n\r\n{')
+    const connection = wire(impatient.port).write(
+      'POST /nothing HTTP/1.1\r\nHost: x\r\nContent-Length: 15\r\n\r\n{',
+    )
     const drip = setInterval(() => connection.write(' '), 200)
     await connection.closed
     clearInterval(drip)
@@ -316,7 +328,7 @@ describe('a slow client', () => {
   })
 
   it('[HTTP-38] is disconnected if it sends one byte at a time', async () => {
-    const connection = wire().write('GET /health HTTP/1.1\r\nHost: x\r\nA: ')
+    const connection = wire(impatient.port).write('GET /health HTTP/1.1\r\nHost: x\r\nA: ')
     const drip = setInterval(() => connection.write('a'), 20)
     await connection.closed
     clearInterval(drip)

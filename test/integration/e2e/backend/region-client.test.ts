@@ -29,7 +29,7 @@ const get = (host: string, path = '/') =>
     method: 'GET',
     url: `http://${host}:${port}${path}`,
     headers: {},
-    signal: AbortSignal.timeout(5_000),
+    signal: new AbortController().signal,
     maxResponseBytes: 100,
   })
 
@@ -65,7 +65,7 @@ describe('requests to other servers', () => {
         method: 'POST',
         url: `http://127.0.0.1:${port}/pieces`,
         headers: {},
-        signal: AbortSignal.timeout(5_000),
+        signal: new AbortController().signal,
         maxResponseBytes: 100,
         onChunk: (text) => {
           pieces.push(text)

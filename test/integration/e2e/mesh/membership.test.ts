@@ -82,7 +82,7 @@ describe('joining', () => {
     await expect(stranger.join([a.address])).rejects.toMatchObject({ code: 'other_cluster' })
     const safe = await start('safe', { secret: SECRET })
     const wrong = await start('wrong', { secret: `not ${SECRET}` })
-    await expect(wrong.join([safe.address], { timeoutMs: 2_000 })).rejects.toMatchObject({
+    await expect(wrong.join([safe.address], { timeoutMs: 600_000 })).rejects.toMatchObject({
       code: 'wrong_secret',
     })
     const friend = await start('friend', { secret: SECRET })
