@@ -1,4 +1,4 @@
-// `bench load` times the recovery, with many players and a store of limited capacity.
+// The full tier repeats this with many players and a store of limited capacity, and `bench load` times the recovery.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { startInProcessDeployment } from '../../support/load/deployment.ts'
