@@ -57,13 +57,8 @@ export async function readFinalState(
       outcome.kind === 'answered' && 'session' in outcome ? [outcome.session.sessionId] : [],
     ),
   )
-  // A read that fails is retried, because a busy server may shed it. A read that finds nothing is not.
-  await forEachConcurrently(users, (user, server) =>
-    eventually(`the sessions of ${user}`, async () => listed.set(user, await client.list(server, user))),
-  )
-  await forEachConcurrently([...ids], (id, server) =>
-    eventually(`the session ${id}`, async () => lookedUp.set(id, await client.lookUp(server, id))),
-  )
+  await forEachConcurrently(users, async (user, server) => listed.set(user, await client.list(server, user)))
+  await forEachConcurrently([...ids], async (id, server) => lookedUp.set(id, await client.lookUp(server, id)))
   return { listed, lookedUp }
 }
 
