@@ -17,8 +17,7 @@ describe('sessions_by_region_and_user', () => {
     await inTime(TIMEOUT_MS, async (deadline) => {
       await store.start(start, deadline)
       await store.exit(start.sessionId, start.nowMs, deadline)
-    })
-    await store.close()
+    }).finally(() => store.close())
     const query = 'SELECT * FROM KS.sessions_by_region_and_user WHERE region = ? AND user_id = ?'
     return keyspace.cql(query, [start.region, start.userId])
   }
@@ -38,8 +37,7 @@ describe('sessions_by_region_and_user', () => {
       await store.start(start, deadline)
       await store.relocate(sessionId, { to: 'elsewhere', nowMs }, deadline)
       await store.eraseUser(userId, deadline)
-    })
-    await store.close()
+    }).finally(() => store.close())
 
     // A tombstone would hide a row with such a low timestamp.
     const insert =

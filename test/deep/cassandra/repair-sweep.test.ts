@@ -41,8 +41,7 @@ describe('the repair sweep on Cassandra', () => {
         }
         return (await inTime(TIMEOUT_MS, (deadline) => store.start(command, deadline))).session
       }),
-    )
-    await store.close()
+    ).finally(() => store.close())
     await keyspace.cql('TRUNCATE KS.sessions')
 
     let expired = 0

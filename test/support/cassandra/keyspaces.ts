@@ -94,7 +94,12 @@ async function connectTo(name: string, onDrop = (): unknown => undefined): Promi
     socketOptions: { readTimeout: TIMEOUT_MS, connectTimeout: TIMEOUT_MS },
   })
   await client.connect()
+  let isDropped = false
   const drop = async () => {
+    // A second call would offer the keyspace to two tests at once.
+    if (isDropped) return
+    isDropped = true
+
     if (!process.env[CASSANDRA_IS_DISPOSABLE]) await client.execute(`DROP KEYSPACE IF EXISTS ${name}`)
     await client.shutdown()
     onDrop()
