@@ -24,7 +24,7 @@ async function connect(stack: DisposableStack, count: number, urls: (index: numb
 }
 
 it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => {
-  await using cluster = new InProcessCluster(settings())
+  await using cluster = new ProcessCluster({ ...settings(), REQUEST_TIMEOUT_SECONDS: '60' })
   using stack = new DisposableStack()
   // A server offers tickets only to servers that define the queue alike, so each of these is its own matcher.
   const a = await cluster.addServer({ INSTANCE_ID: 'a' })
@@ -49,7 +49,7 @@ it('[MATCH-36] two concurrent matchers never match a ticket twice', async () => 
   expect(await countVoided()).toBeGreaterThan(voidedBefore)
 })
 
-// `bench matches` checks how soon it resumes.
+// A unit test checks on virtual time how soon it resumes.
 it('[MATCH-37] matching resumes after the matcher is killed, and no ticket is lost', async () => {
   await using cluster = new InProcessCluster(settings())
   await using processes = new ProcessCluster(settings())

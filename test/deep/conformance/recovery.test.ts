@@ -46,7 +46,7 @@ const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_
 /** Returns the time from the command to the second copy of a move. */
 async function moveDuringStall(context: Context): Promise<number> {
   // Each client has its own server, because only one of them may need another measurement.
-  const cluster = context.cleanup.use(await Cluster.startMainOnly(QUEUES, NO_PROCESSES))
+  const cluster = context.cleanup.use(await Cluster.startMainOnly(QUEUES))
   const { network, player } = await startMatch(context, cluster)
   await eventually('the clock runs', () => isClockRunning(player))
 
