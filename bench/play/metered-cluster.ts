@@ -36,8 +36,6 @@ interface Traffic {
   readonly bystanderMessages: number
 }
 
-export type MeteredCluster = Awaited<ReturnType<typeof startMeteredCluster>>
-
 /**
  * Starts the given number of matches on one server, and as many between two other servers. Each of these groups has its
  * own proxy to Cassandra. An uninvolved server has the bystanders, who watch each other or the leaderboard.
