@@ -26,14 +26,14 @@ const NEEDS = {
 
 type DefineTest = (title: string, test: () => void | Promise<void>) => void
 
-/**
- * Returns an `it` that skips its test if this machine lacks a need, and adds the reason to the title. CI on Linux must
- * run every test, so the test runs and fails there instead.
- */
-export function itNeeding(...needs: (keyof typeof NEEDS)[]): DefineTest {
-  if (isLinux && process.env['CI']) return it
+/** Returns the needs that this machine lacks. CI on Linux must run every test, so none counts as missing there. */
+export function missingNeeds(...needs: (keyof typeof NEEDS)[]): string[] {
+  return isLinux && process.env['CI'] ? [] : needs.filter((need) => !NEEDS[need]())
+}
 
-  const missing = needs.filter((need) => !NEEDS[need]())
+/** Returns an `it` that skips its test if this machine lacks a need, and adds the reason to the title. */
+export function itNeeding(...needs: (keyof typeof NEEDS)[]): DefineTest {
+  const missing = missingNeeds(...needs)
   if (missing.length === 0) return it
   return (title, test) => it.skip(`${title} (skipped: needs ${missing.join(' and ')})`, test)
 }

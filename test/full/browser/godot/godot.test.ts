@@ -7,7 +7,7 @@ import { openBrowser } from '../../../support/browser/browser.ts'
 import { drop, shell, status } from '../../../support/browser/generated-game.ts'
 import { readProjectFile, ROOT } from '../../../support/project-files.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { itNeeding, missingNeeds } from '../../../support/needs.ts'
 import { GodotProcess } from './godot-process.ts'
 import { startLossyProxy } from './lossy-proxy.ts'
 import { buildStarter, startCluster, startServer } from './starter.ts'
@@ -32,6 +32,8 @@ beforeAll(async () => {
   folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-godot-')))
   starter = join(folder, 'starter')
   project = join(folder, 'godot')
+  // Jest runs this hook even if it skips every test.
+  if (missingNeeds('Godot').length > 0) return
 
   cpSync(join(ROOT, 'examples/godot'), project, { recursive: true })
   cpSync(join(import.meta.dirname, 'driver.gd'), join(project, 'driver.gd'))
