@@ -51,7 +51,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
     let status = EXIT_OK
     for (const [title, queue] of chooseQueues(rules, path, queues)) {
       process.stdout.write(`Playing ${title}.\n\n`)
-      const progress = new Progress('playing')
+      const progress = new Progress('playing', { logWhenNotTty: true })
       const report = runPlaytest(rules, {
         ...options,
         queue,

@@ -6,7 +6,7 @@ const MAX_CHARACTERS = 4_000_000
 const KEY_CHARACTERS = 100
 
 /** Maps user IDs to views. A view that failed is undefined. */
-export type Views = ReadonlyMap<string, string | undefined>
+export type Views = Map<string, string | undefined>
 
 interface Entry {
   readonly stateJson: string
@@ -33,6 +33,8 @@ export class ViewCache {
     this.#delete(matchId)
     this.#entries.set(matchId, { stateJson, stateVersion, views, characters })
     this.#characters += characters
+    // Starting an iteration is slow in a map with many deleted entries.
+    if (this.#characters <= MAX_CHARACTERS) return
 
     for (const oldest of this.#entries.keys()) {
       if (this.#characters <= MAX_CHARACTERS) break

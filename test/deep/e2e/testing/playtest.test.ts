@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
+import { Progress } from '../../../../src/cli/progress.ts'
 import { startMatch } from '../../../../src/testing/index.ts'
 import { callCli } from '../../../support/cli.ts'
 import { useProjects } from './project.ts'
@@ -28,6 +29,18 @@ const playtest = (path: string, ...flags: string[]) => callCli(['playtest', path
 
 describe('gamemesh playtest', () => {
   const writeProject = useProjects()
+
+  it('prints its progress without a terminal, if the games are slow', async () => {
+    const realNow = performance.now.bind(performance)
+    const show = jest.spyOn(Progress.prototype, 'show')
+    // Each game appears to take five seconds.
+    jest.spyOn(performance, 'now').mockImplementation(() => realNow() + 5_000 * show.mock.calls.length)
+    using mocks = new DisposableStack()
+    mocks.defer(() => jest.restoreAllMocks())
+
+    const { stderr } = await playtest(writeProject(race('')))
+    expect(stderr).toContain('50% playing')
+  })
 
   it.each([
     {

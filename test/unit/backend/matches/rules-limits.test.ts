@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Rules } from '../../../../src/backend/index.ts'
 import { voidMissingMatch } from '../../../../src/backend/matches/life-cycle.ts'
+import { VIEW_CUTOFF_MS } from '../../../../src/backend/matches/rules/calls.ts'
 import { ViewCache } from '../../../../src/backend/matches/rules/view-cache.ts'
 import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
 import { directRules } from '../../../support/direct-rules.ts'
@@ -8,11 +9,14 @@ import { createCluster, player } from '../../../support/backend/match-cluster.ts
 
 const ENDLESS_MS = 1e9
 const LOOP = { cpuMs: ENDLESS_MS }
+/** After such a move, each view is computed only when it is needed. */
+const SLOW_MOVE = { cpuMs: VIEW_CUTOFF_MS + 1 }
 
 interface Move {
   readonly cpuMs?: number
   readonly timerInMs?: number
   readonly isPeek?: boolean
+  readonly remove?: string[]
 }
 
 const names = (count: number) => Array.from({ length: count }, (_, index) => `player-${index}`)
@@ -36,10 +40,10 @@ function setUp(queue: Partial<Queue> = {}) {
 
   const rules: Rules<string[]> = {
     reduce(state, event, { nowMs, random }) {
-      const { cpuMs, timerInMs, isPeek }: Move = event.type === 'move' ? (event.move as Move) : {}
+      const { cpuMs, timerInMs, isPeek, remove }: Move = event.type === 'move' ? (event.move as Move) : {}
       enter(event.type, cpuMs)
       if (isPeek) return { error: `You cannot move ${random()} squares.` }
-      return { state: [...(state ?? []), event.type], timerAtMs: timerInMs && nowMs + timerInMs }
+      return { state: [...(state ?? []), event.type], timerAtMs: timerInMs && nowMs + timerInMs, remove }
     },
     view(state, userId) {
       enter(`view ${userId}`)
@@ -52,6 +56,7 @@ function setUp(queue: Partial<Queue> = {}) {
     ...cluster,
     cpu,
     looping,
+    calls,
     countCalls: (prefix: string) => calls.filter((call) => call.startsWith(prefix)).length,
     /** Starts a match for each attacker. Returns a function that makes all of them send the move. */
     addAttackers: async (count: number, move: Move = LOOP) => {
@@ -214,7 +219,7 @@ describe('the time budget', () => {
   it('[MATCH-227] loses no turn, event or view when it is used up', async () => {
     const { match, move, advance, addAttackers, connect, countCalls } = await startMatch()
     const attack = await addAttackers(20)
-    await move('ann', { timerInMs: 500 })
+    await move('ann', { ...SLOW_MOVE, timerInMs: 500 })
     await attack()
 
     const bob = connect('bob')
@@ -251,22 +256,39 @@ describe('the time budget', () => {
 })
 
 describe('a view', () => {
-  it('[MATCH-228] that times out runs once per state, and does not affect another player', async () => {
-    const { move, advance, connect, looping, countCalls } = await startMatch()
-    looping.add('view ann')
-    const [ann, bob] = [connect('ann'), connect('bob')]
-    await advance(30_000)
-    connect('ann')
-    connect('bob')
-    await advance(1)
-    expect([countCalls('view ann'), countCalls('view bob')]).toEqual([1, 1])
-    expect(ann.latest()).not.toHaveProperty('match.state')
-    expect(bob.latest()).toHaveProperty('match.state')
+  it.each([
+    ['with its move', {}],
+    ['after its move', SLOW_MOVE],
+  ])(
+    '[MATCH-228] that times out %s runs once per state, and affects neither the move nor another player',
+    async (_when, first) => {
+      const { move, advance, connect, looping, calls, countCalls } = await startMatch()
+      looping.add('view ann')
+      calls.length = 0
+      expect(await move('ann', first)).toBe('ok')
+      const [ann, bob] = [connect('ann'), connect('bob')]
+      await advance(30_000)
+      connect('ann')
+      connect('bob')
+      await advance(1)
+      expect([countCalls('view ann'), countCalls('view bob')]).toEqual([1, 1])
+      expect(ann.latest()).not.toHaveProperty('match.state')
+      expect(bob.latest()).toHaveProperty('match.state')
 
-    looping.clear()
-    await move('bob')
-    await advance(200)
-    expect(ann.latest()).toHaveProperty('match.state')
+      looping.clear()
+      expect(await move('ann')).toBe('ok')
+      await advance(200)
+      expect(ann.latest()).toHaveProperty('match.state')
+    },
+  )
+
+  it('[MATCH-244] is not computed for a player whom the rules have removed, or have not seated yet', async () => {
+    const { match, put, advance, calls } = await startMatch({ backfill: true })
+    calls.length = 0
+    await match.move('ann', { remove: ['bob'] })
+    await put('cat')
+    await advance(3_000)
+    expect(calls).toEqual(['move', 'join'])
   })
 
   it('[MATCH-228] that times out for everyone is tried only about once per second', async () => {
