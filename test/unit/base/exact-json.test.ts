@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { parseBigIntJson, parseJson } from '../../../src/base/exact-json.ts'
+import { InexactNumberError, parseBigIntJson, parseJson } from '../../../src/base/exact-json.ts'
+import { stringifyJson } from '../../../src/base/serialized-json.ts'
 import { jsonCodec } from '../../../src/mesh/crdt/codecs.ts'
 import { collectGarbage } from '../../support/collect-garbage.ts'
 
@@ -33,6 +34,22 @@ describe.each(parsers)('the keys of %s', (_name, read) => {
 it('decodes an escaped key that is an array index', () => {
   expect(parseJson(String.raw`{"b":1,"\u0037":2,"\n":3}`)).toEqual({ b: 1, 7: 2, '\n': 3 })
   expect(parseJson(String.raw`{"\u0037":2}`)).toEqual({ 7: 2 })
+})
+
+it.each(['9007199254740993', '-9007199254740993', '1e309', '1.5E+0309', `1e${'9'.repeat(20)}`])(
+  'rejects %s wherever it is',
+  (number) => {
+    for (const json of [number, `[${number},0]`, `{"a":${number}}`, `[ ${number}\n]`])
+      expect(() => parseJson(json)).toThrow(InexactNumberError)
+  },
+)
+
+it('serializes plain data as JSON.stringify does', () => {
+  fc.assert(
+    fc.property(fc.jsonValue({ stringUnit: 'binary' }), (value) => {
+      expect(stringifyJson([value, undefined, NaN, -0])).toBe(JSON.stringify([value, undefined, NaN, -0]))
+    }),
+  )
 })
 
 describe.each([
