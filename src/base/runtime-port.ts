@@ -134,6 +134,8 @@ export class Deadline {
   span: Span | undefined
   /** Overrides the default priority of the store calls that receive this deadline. */
   priority: Priority | undefined
+  /** Lets a busy store delay the request's conditional write by a few milliseconds, so that more writes share its commit. */
+  canWait = false
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined

@@ -4,6 +4,7 @@ import * as fc from 'fast-check'
 import { ENTRY_TTL_MS } from '../../../src/backend/matches/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { EXPIRY_STEP_MS } from '../../../src/backend/storage/embedded/match-rows.ts'
 import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
@@ -42,7 +43,7 @@ async function checkKeys(keys: readonly string[]): Promise<void> {
       )
     await Promise.all(keys.map(write))
   }
-  await withStore(copy, expire, ENTRY_TTL_MS.match_log)
+  await withStore(copy, expire, ENTRY_TTL_MS.match_log + EXPIRY_STEP_MS)
 
   const rows = await readEmbeddedRows(copy)
   expect([rows.get('match-rows')?.length, rows.get('match-expiry')?.length]).toEqual([

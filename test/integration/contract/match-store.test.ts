@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { ROW_TTL_MS } from '../../../src/backend/matches/ports.ts'
+import { EXPIRY_STEP_MS } from '../../../src/backend/storage/embedded/match-rows.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
@@ -135,7 +136,12 @@ describe('expiry in the embedded match store', () => {
     await using folder = await openFolder()
     const { client, clock, store, dataDir } = folder
     await client.write('matches', 'old-match', undefined, row(1))
-    clock.nowMs += 1_000
+    // Only some of these writes move the row in the expiry index.
+    for (let version = 1; version <= 4; version++) {
+      clock.nowMs += EXPIRY_STEP_MS / 2
+      await client.write('matches', 'old-match', version, row(version + 1))
+    }
+    clock.nowMs += EXPIRY_STEP_MS + 1_000
     await client.write('matches', 'new-match', undefined, row(1))
     await client.put('old-match 1', 'writer', '1', 'match_heartbeats')
     clock.nowMs += ROW_TTL_MS - 1

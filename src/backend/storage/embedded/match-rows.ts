@@ -13,6 +13,8 @@ export interface MatchRow {
 
 /** An index key has the expiry time and a separator, followed by the row's key. */
 const EXPIRY_PREFIX_BYTES = 10
+/** The index rounds expiry times up to this, so that most writes of a row leave the index alone. */
+export const EXPIRY_STEP_MS = 60_000
 
 /** Returns undefined if the value is damaged. */
 export function parseMatchRow(json: string): MatchRow | undefined {
@@ -37,9 +39,22 @@ export function matchRowName(key: MatchKey | RawKey): string {
   return recordName(bytes.toString('utf8', 0, separator), bytes.subarray(separator + 1))
 }
 
-export function putMatchRow({ tables }: Environment, key: MatchKey, row: MatchRow): void {
+/** `stored` is the row that this one replaces. */
+export function putMatchRow({ tables }: Environment, key: MatchKey, row: MatchRow, stored?: MatchRow): void {
   tables.matchRows.putSync(key, JSON.stringify(row))
-  tables.matchExpiry.putSync([row.expiresAtMs, ...key], '')
+  if (stored && indexTimeMs(stored) === indexTimeMs(row)) return
+
+  if (stored) tables.matchExpiry.removeSync([indexTimeMs(stored), ...key])
+  tables.matchExpiry.putSync([indexTimeMs(row), ...key], '')
+}
+
+export function removeMatchRow({ tables }: Environment, key: MatchKey, stored: MatchRow | undefined): void {
+  if (stored) tables.matchExpiry.removeSync([indexTimeMs(stored), ...key])
+  tables.matchRows.removeSync(key)
+}
+
+function indexTimeMs({ expiresAtMs }: MatchRow): number {
+  return Math.ceil(expiresAtMs / EXPIRY_STEP_MS) * EXPIRY_STEP_MS
 }
 
 /** Works on the bytes of the keys, so that it also deletes the rows that are unreadable. */

@@ -3,7 +3,12 @@ import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../../../src/platform/system-runtime.ts'
 import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
-import { GroupCommit } from '../../../../../src/backend/storage/embedded/group-commit.ts'
+import {
+  COMMIT_INTERVAL_MS,
+  ENOUGH_TO_SHARE,
+  GroupCommit,
+} from '../../../../../src/backend/storage/embedded/group-commit.ts'
+import { manualRuntime } from '../../../../support/manual-runtime.ts'
 
 const DEADLINE_MS = 20_000
 
@@ -128,5 +133,81 @@ describe('group commit', () => {
     expect(await Promise.all(results)).toEqual(written)
     expect(written).toHaveLength(600)
     expect(transactions).toHaveLength(3)
+  })
+})
+
+describe('a write that can wait', () => {
+  /** Returns a store that has just committed one such write. Its disk takes no time. */
+  async function afterOneCommit() {
+    const { runtime, advance } = manualRuntime()
+    const batches: string[][] = []
+    const transact = async (work: () => void) => {
+      await runtime.sleep(0)
+      batches.push([])
+      work()
+    }
+    const commits = new GroupCommit(transact, runtime, silentLogger)
+    const submit = (name: string, canWait = true) => {
+      const write = () => batches.at(-1)?.push(name)
+      void commits.submit(name, runtime.deadline(DEADLINE_MS), () => ({ write }), canWait)
+    }
+
+    submit('first')
+    await advance(0)
+    expect(batches.splice(0)).toEqual([['first']])
+    return { advance, batches, commits, submit }
+  }
+
+  it('[DSK-3] shares the next commit with the others of its interval', async () => {
+    const { advance, batches, submit } = await afterOneCommit()
+    submit('a')
+    await advance(COMMIT_INTERVAL_MS - 1)
+    submit('b')
+    await advance(0)
+    expect(batches).toEqual([])
+    await advance(1)
+    expect(batches).toEqual([['a', 'b']])
+  })
+
+  it('[DSK-3] stops waiting once enough others can share its commit', async () => {
+    const { advance, batches, submit } = await afterOneCommit()
+    for (let count = 0; count < ENOUGH_TO_SHARE; count++) submit('move')
+    await advance(0)
+    expect(batches.map((batch) => batch.length)).toEqual([ENOUGH_TO_SHARE])
+  })
+
+  it('[DSK-3] does not wait on an idle store', async () => {
+    const { advance, batches, submit } = await afterOneCommit()
+    await advance(COMMIT_INTERVAL_MS)
+    submit('a')
+    await advance(0)
+    expect(batches).toEqual([['a']])
+  })
+
+  it('[DSK-3] does not wait because of another kind of write, such as its own reminder', async () => {
+    const { advance, batches, submit } = await afterOneCommit()
+    await advance(COMMIT_INTERVAL_MS)
+    submit('reminder', false)
+    await advance(1)
+    submit('move')
+    await advance(0)
+    expect(batches).toEqual([['reminder'], ['move']])
+  })
+
+  it('[DSK-3] delays no other write, and joins its commit', async () => {
+    const { advance, batches, submit } = await afterOneCommit()
+    submit('move')
+    submit('ticket', false)
+    await advance(0)
+    expect(batches).toEqual([['move', 'ticket']])
+    await advance(COMMIT_INTERVAL_MS)
+    expect(batches).toHaveLength(1)
+  })
+
+  it('[DSK-3] is committed when the store closes', async () => {
+    const { advance, batches, commits, submit } = await afterOneCommit()
+    submit('a')
+    await Promise.all([commits.close(), advance(0)])
+    expect(batches).toEqual([['a']])
   })
 })
