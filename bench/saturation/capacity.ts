@@ -1,18 +1,14 @@
 // Adds playing players to one system until its moves get slow.
-import { setTimeout as sleep } from 'node:timers/promises'
-import { errorMessage } from '../../src/base/errors.ts'
-import { Pacer } from '../../test/support/load/pacer.ts'
 import { formatValue } from '../load/scenario.ts'
-import type { Table } from '../play/table.ts'
-import { percentile } from '../statistics.ts'
 import { openFileLimit } from './linux.ts'
+import { type PacedRound, play, saturate } from './loads.ts'
 import type { SaturationOptions } from './options.ts'
-import { type CoreShares, type Machine, PACER_TICK_MS, RunningSystem } from './running-system.ts'
+import { type Machine, RunningSystem } from './running-system.ts'
 import type { System } from './systems/system.ts'
-import { saturate } from './throughput.ts'
 
 export const MAX_P99_MS = 250
-const MOVE_INTERVAL_MS = 4_000
+/** Java's optimizing compiler needs this long. */
+const CASSANDRA_WARM_UP_SECONDS = 120
 /** A single miss can be noise. */
 const ATTEMPTS = 2
 const MIN_GROWTH = 1.1
@@ -22,10 +18,8 @@ const TARGET_SHARE = 0.95
 /** The files that a process needs apart from those of its players. */
 const RESERVED_FILES = 500
 
-export interface Step {
+export interface Step extends PacedRound {
   readonly players: number
-  readonly p99Ms: number
-  readonly shares: CoreShares
 }
 
 export interface Capacity {
@@ -50,7 +44,7 @@ export async function findCapacity(
   console.error(`Searching for the capacity of ${name}`)
   await using running = await RunningSystem.start(system, machine)
   await running.growTo(Math.min(options.players, maxPlayers))
-  await saturate(running, 2 * options.seconds)
+  await saturate(running, options.usesCassandra ? CASSANDRA_WARM_UP_SECONDS : 2 * options.seconds)
 
   let passed: Step | undefined
   let step = await measureStep(running, options.seconds)
@@ -71,55 +65,13 @@ function nextPlayers({ players, shares }: Step): number {
 
 async function measureStep(running: RunningSystem, seconds: number): Promise<Step> {
   for (let attempt = 1; ; attempt++) {
-    const { step, lostMoves } = await play(running, Math.max(seconds, MOVE_INTERVAL_MS / 1_000))
+    const step = { ...(await play(running, seconds)), players: running.players }
     const p99 = formatValue(step.p99Ms, ' ms')
     console.error(`  ${step.players} players: p99 ${p99}, ${step.shares.server.toFixed(2)} cores`)
     running.printErrors()
 
     // A match that has lost a move cannot continue, so the search must end.
-    if (lostMoves > 0) return { ...step, p99Ms: Infinity }
+    if (step.lostMoves > 0) return { ...step, p99Ms: Infinity }
     if (step.p99Ms < MAX_P99_MS || attempt === ATTEMPTS) return step
   }
-}
-
-/** Sends moves on a schedule. Latency counts from when a move was due, so that a slow server cannot reduce its own load. */
-async function play(running: RunningSystem, seconds: number): Promise<{ step: Step; lostMoves: number }> {
-  const inFlight = new Map<Table, Promise<void>>()
-  let latenciesMs: number[] = []
-  let lostMoves = 0
-
-  async function move(table: Table, dueAtMs: number): Promise<void> {
-    // A move belongs to the phase in which it was due.
-    const latencies = latenciesMs
-    try {
-      await table.move()
-      latencies.push(performance.now() - dueAtMs)
-      inFlight.delete(table)
-    } catch (error) {
-      if (lostMoves++ === 0) console.error(`Warning: ${running.system.name}: ${errorMessage(error)}`)
-    }
-  }
-
-  function onDue(table: Table, dueAtMs: number): void {
-    if (inFlight.has(table)) latenciesMs.push(Infinity)
-    else inFlight.set(table, move(table, dueAtMs))
-  }
-
-  using load = new DisposableStack()
-  load.use(running.startPings())
-  load.use(new Pacer(running.tables, MOVE_INTERVAL_MS, onDue, PACER_TICK_MS))
-
-  // Every match moves once before the measurement.
-  await sleep(MOVE_INTERVAL_MS)
-  latenciesMs = []
-  const usage = await running.measureUsage(seconds)
-  load.dispose()
-  await Promise.all(inFlight.values())
-
-  const step = {
-    players: running.players,
-    p99Ms: percentile(latenciesMs, 0.99),
-    shares: usage.shares,
-  }
-  return { step, lostMoves }
 }

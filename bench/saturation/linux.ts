@@ -1,6 +1,6 @@
 // Pins processes to cores, and reads their resource use.
 import { spawnSync } from 'node:child_process'
-import { readFileSync, statfsSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs'
 
 /** /proc reports CPU time in hundredths of a second. */
 const MICROS_PER_TICK = 10_000
@@ -56,6 +56,14 @@ export function busyMicros(core: number): number {
   const [user, nice, system, _idle, _ioWait, irq, softIrq, steal] = line.split(' ')
   const ticks = [user, nice, system, irq, softIrq, steal].reduce((sum, value) => sum + Number(value), 0)
   return ticks * MICROS_PER_TICK
+}
+
+/** Returns the number of write requests that the machine's disks have completed. A cloud volume limits them as IOPS. */
+export function diskWrites(): number {
+  // Only hardware has a `device`, so this skips the layers that would count a request twice.
+  const disks = readdirSync('/sys/block').filter((name) => existsSync(`/sys/block/${name}/device`))
+  const counts = disks.map((name) => readFileSync(`/sys/block/${name}/stat`, 'utf8').match(/\d+/g)?.[4])
+  return counts.reduce((sum, count) => sum + Number(count), 0)
 }
 
 export function openFileLimit(): number {

@@ -6,14 +6,15 @@ import { join } from 'node:path'
 import { errorMessage } from '../../src/base/errors.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import { type Capacity, findCapacity } from './capacity.ts'
+import { compareSystems } from './comparison.ts'
 import { chooseCores, isInMemory, pin } from './linux.ts'
+import { play, saturate } from './loads.ts'
 import { HELP, parseOptions, type SaturationOptions } from './options.ts'
-import { formatCapacity, formatThroughput } from './report.ts'
+import { formatCapacity, formatSteady, formatThroughput } from './report.ts'
 import { limit, workerd } from './systems/bare-socket.ts'
 import { boardgame } from './systems/boardgame.ts'
 import { gamemesh } from './systems/gamemesh.ts'
 import type { System } from './systems/system.ts'
-import { measureThroughput } from './throughput.ts'
 
 const INSTALL_TIMEOUT_MS = 300_000
 
@@ -41,7 +42,10 @@ async function run(options: SaturationOptions): Promise<void> {
   console.log(`${cpus()[0]?.model.trim()}, Node ${process.versions.node}`)
 
   if (options.parts.includes('throughput'))
-    console.log(`\n${formatThroughput(await measureThroughput(systems, machine, options))}\n`)
+    console.log(`\n${formatThroughput(await compareSystems(systems, machine, options, saturate))}\n`)
+
+  if (options.parts.includes('steady'))
+    console.log(`\n${formatSteady(await compareSystems(systems, machine, options, play))}\n`)
 
   if (options.parts.includes('capacity')) {
     const results: Capacity[] = []

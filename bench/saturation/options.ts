@@ -6,19 +6,19 @@ import { parseNames, parsePositiveInteger } from '../options.ts'
 const SYSTEM_NAMES = ['gamemesh', 'gamemesh-log', 'limit', 'boardgame.io', 'workerd'] as const
 type SystemName = (typeof SYSTEM_NAMES)[number]
 
-const PART_NAMES = ['throughput', 'capacity'] as const
+const PART_NAMES = ['throughput', 'steady', 'capacity'] as const
 
-const DEFAULTS = { rounds: '5', seconds: '3', players: '2000', maxPlayers: '20000' }
+const DEFAULTS = { rounds: '5', seconds: '3', players: '1200', maxPlayers: '20000' }
 
 export const CLI_ENTRY = 'dist/cli/main.js'
 
 export const HELP = `npm run bench -- saturation [options]
 
-  --only <parts>       comma-separated parts to run: ${PART_NAMES.join(', ')} (default: both)
+  --only <parts>       comma-separated parts to run: ${PART_NAMES.join(', ')} (default: all)
   --systems <names>    comma-separated systems: ${SYSTEM_NAMES.join(', ')} (default: all)
   --cassandra          run Gamemesh on Cassandra, which shares the load generator's core
   --baseline <folder>  also measure another checkout of Gamemesh, and make the ratios relative to it
-  --rounds <n>         number of times the throughput is measured (default: ${DEFAULTS.rounds})
+  --rounds <n>         number of times each system is measured (default: ${DEFAULTS.rounds})
   --seconds <n>        duration of each measurement (default: ${DEFAULTS.seconds})
   --players <n>        players on each system, and the start of the capacity search (default: ${DEFAULTS.players})
   --max-players <n>    the end of the capacity search (default: ${DEFAULTS.maxPlayers})

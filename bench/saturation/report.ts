@@ -1,42 +1,59 @@
 import { formatValue } from '../load/scenario.ts'
 import { median } from '../statistics.ts'
 import { type Capacity, MAX_P99_MS } from './capacity.ts'
+import type { Comparison } from './comparison.ts'
+import type { PacedRound } from './loads.ts'
 import type { CoreShares } from './running-system.ts'
-import type { Round, Throughput } from './throughput.ts'
 
 /** Above this share of its core, the load generator may be slower than the server. */
 const MAX_GENERATOR_SHARE = 0.85
 const MAX_OTHERS_SHARE = 0.15
 
-/** Ratios compare CPU time per move with that of the first system in the same round. */
-export function formatThroughput(results: readonly Throughput[]): string {
-  const reference = results[0]?.rounds ?? []
-  const ratio = (round: Round, index: number) =>
-    round.cpuMicrosPerMove / Number(reference[index]?.cpuMicrosPerMove)
+export function formatThroughput(results: readonly Comparison[]): string {
+  const header = ['Bytes sent per move', 'Heap per player']
+  return formatComparison(results, header, ({ rounds, heapBytesPerPlayer }) => [
+    formatRange(rounds.map((round) => round.bytesPerMove)),
+    heapBytesPerPlayer === undefined ? '' : formatValue(heapBytesPerPlayer / 1_024, ' KiB'),
+  ])
+}
 
+export function formatSteady(results: readonly Comparison<PacedRound>[]): string {
+  return formatComparison(results, ['Disk writes per move', 'Median latency in ms'], ({ rounds }) => [
+    formatRange(rounds.map((round) => round.diskWritesPerMove)),
+    formatRange(rounds.map((round) => round.medianMs)),
+  ])
+}
+
+/** Ratios compare CPU time per move with that of the first system in the same round. */
+function formatComparison<Result extends Comparison>(
+  results: readonly Result[],
+  extraHeader: readonly string[],
+  formatExtras: (result: Result) => string[],
+): string {
+  const reference = results[0]?.rounds ?? []
   const header = [
     'System',
     'Moves per second',
     'CPU per move',
     'Ratio',
-    'Bytes sent per move',
-    'Heap per player',
+    ...extraHeader,
     'Server CPU',
     'Generator CPU',
   ]
-  const rows = results.map(({ name, rounds, heapBytesPerPlayer }) => [
-    name,
-    formatRange(rounds.map((round) => round.movesPerSecond)),
-    formatRange(
-      rounds.map((round) => round.cpuMicrosPerMove),
-      ' µs',
-    ),
-    formatRange(rounds.map(ratio)),
-    formatRange(rounds.map((round) => round.bytesPerMove)),
-    heapBytesPerPlayer === undefined ? '' : formatValue(heapBytesPerPlayer / 1_024, ' KiB'),
-    formatShare(median(rounds.map((round) => round.shares.server))),
-    formatShare(median(rounds.map((round) => round.shares.generator))),
-  ])
+
+  const rows = results.map((result) => {
+    const { name, rounds } = result
+    const cpuMicros = rounds.map((round) => round.cpuMicrosPerMove)
+    return [
+      name,
+      formatRange(rounds.map((round) => round.movesPerSecond)),
+      formatRange(cpuMicros, ' µs'),
+      formatRange(cpuMicros.map((micros, index) => micros / Number(reference[index]?.cpuMicrosPerMove))),
+      ...formatExtras(result),
+      formatShare(median(rounds.map((round) => round.shares.server))),
+      formatShare(median(rounds.map((round) => round.shares.generator))),
+    ]
+  })
   const warnings = results.flatMap(({ name, rounds }) => findWarnings(name, rounds))
   return [formatTable(header, rows), ...warnings].join('\n\n')
 }
@@ -48,6 +65,7 @@ export function formatCapacity(results: readonly Capacity[], usesCassandra: bool
     'p99',
     'Server CPU',
     'Generator CPU',
+    'Disk writes per second',
     'Too slow at',
     ...(usesCassandra ? ['Cassandra CPU'] : []),
   ]
@@ -59,8 +77,9 @@ export function formatCapacity(results: readonly Capacity[], usesCassandra: bool
           formatValue(passed.p99Ms, ' ms'),
           formatShare(passed.shares.server),
           formatShare(passed.shares.generator),
+          formatValue(passed.diskWritesPerMove * passed.movesPerSecond, ''),
         ]
-      : ['Not found; lower `--players`', '', '', '']),
+      : ['Not found; lower `--players`', '', '', '', '']),
     failed ? formatValue(failed.players, '') : '',
     ...(usesCassandra ? [passed ? formatShare(passed.shares.store) : ''] : []),
   ])

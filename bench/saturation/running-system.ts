@@ -10,7 +10,7 @@ import { Pacer } from '../../test/support/load/pacer.ts'
 import { Table } from '../play/table.ts'
 import { inParallel } from '../../test/support/load/server-cluster.ts'
 import { liveHeapBytes, USAGE_FLAGS } from '../../test/support/load/server-usage.ts'
-import { busyMicros, type Cores, cpuMicros, onCore, pin } from './linux.ts'
+import { busyMicros, type Cores, cpuMicros, diskWrites, onCore, pin } from './linux.ts'
 import { PLAYER_KEY, type System } from './systems/system.ts'
 import { PING_TICK_MS, Wire } from './wire.ts'
 
@@ -31,6 +31,8 @@ export interface Usage {
   readonly seconds: number
   readonly serverMicros: number
   readonly bytesSent: number
+  /** Includes the write requests of other programs. */
+  readonly diskWrites: number
   readonly shares: CoreShares
 }
 
@@ -106,6 +108,7 @@ export class RunningSystem implements AsyncDisposable {
     const generatorBefore = cpuMicros(process.pid)
     const busyBefore = busyMicros(this.#cores.server)
     const generatorBusyBefore = busyMicros(this.#cores.generator)
+    const diskWritesBefore = diskWrites()
     const { bytesReceived } = this.#wire
 
     await sleep(seconds * 1_000)
@@ -117,6 +120,7 @@ export class RunningSystem implements AsyncDisposable {
       seconds: elapsedMicros / 1_000_000,
       serverMicros,
       bytesSent: this.#wire.bytesReceived - bytesReceived,
+      diskWrites: diskWrites() - diskWritesBefore,
       shares: {
         server: serverMicros / elapsedMicros,
         generator: generatorMicros / elapsedMicros,

@@ -75,8 +75,6 @@ const QUICK_START = [
   '-Dcassandra.memtable.row_overhead_size=125',
 ]
 
-/** Use only the fast JIT compiler, because test nodes do not run long enough to benefit from full optimization. */
-const FAST_JIT = ['-XX:TieredStopAtLevel=1']
 /** Together, these two save a quarter of the CPU time of a startup. Only `nodetool` needs the MBeans. */
 const NO_VERIFIER = ['-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote']
 const NO_MBEANS = ['-Dorg.apache.cassandra.disable_mbean_registration=true']
@@ -84,9 +82,11 @@ const NO_MBEANS = ['-Dorg.apache.cassandra.disable_mbean_registration=true']
 const NEVER_KILLED = ['-Dcassandra.unsafesystem=true', '-Dcassandra.test.flush_local_schema_changes=false']
 /**
  * A killed process loses nothing that it has written, so tests need no fsync. Cassandra's coarse clock, which ticks
- * every 2 ms by default, is half of an idle node's CPU time. Benchmarks keep the defaults.
+ * every 2 ms by default, is half of an idle node's CPU time. No test runs long enough to benefit from the optimizing
+ * compiler. Benchmarks keep the defaults.
  */
 const UNDER_JEST = [
+  '-XX:TieredStopAtLevel=1',
   '-Dcassandra.skip_sync=true',
   '-Dcassandra.approximate_time_precision_ms=50',
   '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4',
@@ -99,7 +99,6 @@ export function cassandraArguments(
   { dedicated = false, neverKilled = !dedicated, nodetool = false }: ClusterRequest,
 ): string[] {
   return [
-    ...FAST_JIT,
     ...NO_VERIFIER,
     ...(neverKilled ? NEVER_KILLED : []),
     ...(process.env['GAMEMESH_TEST_FOLDER'] ? UNDER_JEST : []),
