@@ -110,7 +110,8 @@ it('[UPG-8] the embedded store keeps the fields that a newer version adds to eve
   await tokens.issue({ name: 'arena', role: 'game-server' })
 
   const fields = new FutureFields()
-  const before = await changeValues((value) => fields.addToJson(value))
+  // In `matchRows`, only the first line has the store's fields.
+  const before = await changeValues((value) => value.replace(/.*/, (line) => fields.addToJson(line)))
   for (const name of TABLES) expect(before[name]).toContain(FUTURE)
 
   await store.keepAlive(ann, 3_000, deadline)

@@ -1,5 +1,6 @@
 import { cpSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
+import { formatMatchRow } from '../../../src/backend/storage/embedded/match-rows.ts'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withDataFolder } from '../../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
@@ -121,7 +122,7 @@ describe('damaged content', () => {
       const data = JSON.stringify({ status: 'lobby', members: [null] })
       table('match-rows').putSync(
         ['matches', ids.annMatch],
-        JSON.stringify({ version: 1, data, expiresAtMs: 8e12 }),
+        formatMatchRow({ version: 1, data, expiresAtMs: 8e12 }),
       )
     })
 

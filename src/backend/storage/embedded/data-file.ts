@@ -10,7 +10,7 @@ import { describeMigration, describeWriter, isLaterVersion, parseVersion } from 
  * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
  * export and import it. A new table or field needs no new format.
  */
-export const FORMAT = 13
+export const FORMAT = 14
 
 /** The format is part of the name, because LMDB writes to a folder as soon as it opens a file there. */
 export const DATA_FILE = `data-v${FORMAT}.mdb`

@@ -1,6 +1,6 @@
 // The layout of the `matchRows` table, and of its index `matchExpiry`. Call the write functions inside a transaction.
 import { recordName } from '../../../base/discards.ts'
-import { isObject, tryParseJson } from '../../../base/exact-json.ts'
+import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Environment, MatchKey } from './environment.ts'
 import { encodeKey, type RawKey } from './keys.ts'
 
@@ -16,19 +16,19 @@ const EXPIRY_PREFIX_BYTES = 10
 /** The index rounds expiry times up to this, so that most writes of a row leave the index alone. */
 export const EXPIRY_STEP_MS = 60_000
 
-/** Returns undefined if the value is damaged. */
-export function parseMatchRow(json: string): MatchRow | undefined {
-  const row = tryParseJson(json)
-  return isMatchRow(row) ? row : undefined
+/** The data follows a line with the other fields, so that a write neither escapes the new data nor parses the old. */
+export function formatMatchRow(row: MatchRow): string {
+  return `${JSON.stringify({ ...row, data: undefined })}\n${row.data}`
 }
 
-function isMatchRow(row: unknown): row is MatchRow {
-  return (
-    isObject(row) &&
-    typeof row['version'] === 'number' &&
-    typeof row['data'] === 'string' &&
-    typeof row['expiresAtMs'] === 'number'
-  )
+/** Returns undefined if the value is damaged. */
+export function parseMatchRow(value: string): MatchRow | undefined {
+  const dataStart = value.indexOf('\n') + 1
+  const fields = Object(tryParseJson(value.slice(0, dataStart)))
+  if (typeof fields.version !== 'number' || typeof fields.expiresAtMs !== 'number') return undefined
+
+  fields.data = value.slice(dataStart)
+  return fields
 }
 
 export function matchRowName(key: MatchKey | RawKey): string {
@@ -41,7 +41,7 @@ export function matchRowName(key: MatchKey | RawKey): string {
 
 /** `stored` is the row that this one replaces. */
 export function putMatchRow({ tables }: Environment, key: MatchKey, row: MatchRow, stored?: MatchRow): void {
-  tables.matchRows.putSync(key, JSON.stringify(row))
+  tables.matchRows.putSync(key, formatMatchRow(row))
   if (stored && indexTimeMs(stored) === indexTimeMs(row)) return
 
   if (stored) tables.matchExpiry.removeSync([indexTimeMs(stored), ...key])

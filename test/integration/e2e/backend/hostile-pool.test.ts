@@ -1,4 +1,5 @@
 import { expect, it } from '@jest/globals'
+import { formatMatchRow } from '../../../../src/backend/storage/embedded/match-rows.ts'
 import { callApi } from '../../../support/call-api.ts'
 import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -46,7 +47,7 @@ it('[BAD-3] a store in which such a key was not escaped recovers by itself', asy
   await editFolder(cluster.dataDir, (table) => {
     const key = ['match_values', `lobby daily ${POOL}`]
     const row = { version: 1, data: '{"matchId":"gone"}', expiresAtMs: Date.now() + 60 * DAY_MS }
-    table('match-rows').putSync(key, JSON.stringify(row))
+    table('match-rows').putSync(key, formatMatchRow(row))
     table('match-expiry').putSync([row.expiresAtMs, ...key], '')
   })
 

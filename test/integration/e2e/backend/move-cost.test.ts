@@ -38,6 +38,7 @@ function countSteps(port: number) {
       socketWrites: sockets.filter(({ localPort }) => localPort === port).length,
       scheduleUpdates: update.mock.calls.length,
       rowSerializations: countSerialized('stateJson'),
+      rowEscapes: stringify.mock.calls.filter(([value]) => typeof value?.data === 'string').length,
       detailSerializations: countSerialized('teams') - countSerialized('stateJson'),
       writesThatCanWait: submit.mock.calls.filter(([, , , canWait]) => canWait).length,
     }
@@ -71,6 +72,7 @@ it('[MATCH-244] [DSK-3] a move takes one round trip to the rules, one write of i
     socketWrites: 2,
     scheduleUpdates: 1,
     rowSerializations: 1,
+    rowEscapes: 0,
     detailSerializations: 0,
     writesThatCanWait: 1,
   })

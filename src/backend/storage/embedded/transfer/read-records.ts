@@ -106,8 +106,8 @@ function* readMatchRows(environment: Environment, isReadable: ContentCheck): Rec
   }
 }
 
-function toMatchRecord(fullKey: MatchKey | RawKey, json: string): MatchRecord | undefined {
-  const row = parseMatchRow(json)
+function toMatchRecord(fullKey: MatchKey | RawKey, value: string): MatchRecord | undefined {
+  const row = parseMatchRow(value)
   if (!row || !Array.isArray(fullKey) || fullKey.some((part) => typeof part !== 'string')) return undefined
 
   const [table, key = '', entryKey, ...rest] = fullKey
