@@ -97,20 +97,20 @@ function sleepersOf(signal: AbortSignal): Set<() => void> {
 const ERROR_RETRY_DELAY_MS = 1_000
 
 /**
- * Runs `task` in a loop until `signal` aborts, waiting `intervalMs(result)` between runs. Runs never overlap.
- * If `task` throws, the error is reported and the loop continues. The promise resolves when the loop has
+ * Runs `work` in a loop until `signal` aborts, waiting `intervalMs(result)` between runs. Runs never overlap.
+ * If `work` throws, the error is reported and the loop continues. The promise resolves when the loop has
  * stopped.
  */
 export async function every<T>(
   runtime: Runtime,
   signal: AbortSignal,
-  task: () => Promise<T>,
+  work: () => Promise<T>,
   intervalMs: (result: T) => number,
 ): Promise<void> {
   while (!signal.aborted) {
     let delayMs = ERROR_RETRY_DELAY_MS
     try {
-      delayMs = intervalMs(await task())
+      delayMs = intervalMs(await work())
     } catch (error) {
       runtime.reportError(error)
     }

@@ -1,4 +1,4 @@
-/** Limits how many tasks run at once. The caller must limit how many are waiting. */
+/** Limits how many calls run at once. The caller must limit how many are waiting. */
 export class Semaphore {
   readonly #urgent: (() => void)[] = []
   readonly #ordinary: (() => void)[] = []
@@ -8,12 +8,12 @@ export class Semaphore {
     this.#free = slots
   }
 
-  async run<T>(task: () => Promise<T>, { isUrgent = false } = {}): Promise<T> {
+  async run<T>(work: () => Promise<T>, { isUrgent = false } = {}): Promise<T> {
     if (this.#free > 0) this.#free -= 1
     else await new Promise<void>((start) => (isUrgent ? this.#urgent : this.#ordinary).push(start))
 
     try {
-      return await task()
+      return await work()
     } finally {
       const startNext = this.#urgent.shift() ?? this.#ordinary.shift()
       if (startNext) startNext()

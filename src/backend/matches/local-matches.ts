@@ -29,10 +29,10 @@ export class LocalMatches {
   }
 
   start(): void {
-    const { tasks, runtime } = this.#deps
+    const { background, runtime } = this.#deps
     void every(
       runtime,
-      tasks.stopped,
+      background.stopped,
       async () => this.#tick(),
       () => TICK_MS,
     )

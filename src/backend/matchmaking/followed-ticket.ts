@@ -1,7 +1,7 @@
 import { Alarm } from '../../base/alarm.ts'
 import { backoffMs, between } from '../../base/rng.ts'
 import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
-import type { BackgroundTasks } from '../matches/background-tasks.ts'
+import type { BackgroundWork } from '../matches/background-work.ts'
 import type { LocalMatch } from '../matches/local-match.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { isBefore, type TicketPosition } from '../matches/routing/ticket-position.ts'
@@ -31,7 +31,7 @@ export interface FollowedTicketDeps {
   readonly tickets: Pick<TicketService, 'read' | 'recover'>
   readonly localMatches: Pick<LocalMatches, 'open'>
   readonly offers: Pick<OfferSender, 'add'>
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly runtime: Runtime
 }
 
@@ -198,19 +198,19 @@ export class FollowedTicket {
 
   /** Starts a poll if one is due, and otherwise sets the alarm. */
   #update(): void {
-    const { tasks, runtime } = this.#deps
+    const { background, runtime } = this.#deps
     if (this.#activity === 'closed') return
     if (!this.#isAttended) {
       this.#sendOffer(undefined)
       if (!this.#isWaitingHere()) return this.#close()
     }
-    if (this.#activity === 'polling' || tasks.stopped.aborted) return
+    if (this.#activity === 'polling' || background.stopped.aborted) return
 
     const nowMs = runtime.monotonicNowMs()
     // The row of a seated player's ticket cannot change until the seat ends.
     if (this.#nextPollAtMs <= nowMs && this.#seat && this.isOpen && !this.#hinted)
       this.#nextPollAtMs = nowMs + IDLE_POLL_MS
-    if (this.#nextPollAtMs <= nowMs) return void tasks.run(() => this.#poll())
+    if (this.#nextPollAtMs <= nowMs) return void background.run(() => this.#poll())
 
     this.#alarm.wakeBy(this.#nextPollAtMs)
     if (!this.hasFeed && nowMs < this.#leaseEndsAtMs) this.#alarm.wakeBy(this.#leaseEndsAtMs)
@@ -234,13 +234,13 @@ export class FollowedTicket {
   }
 
   async #poll(): Promise<void> {
-    const { tasks, runtime } = this.#deps
+    const { background, runtime } = this.#deps
     const startedAtMs = runtime.monotonicNowMs()
     this.#activity = 'polling'
     this.#nextPollAtMs = startedAtMs < this.#notifiedFromMs ? startedAtMs + WAITING_POLL_MS : Infinity
 
     try {
-      await tasks.withTimeout(this.#pollPriority(), (deadline) => this.#refresh(deadline))
+      await background.withTimeout(this.#pollPriority(), (deadline) => this.#refresh(deadline))
       this.#failures = 0
       if (this.#hinted) this.#nextPollAtMs = 0
     } catch (error) {

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
-import type { BackgroundTasks } from '../matches/background-tasks.ts'
+import type { BackgroundWork } from '../matches/background-work.ts'
 import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
 import type { FailedStarts } from '../matches/failed-starts.ts'
 import { beginHosting } from '../matches/hosting/epochs.ts'
@@ -35,7 +35,7 @@ export interface MatchStarterDeps {
   readonly gameServers: Pick<GameServers, 'allocate'>
   readonly rules: Pick<RulesEngine, 'apply' | 'join' | 'notifyPresence'>
   readonly failedStarts: FailedStarts
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
 }
@@ -53,9 +53,9 @@ export class MatchStarter {
 
   /** Resolves after the ticket claims succeed, fail or are abandoned. The allocation continues in the background. */
   start(queue: Queue, { teams, regions }: Proposal): Promise<void> {
-    const { localMatches, gameServers, tasks, metrics, runtime } = this.#deps
+    const { localMatches, gameServers, background, metrics, runtime } = this.#deps
     metrics?.matchChanged(queue.name, 'proposed')
-    return tasks.run(async () => {
+    return background.run(async () => {
       const offers = teams.flat()
       const members = teams.flatMap((group, team) =>
         group.map((offer) => toMember(offer, nextVersion(offer), team, runtime.wallNowMs())),
@@ -65,14 +65,14 @@ export class MatchStarter {
         backfill: queue.backfill,
         trace: offers.find(({ trace }) => trace)?.trace,
       }
-      const span = tasks.startSpan('claim tickets', draft)
+      const span = background.startSpan('claim tickets', draft)
       let outcome = 'error'
       try {
         const match = (await this.#claim(offers, draft.matchId, 0, span))
           ? this.#tryActivate(draft, queue)
           : voidMatch(draft)
         // The insert has priority, because a ticket poll voids a match that is written too late.
-        const inserted = await tasks.withTimeout(
+        const inserted = await background.withTimeout(
           'high',
           (deadline) => localMatches.open(match.matchId).write(undefined, match, deadline),
           span,
@@ -88,8 +88,8 @@ export class MatchStarter {
 
   /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<void> {
-    const { localMatches, rules, tasks } = this.#deps
-    return tasks.run(async () => {
+    const { localMatches, rules, background } = this.#deps
+    return background.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
       const claimed = groups.filter((_group, index) => areClaimed[index])
 
@@ -106,7 +106,7 @@ export class MatchStarter {
         return isComplete ? seating.match : voidPendingClaims(seating.match)
       }
 
-      await tasks.withTimeout('high', (deadline) => localMatches.change(matchId, { decide }, deadline))
+      await background.withTimeout('high', (deadline) => localMatches.change(matchId, { decide }, deadline))
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
     })
   }
@@ -151,8 +151,8 @@ export class MatchStarter {
     rosterVersion: number,
     span?: Span,
   ): Promise<boolean> {
-    const { ticketRows, tasks } = this.#deps
-    const claims = await tasks.withTimeout(
+    const { ticketRows, background } = this.#deps
+    const claims = await background.withTimeout(
       'normal',
       (deadline) =>
         Promise.allSettled(
@@ -165,8 +165,8 @@ export class MatchStarter {
 
   /** If this write is lost, the ticket returns to the queue, and the next match rejects it. */
   #rejectJoin(offer: Offer, reason: string): Promise<void> {
-    const { rows, ticketRows, tasks, runtime } = this.#deps
-    return tasks.withTimeout('normal', (deadline) =>
+    const { rows, ticketRows, background, runtime } = this.#deps
+    return background.withTimeout('normal', (deadline) =>
       rows.change(systemTicketLock(offer.userId), deadline, async (attempt) => {
         const ticket = await ticketRows.readRow(attempt, offer.userId)
         if (ticket?.version === nextVersion(offer))

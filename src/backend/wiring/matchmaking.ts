@@ -63,7 +63,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
     isQueueSplit: (name) => isQueueSplit(queues.get(name), discovery.leases),
   })
-  const { localMatches, rows, rules, gameServers, failedStarts, tasks, regions } = matches
+  const { localMatches, rows, rules, gameServers, failedStarts, background, regions } = matches
 
   const ticketRows = new TicketRows(store, deps.reportDiscard, {
     ticketChanged(ticket) {
@@ -74,7 +74,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     },
   })
   const shared = { localMatches, rows, ticketRows, gameServers, rules }
-  const starter = new MatchStarter({ ...shared, failedStarts, tasks, metrics, runtime })
+  const starter = new MatchStarter({ ...shared, failedStarts, background, metrics, runtime })
   const matchmaker: Matchmaker = new Matchmaker({ ...deps, starter, gameServers, failedStarts, regions })
   const { offers, receiveOffers } = exchangeOffers(deps, discovery, matchmaker, selectServer)
   const lobbies = new LobbyService({ ...deps, ...shared, starter })
@@ -94,7 +94,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     tickets,
     localMatches,
     offers,
-    tasks,
+    background,
     runtime,
   })
 

@@ -70,8 +70,8 @@ export class ScoreRouter implements PlayerListener {
   }
 
   start(interest: ScoreInterest): void {
-    const repeat = (task: () => Promise<void>, intervalMs: number) =>
-      void every(this.#deps.runtime, this.#stop.signal, task, () => intervalMs)
+    const repeat = (work: () => Promise<void>, intervalMs: number) =>
+      void every(this.#deps.runtime, this.#stop.signal, work, () => intervalMs)
     repeat(async () => this.#tick(), TICK_MS)
     repeat(async () => this.#renewOrExpire(interest), SWEEP_INTERVAL_MS)
   }

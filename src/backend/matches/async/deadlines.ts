@@ -1,6 +1,6 @@
 import { OverloadedError } from '../../../base/errors.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import { voidMissingMatch } from '../life-cycle.ts'
 import type { RematchNotifier } from '../lobbies/rematch-notifier.ts'
 import type { LocalMatches } from '../local-matches.ts'
@@ -21,7 +21,7 @@ export interface DeadlinesDeps {
   readonly reminders: AsyncReminders
   readonly downtime: Downtime
   readonly rematches: Pick<RematchNotifier, 'notify'>
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
 }
 
 /** Fires the timers of asynchronous matches, and ends those that have expired. */
@@ -43,13 +43,13 @@ export class Deadlines implements ReminderHandler {
    * relied on this reminder. If the row already names a later reminder, this one's chain ends here.
    */
   async check({ matchId, version }: DueReminder): Promise<void> {
-    const { localMatches, reminders, downtime, rematches, tasks } = this.#deps
+    const { localMatches, reminders, downtime, rematches, background } = this.#deps
     if (!downtime.ensureCurrent()) throw staleDowntime()
 
     const decide = (match: Match) =>
       isRunningWithRules(match) && reminders.needsReminder(match) ? { ...match } : fence(match, version)
 
-    await tasks.withTimeout('low', async (deadline) => {
+    await background.withTimeout('low', async (deadline) => {
       const match = await localMatches.change(matchId, { decide, isIdempotent: true }, deadline)
       if (!match) await fenceMissing(localMatches, matchId, deadline)
       else if (match.status === 'lobby') await rematches.notify(match, deadline)

@@ -2,7 +2,7 @@ import { OverloadedError } from '../../../base/errors.ts'
 import { jittered } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime } from '../../../base/runtime-port.ts'
 import { MIN_UPTIME_MS } from '../../regions/outages/outages.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { MatchStore } from '../ports.ts'
 import { readRow, tryWriteRow, type Versioned } from '../versioned-rows.ts'
 import { LONG_TTL_MS } from './async-match.ts'
@@ -21,7 +21,7 @@ export interface DowntimeRow extends Versioned {
 
 export interface DowntimeDeps {
   readonly store: MatchStore
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly runtime: Runtime
 }
 
@@ -46,10 +46,10 @@ export class Downtime {
   }
 
   start(): void {
-    const { tasks, runtime } = this.#deps
+    const { background, runtime } = this.#deps
     this.#servingSinceMs = runtime.monotonicNowMs()
     const intervalMs = () => jittered(runtime.random('downtime'), RENEW_INTERVAL_MS, 0.25)
-    void every(runtime, tasks.stopped, () => this.renew(), intervalMs)
+    void every(runtime, background.stopped, () => this.renew(), intervalMs)
   }
 
   /** Returns false if `totalMs` may lack a gap. It then starts a renewal, so that a later call can succeed. */
@@ -63,9 +63,9 @@ export class Downtime {
 
   /** Makes one attempt, which concurrent callers share. Never rejects. */
   renew(): Promise<void> {
-    const { tasks, runtime } = this.#deps
-    this.#renewal ??= tasks
-      .run(() => tasks.withTimeout('high', (deadline) => this.#renew(deadline)))
+    const { background, runtime } = this.#deps
+    this.#renewal ??= background
+      .run(() => background.withTimeout('high', (deadline) => this.#renew(deadline)))
       .then(() => {
         this.#renewal = undefined
         this.#renewedAtMs = runtime.monotonicNowMs()

@@ -2,7 +2,7 @@ import { OverloadedError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isVisible, type Match } from '../match.ts'
 import type { MatchFeed } from '../ports.ts'
@@ -53,7 +53,7 @@ interface PendingChange {
 
 export interface MatchWatchersDeps {
   readonly localMatches: LocalMatches
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly runtime: Runtime
 }
 
@@ -158,14 +158,14 @@ export class MatchWatchers {
     work: (deadline: Deadline) => Promise<void>,
     shouldTry: (attempts: number) => boolean,
   ): Promise<void> {
-    const { tasks, runtime } = this.#deps
-    for (let attempts = 0; shouldTry(attempts) && !tasks.stopped.aborted; attempts++) {
+    const { background, runtime } = this.#deps
+    for (let attempts = 0; shouldTry(attempts) && !background.stopped.aborted; attempts++) {
       let hasSucceeded = false
-      await tasks.run(() => tasks.withTimeout('normal', work).then(() => (hasSucceeded = true)))
+      await background.run(() => background.withTimeout('normal', work).then(() => (hasSucceeded = true)))
       if (hasSucceeded || !shouldTry(attempts + 1)) return
 
       const delayMs = backoffMs(runtime.random('match-watchers'), attempts + 1, FIRST_RETRY_MS, MAX_RETRY_MS)
-      await runtime.sleep(delayMs, tasks.stopped)
+      await runtime.sleep(delayMs, background.stopped)
     }
   }
 }

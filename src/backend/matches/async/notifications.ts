@@ -2,7 +2,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import { isRunningWithRules, type Match, type OpenTurn, type RulesMatch } from '../match.ts'
@@ -28,7 +28,7 @@ export interface NotificationsDeps {
   readonly results: Pick<ResultSender, 'send'>
   readonly webhooks: WebhookClient
   readonly clock: MatchClock
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
   readonly log: Logger
@@ -50,8 +50,8 @@ export class Notifications implements ReminderHandler {
   }
 
   async check(reminder: DueReminder): Promise<void> {
-    const { results, clock, tasks } = this.#deps
-    const match = await tasks.withTimeout('low', (deadline) => this.#read(reminder, deadline))
+    const { results, clock, background } = this.#deps
+    const match = await background.withTimeout('low', (deadline) => this.#read(reminder, deadline))
     if (!match) return
 
     if (isUndelivered(match)) {
@@ -99,8 +99,8 @@ export class Notifications implements ReminderHandler {
   }
 
   #retry(match: Match, version: number, eventAtMs: number): Promise<void> {
-    const { reminders, tasks } = this.#deps
-    return tasks.withTimeout('low', (deadline) =>
+    const { reminders, background } = this.#deps
+    return background.withTimeout('low', (deadline) =>
       reminders.retryNotification(match, version, eventAtMs, deadline),
     )
   }

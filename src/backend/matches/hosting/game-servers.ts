@@ -2,7 +2,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import { MatchRejectedError } from '../errors.ts'
 import type { FailedStarts } from '../failed-starts.ts'
 import type { MatchConfigs } from '../match-config.ts'
@@ -36,7 +36,7 @@ export interface GameServersDeps {
   readonly tokenKey: string
   /** Returns the regions that can host a match now. The list is never empty. */
   readonly regions: () => readonly string[]
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
   readonly log: Logger
@@ -75,27 +75,27 @@ export class GameServers {
 
   /** Carries out the step that this server has just written, in the background. */
   allocate(match: Match): void {
-    const { tasks, metrics, runtime } = this.#deps
-    if (match.status !== 'placing' || tasks.stopped.aborted) return
+    const { background, metrics, runtime } = this.#deps
+    if (match.status !== 'placing' || background.stopped.aborted) return
     const { step, stepMs = 0, rounds } = match.wait
     const startedAtMs = runtime.monotonicNowMs()
-    void tasks.run(async () => {
+    void background.run(async () => {
       let event: WaitEvent = { kind: 'timer' }
       if (step === 'calling') event = await this.#callAllocator(match)
-      else if (step === 'starting') await runtime.sleep(stepMs, tasks.stopped)
+      else if (step === 'starting') await runtime.sleep(stepMs, background.stopped)
       else {
         metrics?.waitingForCapacity(match.queue, 1)
-        await runtime.sleep(stepMs, tasks.stopped)
+        await runtime.sleep(stepMs, background.stopped)
         metrics?.waitingForCapacity(match.queue, -1)
       }
       if (hasStarted(match) && (event.kind === 'failed' || event.kind === 'rejected'))
-        await runtime.sleep(FAILOVER_RETRY_DELAY_MS, tasks.stopped)
+        await runtime.sleep(FAILOVER_RETRY_DELAY_MS, background.stopped)
       // A server that is stopping must not begin an epoch, because it would not call the allocator.
-      if (tasks.stopped.aborted && event.kind !== 'ready' && event.kind !== 'starting') return
+      if (background.stopped.aborted && event.kind !== 'ready' && event.kind !== 'starting') return
       const elapsedMs = runtime.monotonicNowMs() - startedAtMs
       // A large fleet's retries must not crowd out the heartbeats of the game servers that are still running.
       const priority = rounds > 0 && event.kind !== 'ready' ? 'normal' : 'high'
-      await tasks.withTimeout(priority, (deadline) => this.#advance(match, event, elapsedMs, deadline))
+      await background.withTimeout(priority, (deadline) => this.#advance(match, event, elapsedMs, deadline))
     })
   }
 
@@ -162,13 +162,13 @@ export class GameServers {
   }
 
   async #callAllocator(match: PlacingMatch): Promise<WaitEvent> {
-    const { queues, allocator, tokenKey, tasks, metrics, runtime, log } = this.#deps
+    const { queues, allocator, tokenKey, background, metrics, runtime, log } = this.#deps
     const queue = queues.get(match.queue)
     const request = allocationRequest(match, tokenKey)
     const { region, epoch } = request
     const userIds = request.teams.flat().map((member) => member.user_id)
     const fields = { match_id: match.matchId, epoch, queue: match.queue, region }
-    const span = tasks.startSpan('call allocator', match)
+    const span = background.startSpan('call allocator', match)
     let outcome: AllocatorOutcome = 'error'
     try {
       if (queue?.allocator === undefined) throw new Error(noAllocatorMessage(match))

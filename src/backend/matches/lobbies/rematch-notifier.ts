@@ -1,6 +1,6 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { hasStarted, type Match } from '../match.ts'
 import { currentMembers, findMember } from '../roster.ts'
@@ -13,7 +13,7 @@ const MAX_BROADCASTS_PER_REMATCH = 400
 
 export interface RematchNotifierDeps {
   readonly localMatches: LocalMatches
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly router: Pick<MatchRouter, 'broadcast'>
 }
 
@@ -28,9 +28,9 @@ export class RematchNotifier {
   }
 
   matchChanged(match: Match, previous: Match | undefined): void {
-    const { tasks } = this.#deps
-    if (!match.lobby?.rematch || !previous || hasStarted(previous) || tasks.stopped.aborted) return
-    void tasks.run(() => tasks.withTimeout('normal', (deadline) => this.notify(match, deadline)))
+    const { background } = this.#deps
+    if (!match.lobby?.rematch || !previous || hasStarted(previous) || background.stopped.aborted) return
+    void background.run(() => background.withTimeout('normal', (deadline) => this.notify(match, deadline)))
   }
 
   /** Polls of the lobby call this too, because the server that changed the lobby may have crashed. */

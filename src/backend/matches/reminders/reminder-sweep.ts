@@ -3,7 +3,7 @@ import { errorMessage, OperatingError } from '../../../base/errors.ts'
 import { between, jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { LONG_TTL_MS } from '../async/async-match.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import { UnsupportedRowError } from '../errors.ts'
 import type { MatchStore } from '../ports.ts'
 import {
@@ -46,7 +46,7 @@ export interface ReminderSweepDeps {
   /** Returns whether this server sweeps the shard. If two servers sweep it, matches are only checked twice. */
   readonly isAssigned: (shard: string) => boolean
   readonly reportDiscard: ReportDiscard
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly runtime: Runtime
 }
 
@@ -61,10 +61,10 @@ export class ReminderSweep {
   }
 
   start(): void {
-    const { handler, tasks } = this.#deps
+    const { handler, background } = this.#deps
     for (const topic of handler.topics)
       for (let shard = 0; shard < SHARDS; shard++)
-        void tasks.run(() => this.#followWhileAssigned(shardName(topic, shard)))
+        void background.run(() => this.#followWhileAssigned(shardName(topic, shard)))
   }
 
   /** Returns how far this server's slowest shard of the topic is behind the clock. */
@@ -75,17 +75,17 @@ export class ReminderSweep {
   }
 
   async #followWhileAssigned(shard: string): Promise<void> {
-    const { isAssigned, tasks } = this.#deps
+    const { isAssigned, background } = this.#deps
     while (await this.#pause()) {
-      if (isAssigned(shard)) await tasks.run(() => this.#follow(shard))
+      if (isAssigned(shard)) await background.run(() => this.#follow(shard))
       else this.#checkedUntilMs.delete(shard)
     }
   }
 
   /** Returns when the shard is reassigned or another server moves its cursor. */
   async #follow(shard: string): Promise<void> {
-    const { handler, store, isAssigned, tasks } = this.#deps
-    let saved = await tasks.withTimeout('normal', (deadline) =>
+    const { handler, store, isAssigned, background } = this.#deps
+    let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
     const nowMs = this.#nowMs()
@@ -94,7 +94,7 @@ export class ReminderSweep {
       saved !== undefined && isReminderKey(saved.data) && parseReminder(saved.data).dueAtMs <= nowMs
     const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
     let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
-    while (isAssigned(shard) && !tasks.stopped.aborted) {
+    while (isAssigned(shard) && !background.stopped.aborted) {
       this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
       const end = reminderKey(Math.max(0, this.#nowMs() - handler.lagMs))
       const { due, next } = await this.#readPage(shard, cursor, end)
@@ -104,7 +104,7 @@ export class ReminderSweep {
       const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - savedAtMs)
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
         const [expected, row] = [saved?.version, { version: (saved?.version ?? 0) + 1, data: cursor }]
-        const isSaved = await tasks.withTimeout('normal', (deadline) =>
+        const isSaved = await background.withTimeout('normal', (deadline) =>
           store.compareAndSet('match_cursors', shard, expected, { ...row, ttlMs: LONG_TTL_MS }, deadline),
         )
         if (!isSaved) return
@@ -116,10 +116,10 @@ export class ReminderSweep {
 
   /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
   async #readPage(shard: string, cursor: string, end: string): Promise<{ due: string[]; next: string }> {
-    const { handler, store, reportDiscard, tasks } = this.#deps
+    const { handler, store, reportDiscard, background } = this.#deps
     const partition = reminderPartition(shard, cursor)
     // With low priority, the reminders for results would wait behind the checks of timers.
-    const entries = await tasks.withTimeout('normal', (deadline) =>
+    const entries = await background.withTimeout('normal', (deadline) =>
       store.listEntries('match_reminders', partition, cursor, handler.pageSize, deadline),
     )
     const keys = entries.map(({ key }) => key).filter((key) => key < end)
@@ -136,10 +136,10 @@ export class ReminderSweep {
 
   /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false if the server is stopping. */
   async #checkAll(shard: string, reminders: readonly string[]): Promise<boolean> {
-    const { tasks } = this.#deps
+    const { background } = this.#deps
     const pending = new Map(reminders.map(parseReminder).map((one) => [`${one.matchId} ${one.version}`, one]))
     const check = ([key, reminder]: [string, DueReminder]) =>
-      tasks.run(() => this.#check(shard, reminder).then(() => pending.delete(key)))
+      background.run(() => this.#check(shard, reminder).then(() => pending.delete(key)))
     do await Promise.all([...pending].map(check))
     while (pending.size > 0 && (await this.#pause()))
     return pending.size === 0
@@ -147,7 +147,7 @@ export class ReminderSweep {
 
   /** A match that is unreadable, or that triggers a bug, must neither block its shard nor lose its reminder. */
   async #check(shard: string, reminder: DueReminder): Promise<void> {
-    const { handler, store, reportDiscard, tasks, runtime } = this.#deps
+    const { handler, store, reportDiscard, background, runtime } = this.#deps
     try {
       await handler.check(reminder)
       await this.#shortenTtl(shard, reminder)
@@ -160,7 +160,7 @@ export class ReminderSweep {
       else if (!(error instanceof UnsupportedRowError)) throw error
 
       const dueAtMs = this.#nowMs() + jittered(runtime.random('reminders'), POSTPONE_MS, 0.5)
-      await tasks.withTimeout('low', (deadline) =>
+      await background.withTimeout('low', (deadline) =>
         addToShard(store, shard, { ...reminder, dueAtMs }, deadline),
       )
     }
@@ -171,20 +171,23 @@ export class ReminderSweep {
    * this one expires. That is harmless, because the sweep has already passed it.
    */
   async #shortenTtl(shard: string, reminder: DueReminder): Promise<void> {
-    const { handler, store, tasks } = this.#deps
+    const { handler, store, background } = this.#deps
     const { handledTtlMs } = handler
     if (handledTtlMs === undefined) return
 
-    await tasks.run(() =>
-      tasks.withTimeout('low', (deadline) => addToShard(store, shard, reminder, deadline, handledTtlMs)),
+    await background.run(() =>
+      background.withTimeout('low', (deadline) => addToShard(store, shard, reminder, deadline, handledTtlMs)),
     )
   }
 
   /** Resolves to false if the server is stopping. */
   async #pause(): Promise<boolean> {
-    const { tasks, runtime } = this.#deps
-    await runtime.sleep(between(runtime.random('outbox'), INTERVAL_MS / 2, 1.5 * INTERVAL_MS), tasks.stopped)
-    return !tasks.stopped.aborted
+    const { background, runtime } = this.#deps
+    await runtime.sleep(
+      between(runtime.random('outbox'), INTERVAL_MS / 2, 1.5 * INTERVAL_MS),
+      background.stopped,
+    )
+    return !background.stopped.aborted
   }
 
   /** A clock jump must not carry the cursor past reminders that have not been written yet. */

@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { backoffMs } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { Semaphore } from '../../../base/semaphore.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { MatchStore } from '../ports.ts'
 import { addReminder, type Reminder } from './reminders.ts'
 
@@ -22,7 +22,7 @@ const MAX_ATTEMPTS = 50
 
 export interface ReminderWriterDeps {
   readonly store: Pick<MatchStore, 'putEntry'>
-  readonly tasks: Pick<BackgroundTasks, 'run'>
+  readonly background: Pick<BackgroundWork, 'run'>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -99,12 +99,12 @@ export class ReminderWriter {
 
   /** Keeps its slot while it backs off, so that a failing store gets a few writes per second however many are queued. */
   async #attempt(matchId: string): Promise<boolean> {
-    const { tasks, runtime } = this.#deps
+    const { background, runtime } = this.#deps
     const reminder = this.#queued.get(matchId)
     if (!reminder || this.#remainingMs() <= 0) return false
 
     let isStored = false
-    await tasks.run(() => this.write(reminder).then(() => (isStored = true)))
+    await background.run(() => this.write(reminder).then(() => (isStored = true)))
     this.#consecutiveFailures = isStored ? 0 : this.#consecutiveFailures + 1
     // An earlier reminder can replace this one during the write.
     if (isStored) return this.#queued.get(matchId) === reminder && this.#queued.delete(matchId)

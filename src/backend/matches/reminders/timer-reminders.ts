@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isRunningWithRules, type Match, type Member } from '../match.ts'
@@ -22,7 +22,7 @@ export interface TimerRemindersDeps {
   readonly writer: Pick<ReminderWriter, 'enqueue' | 'write'>
   readonly clock: MatchClock
   readonly peers: Pick<PeerMonitor, 'isGone'>
-  readonly tasks: Pick<BackgroundTasks, 'withTimeout' | 'stopped'>
+  readonly background: Pick<BackgroundWork, 'withTimeout' | 'stopped'>
   readonly runtime: Runtime
 }
 
@@ -51,8 +51,8 @@ export class TimerReminders implements ReminderHandler {
 
   /** Reading the match fires its timer. The read is serial, because a stale row could end the reminders too early. */
   async check({ matchId }: DueReminder): Promise<void> {
-    const { localMatches, writer, tasks } = this.#deps
-    const match = await tasks.withTimeout('low', (deadline) =>
+    const { localMatches, writer, background } = this.#deps
+    const match = await background.withTimeout('low', (deadline) =>
       localMatches.catchUpAndRead(matchId, 'serial', deadline),
     )
 
@@ -76,10 +76,10 @@ export class TimerReminders implements ReminderHandler {
   }
 
   #isConnected({ server, isDisconnected }: Member): boolean {
-    const { discovery, peers, tasks } = this.#deps
+    const { discovery, peers, background } = this.#deps
     if (server === undefined || isDisconnected) return false
     // A server that is shutting down records no more disconnects.
-    if (server === discovery.runId) return !tasks.stopped.aborted
+    if (server === discovery.runId) return !background.stopped.aborted
     // Right after an outage of the store, only the mesh shows that a server has shut down.
     return discovery.peerName(server) !== undefined && !peers.isGone(server)
   }

@@ -1,5 +1,5 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isActive } from '../match.ts'
@@ -17,7 +17,7 @@ export interface ResultRemindersDeps {
   readonly store: MatchStore
   readonly localMatches: LocalMatches
   readonly sender: Pick<ResultSender, 'send'>
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly runtime: Runtime
 }
 
@@ -37,14 +37,16 @@ export class ResultReminders implements ReminderHandler {
 
   /** Reading the match ends it if it has expired. */
   async check({ matchId }: DueReminder): Promise<void> {
-    const { store, localMatches, sender, tasks } = this.#deps
-    const match = await tasks.withTimeout('normal', (deadline) =>
+    const { store, localMatches, sender, background } = this.#deps
+    const match = await background.withTimeout('normal', (deadline) =>
       localMatches.catchUpAndRead(matchId, 'serial', deadline),
     )
     if (!match) return
 
     const remindAt = (dueAtMs: number) =>
-      tasks.withTimeout('normal', (deadline) => addReminder(store, resultReminder(match, dueAtMs), deadline))
+      background.withTimeout('normal', (deadline) =>
+        addReminder(store, resultReminder(match, dueAtMs), deadline),
+      )
     if (isActive(match)) {
       await remindAt(Math.max(match.expiresAtMs, this.#nowMs()))
     } else if (isUndelivered(match)) {

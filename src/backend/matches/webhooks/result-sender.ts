@@ -3,7 +3,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { SerializedJson, stringifyJson } from '../../../base/serialized-json.ts'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundWork } from '../background-work.ts'
 import type { MatchConfigs } from '../match-config.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { currentRegion, type EndedMatch, isPrivate, type Match } from '../match.ts'
@@ -19,7 +19,7 @@ export interface ResultSenderDeps {
   readonly queues: MatchConfigs
   readonly localMatches: LocalMatches
   readonly webhooks: WebhookClient
-  readonly tasks: BackgroundTasks
+  readonly background: BackgroundWork
   readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
   readonly log: Logger
@@ -38,9 +38,10 @@ export class ResultSender {
 
   /** Delivers the result of a match that this server has just ended. */
   matchChanged(match: Match): void {
-    const { tasks } = this.#deps
+    const { background } = this.#deps
     const hasRoom = (this.#inFlight.get(match.queue)?.size ?? Infinity) < MAX_IN_FLIGHT
-    if (isUndelivered(match) && hasRoom && !tasks.stopped.aborted) void tasks.run(() => this.send(match))
+    if (isUndelivered(match) && hasRoom && !background.stopped.aborted)
+      void background.run(() => this.send(match))
   }
 
   /** Makes one attempt. Resolves to true if the delivery must be retried. */
@@ -53,7 +54,7 @@ export class ResultSender {
   }
 
   async #send(match: EndedMatch): Promise<boolean> {
-    const { queues, localMatches, webhooks, tasks, metrics, runtime } = this.#deps
+    const { queues, localMatches, webhooks, background, metrics, runtime } = this.#deps
     const { matchId, queue } = match
     const url = queues.get(queue)?.webhook
     if (url === undefined) return true
@@ -67,7 +68,7 @@ export class ResultSender {
       return this.#recordFailure(match, error)
     }
     metrics?.webhookSent(queue, 'delivered')
-    await tasks.withTimeout('normal', async (deadline) => {
+    await background.withTimeout('normal', async (deadline) => {
       const written = await localMatches.open(matchId).write(match, asDelivered(match), deadline)
       // A rematch offer can change the row during the delivery.
       if (!written) await localMatches.change(matchId, { decide: asDelivered }, deadline)

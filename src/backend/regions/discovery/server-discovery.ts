@@ -198,8 +198,8 @@ export class ServerDiscovery {
     const { runtime } = this.#deps
     this.#participant = participant
     this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
-    const repeat = (task: () => Promise<void>, intervalMs: number) =>
-      every(runtime, this.#stop.signal, task, () => intervalMs)
+    const repeat = (work: () => Promise<void>, intervalMs: number) =>
+      every(runtime, this.#stop.signal, work, () => intervalMs)
     this.#loops = [
       repeat(() => this.#syncRegistry(participant), REGISTRY_INTERVAL_MS),
       repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),

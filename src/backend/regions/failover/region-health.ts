@@ -325,10 +325,10 @@ export class RegionHealth {
 
 /** Chooses a server by rendezvous hashing, so all servers agree as long as they read the same registry. */
 export function assignee<Server extends Pick<ServerLease, 'name'>>(
-  task: string,
+  duty: string,
   servers: readonly Server[],
 ): Server | undefined {
-  const rank = ({ name }: Server) => fnv1a(`${task} ${name}`)
+  const rank = ({ name }: Server) => fnv1a(`${duty} ${name}`)
   return servers.reduce((best, server) => (best && rank(best) >= rank(server) ? best : server), servers[0])
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { BackgroundTasks } from '../../../../src/backend/matches/background-tasks.ts'
+import { BackgroundWork } from '../../../../src/backend/matches/background-work.ts'
 import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
 import {
   MAX_WRITES_IN_FLIGHT,
@@ -23,7 +23,7 @@ function queueReminders(count: number, { latencyMs = 0, isDown = false }) {
   const log = { ...silentLogger, warn: jest.fn() }
   const writer = new ReminderWriter({
     store: { putEntry },
-    tasks: new BackgroundTasks(runtime, log, undefined),
+    background: new BackgroundWork(runtime, log, undefined),
     runtime,
     log,
   })

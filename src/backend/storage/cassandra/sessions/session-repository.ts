@@ -133,7 +133,7 @@ export class SessionRepository implements SessionStore {
     this.#sweep = sweep && new RepairSweep({ tables, check, isAssigned, pace: sweep, runtime, log })
   }
 
-  /** Starts the background tasks, which run until the store is closed. */
+  /** Starts the background work, which runs until the store is closed. */
   run(): void {
     const { signal } = this.#stop
     this.#loops = Promise.all([this.#settingsWatcher?.run(signal), this.#sweep?.run(signal)])

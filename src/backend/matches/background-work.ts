@@ -6,13 +6,13 @@ import type { MatchFields } from './match.ts'
 
 const STORE_TIMEOUT_MS = 5_000
 
-/** Runs the work on matches that no request waits for. If a task fails, a later poll or sweep repeats the work. */
-export class BackgroundTasks {
+/** Runs the work on matches that no request waits for. If it fails, a later poll or sweep repeats it. */
+export class BackgroundWork {
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #tracer: BackgroundTracer | undefined
   readonly #stop = new AbortController()
-  readonly #tasks = new Set<Promise<void>>()
+  readonly #running = new Set<Promise<void>>()
 
   constructor(runtime: Runtime, log: Logger, tracer: BackgroundTracer | undefined) {
     this.#runtime = runtime
@@ -26,7 +26,7 @@ export class BackgroundTasks {
 
   /** Never rejects. */
   run(work: () => Promise<unknown>): Promise<void> {
-    const task: Promise<void> = work()
+    const running: Promise<void> = work()
       .catch((error: unknown) => {
         if (!(error instanceof OperatingError)) this.#runtime.reportError(error)
         else
@@ -34,9 +34,9 @@ export class BackgroundTasks {
             error: errorMessage(error),
           })
       })
-      .then(() => void this.#tasks.delete(task))
-    this.#tasks.add(task)
-    return task
+      .then(() => void this.#running.delete(running))
+    this.#running.add(running)
+    return running
   }
 
   /** Gives `work` a deadline for its store calls. */
@@ -55,9 +55,9 @@ export class BackgroundTasks {
     )
   }
 
-  /** Ends the tasks that are sleeping, and waits for the others. */
+  /** Ends the work that is sleeping, and waits for the rest. */
   async stop(): Promise<void> {
     this.#stop.abort()
-    await Promise.all(this.#tasks)
+    await Promise.all(this.#running)
   }
 }
