@@ -93,7 +93,7 @@ const FIELDS = {
   ),
   min_players: optional(
     integer(1, MAX_MATCH_PLAYERS),
-    'The smallest match that can start after `widen_seconds`, and the number of players that a lobby needs to start. It cannot exceed `teams` × `team_size`, and is at least 2 if there are several teams. Default: a full match',
+    'The smallest match that can start after `widen_seconds`, and the number of players with which a host can start a lobby. A public asynchronous lobby still starts only when it is full. It cannot exceed `teams` × `team_size`. With several teams, it can be 1 only if the queue has `rules`, which then play for the empty seats. Default: a full match',
   ),
   skill: field(
     wideningLimit(MAX_SKILL),

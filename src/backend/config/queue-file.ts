@@ -89,8 +89,7 @@ function parseQueue(
   const players = teams * teamSize
   if (players > MAX_MATCH_PLAYERS)
     report(`teams and team_size allow ${players} players in a match; the maximum is ${MAX_MATCH_PLAYERS}`)
-  // A team match needs at least two players, so that there are two opposing teams.
-  const playerRange = integer(teams > 1 ? 2 : 1, players || MAX_MATCH_PLAYERS)
+  const playerRange = integer(1, players || MAX_MATCH_PLAYERS)
   const ticketsBy = read('tickets_by')
   const rulesPath = read('rules')
   const awaySeconds = read('away_seconds')
@@ -119,6 +118,8 @@ function parseQueue(
   }
   if (rulesPath !== undefined && queue.allocator !== undefined)
     report('rules and allocator cannot both be set')
+  if (teams > 1 && queue.minPlayers === 1 && rulesPath === undefined)
+    report('min_players must be at least 2, unless the queue has rules that play for the empty teams')
   if (queue.isAsync && rulesPath === undefined) report('async needs rules')
   for (const key of queue.isAsync ? LIVE_SETTINGS : [])
     if (settings[key]) report(`${key} does not apply to an async queue; remove it`)

@@ -80,9 +80,15 @@ export function departedUserIds(match: Match): string[] {
     .map(({ userId }) => userId)
 }
 
-/** A lobby lists all of its teams, so that players can choose one. Other matches omit trailing teams that were never used. */
+/**
+ * A lobby lists all of its teams, so that players can choose one. So does a match with rules, in which a computer can play for
+ * an empty team. Other matches omit trailing teams that were never used.
+ */
 export function groupByTeam(match: Match, members: readonly Member[]): Member[][] {
-  const length = match.status === 'lobby' ? match.teams : Math.max(0, ...members.map(({ team }) => team + 1))
+  const length =
+    match.status === 'lobby' || hasRules(match)
+      ? match.teams
+      : Math.max(0, ...members.map(({ team }) => team + 1))
   return Array.from({ length }, (_, team) => members.filter((member) => member.team === team))
 }
 
@@ -184,8 +190,8 @@ function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): bool
   if (match.isAsync) return false
   if (!hasStarted(match)) return true
   if (match.status !== 'running') return false
-  // Restarting a one-player game affects no other player, and wastes no game server.
-  if (match.teams * match.teamSize === 1 && !match.hosting) return false
+  // A player who plays alone affects nobody by restarting, and wastes no game server.
+  if (participants(match).length === 1 && !match.hosting) return false
 
   const { members, startedAtMs } = match
   const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)

@@ -72,6 +72,6 @@ export function checkPlayerCount(match: Match, { minPlayers }: MatchConfig): voi
       'not_enough_players',
       `The match needs at least ${minPlayers} players, but ${match.status === 'ended' ? 'it ended with' : 'the lobby has'} ${members.length}.`,
     )
-  if (match.teams > 1 && members.every(({ team }) => team === members[0]?.team))
+  if (minPlayers > 1 && match.teams > 1 && members.every(({ team }) => team === members[0]?.team))
     throw new MatchRejectedError('not_enough_players', 'The match needs players on at least two teams.')
 }

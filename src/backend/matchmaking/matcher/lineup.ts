@@ -32,10 +32,12 @@ export class Lineup {
 
   /**
    * A party cannot be split across teams. A lineup with only one party is therefore unplayable, even if the party has
-   * `minPlayers` members.
+   * `minPlayers` members. The exception is a live queue that lets one player start, because its rules fill the other teams.
    */
   get isPlayable(): boolean {
-    return this.players >= this.#queue.minPlayers && (this.groups.length > 1 || this.#queue.teams === 1)
+    const { minPlayers, teams, isAsync } = this.#queue
+    if (minPlayers === 1 && !isAsync) return true
+    return this.players >= minPlayers && (this.groups.length > 1 || teams === 1)
   }
 
   /** Adds the group if a team has room for it and the lineup's skill range stays within the skill window. */
