@@ -6,6 +6,7 @@ import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
 import type { EndReason } from './matches/match.ts'
 import type { WebhookClient } from './matches/ports.ts'
+import type { OnTask } from './matches/tasks/on-task.ts'
 import { MAX_SKILL, MAX_TICKET_DATA_BYTES, type Queue, type Queues } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
 import { profileValue } from './schemas/match-requests.ts'
@@ -13,7 +14,7 @@ import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
 
-export interface Hooks {
+export interface Hooks<Game = unknown> {
   /** Can reject a session start. */
   readonly beforeStart?: BeforeStart
   /** Can reject a ticket, or set its skill, data and profile. */
@@ -22,6 +23,8 @@ export interface Hooks {
   readonly onSessionEvent?: OnSessionEvent
   /** Receives the results of matches, and turn notifications. */
   readonly onMatchEvent?: OnMatchEvent
+  /** Performs the tasks that the rules return, such as the search for a computer's move. */
+  readonly onTask?: OnTask<Game>
 }
 
 /**
@@ -219,10 +222,17 @@ export function routeMatchEvents(
   // A server without the hook neither records nor sweeps these webhooks, so its queue needs a different digest.
   const withHook = (queue: Queue): Queue =>
     queue.webhook === undefined ? { ...queue, webhook: MATCH_EVENT_HOOK, digest: `${queue.digest}+` } : queue
-  return {
-    queues: new Map(queues.entries().map(([name, queue]) => [name, withHook(queue)])),
-    webhooks: { send },
-  }
+  return { queues: mapQueues(queues, withHook), webhooks: { send } }
+}
+
+/** A server without the hook cannot run tasks, so its queues with rules need different digests. */
+export function addTaskHookToDigests(onTask: OnTask | undefined, queues: Queues): Queues {
+  if (!onTask) return queues
+  return mapQueues(queues, (queue) => (queue.rules ? { ...queue, digest: `${queue.digest}*` } : queue))
+}
+
+function mapQueues(queues: Queues, change: (queue: Queue) => Queue): Queues {
+  return new Map(queues.entries().map(([name, queue]) => [name, change(queue)]))
 }
 
 function logFailure(log: Logger, hook: string, error: unknown): void {

@@ -23,6 +23,7 @@ export type {
   RulesOutcome,
   RulesPlayer,
 } from './matches/rules/rules.ts'
+export type { AnswerOf, OnTask, TaskOf, TaskRequest } from './matches/tasks/on-task.ts'
 export {
   createServer,
   type RouteContext,

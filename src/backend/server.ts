@@ -16,7 +16,7 @@ import type { Hooks } from './hooks.ts'
 import { openServices } from './startup/open-services.ts'
 import { composeServer } from './wiring/compose-server.ts'
 
-export interface ServerOptions extends Hooks {
+export interface ServerOptions<Game = unknown> extends Hooks<Game> {
   /** Adds your own routes and middleware. They run after the built-in routes. */
   readonly routes?: (app: Express, context: RouteContext) => unknown
 }
@@ -63,7 +63,10 @@ export interface Server {
 const STALLED_CLIENT_MS = 10_000
 
 /** Opens the store and builds the Express app. On failure, it closes everything that it has opened. */
-export async function createServer(config: ServerConfig, options: ServerOptions = {}): Promise<Server> {
+export async function createServer<Game = unknown>(
+  config: ServerConfig,
+  options: ServerOptions<Game> = {},
+): Promise<Server> {
   const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
   const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })
   const lifecycle = new Lifecycle(log)
@@ -84,7 +87,9 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
 
   try {
     const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined }
-    const composedServer = composeServer(await openServices(config, options, { ...state, log, lifecycle }))
+    const composedServer = composeServer(
+      await openServices(config, options as Hooks, { ...state, log, lifecycle }),
+    )
     const { sessions, loadShedder } = composedServer.appDeps
     const app = createApp(composedServer.appDeps)
     const { allow, json, shedLoad } = createMiddleware(composedServer.appDeps)

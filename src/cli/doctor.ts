@@ -216,7 +216,7 @@ function* checkQueueFiles(registry: RegistryContent): Generator<Finding> {
     )
     return failure(
       `queue ${queue} differs between the servers, so some of its players cannot be matched: ${groups.join('; ')}`,
-      'deploy the same MATCH_QUEUES file, rules modules and onMatchEvent hook to every server, and restart the servers that you changed',
+      'deploy the same MATCH_QUEUES file, rules modules, and onMatchEvent and onTask hooks to every server, and restart the servers that you changed',
     )
   })
   yield* failures

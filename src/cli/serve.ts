@@ -12,7 +12,7 @@ import { settingsCommand } from './settings.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE, reportProblems, printNotice } from './terminal.ts'
 import { setMissingV8Flags } from './v8-flags.ts'
 
-export interface ServeOptions extends ServerOptions {
+export interface ServeOptions<Game = unknown> extends ServerOptions<Game> {
   /** Values for the variables that are in neither the environment nor `.env`. */
   readonly defaults?: Environment
 }
@@ -29,10 +29,13 @@ export interface ServeOptions extends ServerOptions {
  * })
  * ```
  */
-export function serve({ defaults, ...options }: ServeOptions = {}): Promise<void> {
+export function serve<Game = unknown>({ defaults, ...options }: ServeOptions<Game> = {}): Promise<void> {
   return runMain(async () => {
     const { environment, invalidLines } = readEnvironment()
-    return runOneServer({ environment: { ...defaults, ...environment }, invalidLines }, options)
+    return runOneServer(
+      { environment: { ...defaults, ...environment }, invalidLines },
+      options as ServerOptions,
+    )
   })
 }
 

@@ -31,6 +31,7 @@ import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rule
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
 import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
+import { pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
@@ -227,6 +228,12 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     return isRunningWithRules(this.#match) ? this.#match.timerAtMs : undefined
   }
 
+  /** The pending task, as `onTask` would receive it, or undefined if there is none. */
+  get task(): unknown {
+    const task = pendingTask(this.#match)
+    return task && parseWithEscapedKeys(task.json)
+  }
+
   /** Returns what the player sees, as `match.state` does in a client. */
   view(userId: string): View {
     return parseWithEscapedKeys(this.#viewJson(userId)) as View
@@ -263,6 +270,14 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#checkMember(userId)
     const sent = parseWithEscapedKeys(serializeInput('move', moveRequest.shape.move, move))
     this.#act((engine, match) => engine.apply(match, { type: 'move', userId, move: sent }, this.#nowMs))
+  }
+
+  /** Answers the pending task, as `onTask` would. If the rules reject the answer, it throws, and the task stays pending. */
+  answer(answer: unknown): void {
+    const task = pendingTask(this.#match)
+    if (!task) throw new TypeError('the match has no pending task')
+
+    this.#act((engine, match) => engine.answer(match, task.id, serializeAnswer(answer), this.#nowMs))
   }
 
   /** Seats a player, by default on the smallest team. Backfill must be on. */

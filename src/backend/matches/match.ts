@@ -132,6 +132,32 @@ export interface RulesMatch extends RunningFields {
   readonly remindAtMs?: number
   /** In an asynchronous match, when the rules last returned `turn`. */
   readonly openTurn?: OpenTurn
+  readonly task?: PendingTask | undefined
+  /** How often tasks have been given to a runner since the last accepted move. */
+  readonly taskRunCount?: number
+  /** The wall times at which the most recent runs of tasks start. */
+  readonly taskStartsMs?: readonly number[]
+}
+
+/** Work that the rules have requested from the studio's `onTask` hook. See `tasks/task.ts`. */
+export interface PendingTask {
+  readonly id: string
+  readonly json: string
+  /** In wall time. */
+  readonly createdAtMs: number
+  /** How often the task has been given to a runner. */
+  readonly attempt: number
+  /** The latest attempt. Absent while the task waits for a move, because the match has used up its runs. */
+  readonly run?: TaskRun | undefined
+}
+
+export interface TaskRun {
+  /** The run ID of the server that calls the hook. */
+  readonly server: string
+  /** In wall time. */
+  readonly startAtMs: number
+  /** The match time from which any server may take over. */
+  readonly retryAtMs: number
 }
 
 export interface TimerFailure {

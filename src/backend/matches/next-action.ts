@@ -2,7 +2,7 @@ import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { isActive, isRunningOnGameServer, isRunningWithRules, type Match } from './match.ts'
 import { connectedMembers } from './presence/presence.ts'
 import type { MatchRouter } from './routing/match-router.ts'
-import type { MatchClock } from './rules/match-clock.ts'
+import { takeoverAtMs, type TakeoverDeps } from './tasks/task.ts'
 import { TIMER_GRACE_MS } from './writes/catch-up.ts'
 
 /** By this time after a deadline, the first server's write has normally reached the others. */
@@ -14,13 +14,14 @@ const RECENT_SWITCH_MS = 6_000
 /** The poll interval of a lobby, and of a match that offers seats or whose rows may not reach this server. */
 const ACTIVE_POLL_MS = 2_000
 const ROUTED_POLL_MS = 10_000
+const RUNNER_POLL_MS = 10_000
 /** For a match that rarely changes, because a game server runs it or because it is asynchronous. */
 const SLOW_POLL_MS = 30_000
 /** A match stays open for this long after its last use, so that its limits on writes and messages still apply. */
 export const LINGER_MS = 2_000
 
 /**
- * - `catchUp` fires the timer, expires the match, or saves a pause.
+ * - `catchUp` fires the timer, expires the match, takes over its task, or saves a pause.
  * - `pingServers` checks the members' other servers, whose failure would pause the clock.
  * - `checkPresence` compares the row with this server's sockets.
  * - `poll` reads the row, in case a message was lost.
@@ -34,6 +35,8 @@ export interface LocalState {
   readonly wallNowMs: number
   /** True if a member has a socket here, or has recently polled their ticket here. */
   readonly isFollowed: boolean
+  /** True if this server is running the match's task, or is waiting to. */
+  readonly runsTask: boolean
   readonly isInUse: boolean
   readonly usedAtMs: number
   /** True if the store may have a newer row, and no request is about to read it. */
@@ -47,9 +50,7 @@ export interface LocalState {
   readonly notBeforeMs: Readonly<Partial<Record<Action, number>>>
 }
 
-export interface ScheduleDeps {
-  readonly runId: string
-  readonly clock: MatchClock
+export interface ScheduleDeps extends TakeoverDeps {
   readonly peers: Pick<PeerMonitor, 'isGone' | 'isSurging'>
   readonly router: Pick<MatchRouter, 'isRoutedHere'>
 }
@@ -63,13 +64,15 @@ export function nextAction(
   const { nowMs, wallNowMs, isFollowed, presenceCheckAtMs } = local
   const followed = isFollowed && row && isActive(row) ? row : undefined
   const timerDelayMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
+  // A runner that does not follow the match gets no rows, so only a poll shows that its task was canceled.
+  const runnerPollAtMs = local.runsTask ? local.confirmedAtMs + RUNNER_POLL_MS : Infinity
   const isNeeded = isFollowed || local.isInUse || presenceCheckAtMs < Infinity
 
   const dueAtMs: Record<Action, number> = {
     catchUp: followed ? nowMs + catchUpDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
     pingServers: followed ? nowMs + pingDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
     checkPresence: presenceCheckAtMs,
-    poll: followed ? pollTimeMs(deps, followed, local) : Infinity,
+    poll: followed ? pollTimeMs(deps, followed, local) : runnerPollAtMs,
     close: isNeeded ? Infinity : local.usedAtMs + LINGER_MS,
   }
 
@@ -81,15 +84,12 @@ export function nextAction(
 }
 
 /** The server of the first connected member goes first, so that a timer normally costs one write. */
-function catchUpDelayMs(
-  { runId, clock, peers }: ScheduleDeps,
-  row: Match,
-  timerDelayMs: number,
-  wallNowMs: number,
-): number {
+function catchUpDelayMs(deps: ScheduleDeps, row: Match, timerDelayMs: number, wallNowMs: number): number {
+  const { runId, clock, peers } = deps
   const first = connectedMembers(row).find(({ server }) => !peers.isGone(server))
   const lateMs = !first || first.server === runId ? TIMER_GRACE_MS : BACKUP_TIMER_MS
-  const deadlineDelayMs = Math.min(timerDelayMs, row.expiresAtMs - wallNowMs)
+  const takeoverDelayMs = takeoverAtMs(deps, row, wallNowMs) - wallNowMs
+  const deadlineDelayMs = Math.min(timerDelayMs, takeoverDelayMs, row.expiresAtMs - wallNowMs)
   return Math.min(deadlineDelayMs + lateMs, clock.saveDelayMs(row, wallNowMs))
 }
 

@@ -121,6 +121,10 @@ export type AllocatorOutcome = 'ok' | 'timeout' | 'error' | Exclude<Allocation['
 
 export type DeliveryOutcome = 'delivered' | 'failed' | 'overdue' | 'dropped'
 
+/** How one run of a task ended. */
+export type TaskOutcome = (typeof TASK_OUTCOMES)[number]
+export const TASK_OUTCOMES = ['answered', 'canceled', 'error', 'timeout', 'rejected', 'no_hook'] as const
+
 export interface WebhookClient {
   /** Sends the webhook exactly once. Rejects unless the response has a 2xx status. */
   send(url: string, id: string, body: string, deadline: Deadline): Promise<void>
@@ -174,4 +178,5 @@ export interface MatchMetrics {
   /** Registers a gauge for how far this server's sweep of each asynchronous queue's deadlines is behind. */
   observeDeadlines(queues: readonly string[], delayMs: (queue: string) => number): void
   rulesFailed(queue: string, reason: 'error' | 'timeout' | 'throttled'): void
+  taskFinished(queue: string, outcome: TaskOutcome): void
 }

@@ -39,7 +39,7 @@ export function createQueueComparer(queues: Queues, log: Logger): (peer: MeshMem
         server,
         region: descriptor.region,
         remedy:
-          'finish the rollout, or give both servers the same queue settings, rules and onMatchEvent hook',
+          'finish the rollout, or give both servers the same queue settings, rules, and onMatchEvent and onTask hooks',
       })
     loggedByPeer.set(server, different)
   }

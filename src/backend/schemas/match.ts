@@ -184,6 +184,18 @@ export const matchResponse = z
       description:
         'The size of the log, once the rules have logged something. Sent only to game servers and operators.',
     }),
+    task: z
+      .object({
+        id: z.string(),
+        input: z.unknown().meta({ description: 'What the rules returned as `task`.' }),
+        created_at: timestamp,
+        attempt: z.int().min(0).meta({ description: 'How often the task has been given to a server.' }),
+        waits_for_move: z.boolean().meta({
+          description: "True if the match has run too many tasks since a player's last move.",
+        }),
+      })
+      .optional()
+      .meta({ description: 'The pending task. Sent only to callers who receive the whole state.' }),
     webhook: z.enum(['pending', 'delivered']).optional().meta({
       description: 'The state of the `match.ended` webhook. Sent only to game servers and operators.',
     }),

@@ -8,7 +8,14 @@ import { version } from '../../platform/version.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { HttpWebhookClient } from '../webhook-client/http-webhook-client.ts'
 import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
-import { emitSessionEvents, guardStarts, guardTickets, type Hooks, routeMatchEvents } from '../hooks.ts'
+import {
+  addTaskHookToDigests,
+  emitSessionEvents,
+  guardStarts,
+  guardTickets,
+  type Hooks,
+  routeMatchEvents,
+} from '../hooks.ts'
 import { acceptWebSocket } from '../live/web-sockets.ts'
 import { detectPublicUrl } from './public-url.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
@@ -34,7 +41,7 @@ interface ServerState {
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
 export async function openServices(
   config: ServerConfig,
-  { beforeStart, beforeTicket, onSessionEvent, onMatchEvent }: Hooks,
+  { beforeStart, beforeTicket, onSessionEvent, onMatchEvent, onTask }: Hooks,
   { log, lifecycle, port, isStopping }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
@@ -84,7 +91,8 @@ export async function openServices(
     client,
     registry: store.serverRegistry,
     matchmaking: {
-      ...routeMatchEvents(onMatchEvent, queues, webhookClient),
+      ...routeMatchEvents(onMatchEvent, addTaskHookToDigests(onTask, queues), webhookClient),
+      onTask,
       store: store.matches,
       allocator: webhookClient,
       // Unlike the cluster secret, this key is never renewed, because running matches depend on it.

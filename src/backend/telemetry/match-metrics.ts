@@ -1,4 +1,5 @@
 import type { createRegistry } from '../../platform/metrics-registry.ts'
+import { TASK_OUTCOMES } from '../matches/ports.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 
 const WAIT_BUCKETS_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 900]
@@ -46,6 +47,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'Events and views that the rules did not complete, by reason: error, timeout or throttled. Repeats on the same state count once.',
     'reason',
   )
+  const taskRuns = queueCounter(
+    'task_runs_total',
+    'Runs of tasks, by outcome: answered, canceled, error, timeout, rejected (by the rules) or no_hook. After the last four, the task runs again.',
+    'outcome',
+  )
   const waitingForCapacity = new Map<string, number>()
   const offers = queueCounter(
     'offer_batches_total',
@@ -84,6 +90,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
         for (const outcome of ['overdue', 'dropped']) turns.inc({ queue, outcome }, 0)
     },
     rulesFailed: (queue, reason) => rulesFailures.inc({ ...label(queue), reason }),
+    taskFinished: (queue, outcome) => taskRuns.inc({ ...label(queue), outcome }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),
     observe(names, size) {
@@ -108,6 +115,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
         for (const event of ['proposed', 'started']) matches.inc({ queue, event }, 0)
         for (const outcome of ['overdue', 'dropped']) webhooks.inc({ queue, outcome }, 0)
         for (const reason of ['error', 'timeout', 'throttled']) rulesFailures.inc({ queue, reason }, 0)
+        for (const outcome of TASK_OUTCOMES) taskRuns.inc({ queue, outcome }, 0)
         for (const direction of ['sent', 'received']) offers.inc({ queue, direction }, 0)
       }
     },

@@ -6,6 +6,7 @@ import type { MatchStore } from '../ports.ts'
 import { addReminder, type Reminder } from '../reminders/reminders.ts'
 import { currentTurn } from '../roster.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
+import { taskRetryAtMs } from '../tasks/task.ts'
 import { nextVersion } from '../versioned-rows.ts'
 import { nextRetryMs } from '../webhooks/result-schedule.ts'
 import { ASYNC_MATCH_TTL_MS } from './async-match.ts'
@@ -86,13 +87,16 @@ export class AsyncReminders {
       throw new OverloadedError('the store took too long to save a reminder')
   }
 
-  /** The timer and the expiry share one chain of reminders. */
+  /** The timer, the task and the expiry share one chain of reminders. */
   #dueAtMs(match: RulesMatch): number {
     const { clock, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
     const { expiresAtMs } = clock.settle(match, nowMs)
     const timerAtMs = match.timerFailure?.retryAtMs ?? clock.deadlineAtMs(match) ?? Infinity
-    return Math.max(Math.min(timerAtMs, expiresAtMs), nowMs + MIN_AHEAD_MS)
+    return Math.max(
+      Math.min(timerAtMs, taskRetryAtMs(clock, match, nowMs), expiresAtMs),
+      nowMs + MIN_AHEAD_MS,
+    )
   }
 
   /** A studio can add a webhook while its matches are running. A server that lacks it must not cancel the delivery. */

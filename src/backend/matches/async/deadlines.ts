@@ -24,7 +24,7 @@ export interface DeadlinesDeps {
   readonly background: BackgroundWork
 }
 
-/** Fires the timers of asynchronous matches, and ends those that have expired. */
+/** Fires the timers of asynchronous matches, takes over their overdue tasks, and ends those that have expired. */
 export class Deadlines implements ReminderHandler {
   readonly topics: readonly string[]
   readonly lagMs = SWEEP_LAG_MS

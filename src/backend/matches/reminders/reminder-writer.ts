@@ -74,8 +74,8 @@ export class ReminderWriter {
     this.#writes.add(write)
   }
 
-  /** Makes one attempt, without waiting in the queue. */
-  async write(reminder: Reminder): Promise<void> {
+  /** Makes one attempt, without waiting in the queue. Without a deadline, it has low priority. */
+  async write(reminder: Reminder, callerDeadline?: Deadline): Promise<void> {
     const { store, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
     const dueAtMs = Math.max(reminder.dueAtMs, nowMs + MIN_AHEAD_MS)
@@ -85,7 +85,8 @@ export class ReminderWriter {
     if (nowMs < storedMs && storedMs <= dueAtMs) return
 
     const add = (deadline: Deadline) => addReminder(store, { ...reminder, dueAtMs }, deadline)
-    await withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), add, 'low')
+    if (callerDeadline) await add(callerDeadline)
+    else await withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), add, 'low')
     this.#storedDueAtMs.set(reminder.matchId, dueAtMs)
   }
 

@@ -8,6 +8,7 @@ import {
   type MatchFields,
   type MatchLog,
   type Member,
+  type PendingTask,
 } from '../match.ts'
 import { MAX_MEMBERS } from '../roster.ts'
 
@@ -79,6 +80,14 @@ const log = z.object({
   isTruncated: z.literal(true).optional(),
 } satisfies Shape<MatchLog>)
 
+const task = z.object({
+  id: z.string(),
+  json: z.string(),
+  createdAtMs: time,
+  attempt: z.int().min(0),
+  run: z.object({ server: z.string(), startAtMs: time, retryAtMs: z.number() }).optional(),
+} satisfies Shape<PendingTask>)
+
 const fields = z.object({
   matchId: z.string(),
   version: z.int(),
@@ -120,6 +129,9 @@ const match = z.discriminatedUnion('status', [
       clock,
       timerAtMs: z.number().optional(),
       timerFailure: z.object({ sinceMs: time, eventAtMs: z.number(), retryAtMs: time }).optional(),
+      task: task.optional(),
+      taskRunCount: z.int().optional(),
+      taskStartsMs: z.array(time).optional(),
     }),
   ]),
   fields.extend({

@@ -42,14 +42,16 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
  * - `start`: the match begins.
  * - `move`: a player called `match.move()`. The `move` can be any JSON value, so validate it.
  * - `timer`: the match time has reached `timerAtMs`.
+ * - `answer`: your server's `onTask` hook has returned an `answer` to the pending `task`. Validate it as you would a move.
  * - `join`: a player takes a free seat through backfill.
  * - `leave`: a member has left the match.
  * - `away` and `back`: a member has been disconnected for the queue's `away_seconds`, or has reconnected. They occur
  *   only if the queue has that setting.
  */
-export type RulesEvent =
+export type RulesEvent<Task = unknown, Answer = unknown> =
   | { readonly type: 'start' }
   | { readonly type: 'timer' }
+  | { readonly type: 'answer'; readonly task: Task; readonly answer: Answer }
   | { readonly type: 'join'; readonly userId: string }
   | { readonly type: 'leave'; readonly userId: string }
   | { readonly type: 'away'; readonly userId: string }
@@ -96,7 +98,13 @@ export interface RulesLogEntry<Data = unknown> {
 }
 
 /** What `reduce` returns. The client infers the types of the result, the log entries and the summary from it. */
-export type RulesOutcome<State = unknown, Result = unknown, LogData = unknown, Summary = unknown> =
+export type RulesOutcome<
+  State = unknown,
+  Result = unknown,
+  LogData = unknown,
+  Summary = unknown,
+  Task = unknown,
+> =
   | {
       /** Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`. */
       readonly error: string
@@ -108,6 +116,11 @@ export type RulesOutcome<State = unknown, Result = unknown, LogData = unknown, S
       readonly state: State
       /** When the next `timer` event is due, in match time. Omit it to keep a pending timer, or return `null` to cancel the timer. */
       readonly timerAtMs?: number | null | undefined
+      /**
+       * Up to 4 KiB of JSON for your server's `onTask` hook, whose answer arrives as an `answer` event. It replaces the
+       * pending task, unless it is identical. Omit it to keep a pending task, or return `null` to cancel the task.
+       */
+      readonly task?: Task | null | undefined
       /** Ends the match, unless it is `null`. Every member receives the result. */
       readonly result?: Result | null | undefined
       /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */

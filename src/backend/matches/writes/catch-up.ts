@@ -2,26 +2,29 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import { connectedMembers } from '../presence/presence.ts'
-import type { MatchClock } from '../rules/match-clock.ts'
 import type { RulesEngine } from '../rules/rules-engine.ts'
+import { isTakeoverDue, type TakeoverDeps, takeOverIfDue } from '../tasks/task.ts'
 
 /** A timer fires this long after its deadline, so that a last move from another site can land. */
 export const TIMER_GRACE_MS = 400
 
-export interface CatchUpDeps {
-  readonly runId: string
+export interface CatchUpDeps extends TakeoverDeps {
   readonly rules: Pick<RulesEngine, 'fireTimer' | 'isTimerDue'>
-  readonly clock: MatchClock
   readonly runtime: Runtime
 }
 
-/** Fires the match's timer if it was due at `atMs`, and ends the match if it had exceeded its maximum duration. */
+/** Does what was due at `atMs`: fires the timer, ends a match that has exceeded its maximum duration, and takes over its task. */
 export function catchUp(deps: CatchUpDeps, match: Match, atMs: number): Match {
-  return expire(deps, deps.rules.fireTimer(match, atMs), atMs)
+  return takeOverIfDue(deps, expire(deps, deps.rules.fireTimer(match, atMs), atMs), atMs)
 }
 
 /** Returns true if `catchUp` has work to do. It does not run the rules. */
 export function needsCatchUp(deps: CatchUpDeps, match: Match, atMs: number): boolean {
+  return hasPassedDeadline(deps, match, atMs) || isTakeoverDue(deps, match, atMs)
+}
+
+/** Returns true if `catchUp` has work that could cut off a move. Taking over a task cannot. */
+export function hasPassedDeadline(deps: CatchUpDeps, match: Match, atMs: number): boolean {
   return deps.rules.isTimerDue(match, atMs) || expire(deps, match, atMs) !== match
 }
 

@@ -1,0 +1,213 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { errorMessage } from '../../../base/errors.ts'
+import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import { backoffMs } from '../../../base/rng.ts'
+import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
+import { Semaphore } from '../../../base/semaphore.ts'
+import { TokenBuckets } from '../../../base/token-buckets.ts'
+import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
+import type { BackgroundWork } from '../background-work.ts'
+import { MatchRejectedError } from '../errors.ts'
+import type { Match, PendingTask } from '../match.ts'
+import type { MatchMetrics, TaskOutcome } from '../ports.ts'
+import { describeThrown } from '../rules/calls.ts'
+import { playersJson } from '../rules/reduce.ts'
+import type { RulesEngine } from '../rules/rules-engine.ts'
+import type { RulesPlayer } from '../rules/rules.ts'
+import type { WritableMatch } from '../writes/queued-request.ts'
+import type { OnTask } from './on-task.ts'
+import { pendingTask, serializeAnswer } from './task.ts'
+
+export const TASK_TIMEOUT_MS = 30_000
+export const MAX_RUNNING_TASKS = 100
+const FIRST_WRITE_RETRY_MS = 500
+/** Shorter than the grace period after an outage, so that the answer lands before the match clock resumes. */
+const MAX_WRITE_RETRY_MS = 4_000
+/** These take about five minutes. No attempt is made, or counted, during an outage. */
+const MAX_WRITE_ATTEMPTS = 100
+const MAX_REMEMBERED_FAILURES = 50_000
+/** A broken hook fails in every match at once. The metric still counts the failures that are not logged. */
+const LOG_LIMITS = { burstUnits: 100, msPerUnit: 100 }
+
+export interface TaskRunnerDeps {
+  readonly runId: string
+  readonly onTask?: OnTask | undefined
+  readonly rules: Pick<RulesEngine, 'answer'>
+  readonly outageMonitor: Pick<OutageMonitor, 'isInOutage'>
+  readonly metrics?: Pick<MatchMetrics, 'taskFinished'> | undefined
+  readonly background: BackgroundWork
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** This server's work on one task, from the wait for a slot until the answer is committed. */
+interface Run {
+  readonly match: WritableMatch
+  readonly canceled: AbortController
+  /** The latest row in which the task was pending. */
+  row: Match
+  task: PendingTask
+  hasCalledHook: boolean
+}
+
+class TaskFailedError extends Error {
+  readonly outcome: TaskOutcome
+
+  constructor(outcome: TaskOutcome, message: string) {
+    super(message)
+    this.outcome = outcome
+  }
+}
+
+/**
+ * Calls the studio's hook for the tasks whose rows name this server, and commits the answers. A failure writes nothing,
+ * so it has the same effect as a crash: the task stays pending until a server takes it over.
+ */
+export class TaskRunner {
+  readonly #deps: TaskRunnerDeps
+  /** The keys are match IDs. */
+  readonly #runs = new Map<string, Run>()
+  /** Each match's last failed attempt. The row still names this server, so any read could otherwise repeat that attempt. */
+  readonly #failedAttempts = new BoundedMap<string, string>(MAX_REMEMBERED_FAILURES)
+  readonly #slots = new Semaphore(MAX_RUNNING_TASKS)
+  readonly #hookDeadlines = new Set<Deadline>()
+  readonly #logLines: TokenBuckets
+
+  constructor(deps: TaskRunnerDeps) {
+    this.#deps = deps
+    this.#logLines = new TokenBuckets(deps.runtime, LOG_LIMITS)
+    deps.background.stopped.addEventListener('abort', () => this.#stop())
+  }
+
+  get hasHook(): boolean {
+    return this.#deps.onTask !== undefined
+  }
+
+  hasRun(matchId: string): boolean {
+    return this.#runs.has(matchId)
+  }
+
+  /** Starts or cancels a run to match the committed row. If one starts, returns a promise for its end, which never rejects. */
+  accept(match: WritableMatch, row: Match): Promise<void> | undefined {
+    const { runId, background } = this.#deps
+    const task = pendingTask(row)
+    const isAssignedHere = task?.run?.server === runId
+
+    const current = this.#runs.get(row.matchId)
+    // A call that has begun continues after a takeover, because the first answer wins.
+    if (current && current.task.id === task?.id && (isAssignedHere || current.hasCalledHook)) {
+      Object.assign(current, { row, task })
+      return undefined
+    }
+    if (current) this.#end(current)
+
+    if (!isAssignedHere || background.stopped.aborted) return undefined
+    if (this.#failedAttempts.get(row.matchId) === attemptKey(task)) return undefined
+    return this.#run({ match, row, task, canceled: new AbortController(), hasCalledHook: false })
+  }
+
+  async #run(run: Run): Promise<void> {
+    const { runtime, metrics } = this.#deps
+    const { signal } = run.canceled
+    this.#runs.set(run.row.matchId, run)
+
+    try {
+      // Even without a delay, this lets the players receive the row before the studio's code runs.
+      await runtime.sleep(Math.max(0, (run.task.run?.startAtMs ?? 0) - runtime.wallNowMs()), signal)
+      const answerJson = await this.#slots.run(() => this.#callHook(run), { signal })
+      await this.#commit(run, answerJson)
+      metrics?.taskFinished(run.row.queue, 'answered')
+    } catch (error) {
+      if (signal.aborted) metrics?.taskFinished(run.row.queue, 'canceled')
+      else this.#recordFailure(run, error)
+    } finally {
+      this.#end(run)
+    }
+  }
+
+  /** A canceled call keeps its slot until it returns or times out, because the hook may ignore its signal. */
+  async #callHook(run: Run): Promise<string> {
+    const { onTask, runtime } = this.#deps
+    const { row, task, canceled } = run
+    if (!onTask) throw new TaskFailedError('no_hook', 'this server has no onTask hook; pass one to serve()')
+
+    const deadline = runtime.deadline(TASK_TIMEOUT_MS)
+    this.#hookDeadlines.add(deadline)
+    run.hasCalledHook = true
+    try {
+      const answer = onTask({
+        id: task.id,
+        matchId: row.matchId,
+        queue: row.queue,
+        players: parseWithEscapedKeys(playersJson(row)) as RulesPlayer[],
+        task: parseWithEscapedKeys(task.json),
+        signal: canceled.signal,
+      })
+      return serializeAnswer(await within(deadline, 'the onTask hook', Promise.resolve(answer)))
+    } catch (error) {
+      if (!deadline.expired) throw error
+      throw new TaskFailedError('timeout', `onTask took more than ${TASK_TIMEOUT_MS / 1_000} seconds`)
+    } finally {
+      deadline.dispose()
+      this.#hookDeadlines.delete(deadline)
+    }
+  }
+
+  /** Keeps the answer while the store is unavailable or the rules are throttled, so that the hook need not run again. */
+  async #commit({ match, task, canceled: { signal } }: Run, answerJson: string): Promise<void> {
+    const { rules, outageMonitor, background, runtime } = this.#deps
+    const decide = (row: Match, nowMs: number) => rules.answer(row, task.id, answerJson, nowMs)
+
+    for (let attempt = 1; ; attempt++) {
+      signal.throwIfAborted()
+      try {
+        await background.withTimeout('high', (deadline) =>
+          match.change({ decide, isIdempotent: true }, deadline),
+        )
+        return
+      } catch (error) {
+        if (error instanceof MatchRejectedError && error.code === 'rules_failed')
+          throw new TaskFailedError('rejected', 'the rules failed or returned an error for the answer')
+        if (attempt === MAX_WRITE_ATTEMPTS)
+          throw new Error(`cannot save the answer: ${errorMessage(error)}`, { cause: error })
+      }
+
+      const delayMs = backoffMs(runtime.random('tasks'), attempt, FIRST_WRITE_RETRY_MS, MAX_WRITE_RETRY_MS)
+      do await runtime.sleep(delayMs, signal)
+      while (outageMonitor.isInOutage && !signal.aborted)
+    }
+  }
+
+  #recordFailure({ row: { matchId, queue }, task }: Run, error: unknown): void {
+    const { metrics, log } = this.#deps
+    const outcome = error instanceof TaskFailedError ? error.outcome : 'error'
+    this.#failedAttempts.setAsNewest(matchId, attemptKey(task))
+    metrics?.taskFinished(queue, outcome)
+    if (!this.#logLines.tryCharge(queue, 1)) return
+
+    const { failure, stack } = describeThrown(error)
+    log.error('a task failed and will run again', {
+      match_id: matchId,
+      queue,
+      attempt: task.attempt,
+      outcome,
+      error: failure,
+      stack: outcome === 'error' ? stack : undefined,
+    })
+  }
+
+  #end(run: Run): void {
+    if (this.#runs.get(run.row.matchId) === run) this.#runs.delete(run.row.matchId)
+    run.canceled.abort()
+  }
+
+  #stop(): void {
+    for (const run of this.#runs.values()) this.#end(run)
+    for (const deadline of this.#hookDeadlines) deadline.cancel('the server is stopping')
+  }
+}
+
+function attemptKey({ id, attempt }: PendingTask): string {
+  return `${id} ${attempt}`
+}

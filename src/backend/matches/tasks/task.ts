@@ -1,0 +1,111 @@
+// A task is work that the rules cannot do themselves, such as a long search or a call to a service. The match's row has
+// the pending task, and names the server that runs it. This file changes the row, and `task-runner.ts` calls the studio's
+// hook. See docs/decisions/0023-tasks.md.
+import { fnv1a } from '../../../base/rng.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
+import { isRunningWithRules, type Match, type PendingTask, type RulesMatch } from '../match.ts'
+import { type MatchClock, matchTimeMs } from '../rules/match-clock.ts'
+import { toJson } from '../rules/to-json.ts'
+
+/** Applies to a task, and to its answer. */
+export const MAX_TASK_BYTES = 4 * 1024
+export const TASK_STARTS_PER_SECOND = 2
+/** Limits what a match can cost while no player takes part. */
+export const MAX_RUNS_WITHOUT_MOVE = 200
+/** Exceeds the hook's time limit. It doubles with each attempt. */
+export const FIRST_TASK_RETRY_MS = 40_000
+/** If the runner is gone, only this share of the delay applies. A task that crashes its servers therefore still backs off. */
+const GONE_RUNNER_SHARE = 0.1
+/** A server without the hook can only fail, so it leaves the other servers' sweeps this long to take over first. */
+const MISSING_HOOK_DELAY_MS = 30_000
+
+export interface TakeoverDeps {
+  readonly runId: string
+  readonly clock: MatchClock
+  readonly peers: Pick<PeerMonitor, 'isGone'>
+  readonly tasks: { readonly hasHook: boolean }
+}
+
+export function pendingTask(match: Match | undefined): PendingTask | undefined {
+  return match && isRunningWithRules(match) ? match.task : undefined
+}
+
+/** Throws unless the value is JSON within the size limit. */
+export function serializeAnswer(answer: unknown): string {
+  return toJson('answer', answer, MAX_TASK_BYTES)
+}
+
+/** Applies the `task` that the rules returned. An identical task stays pending, so that a player cannot restart a paid call. */
+export function requestTask(match: RulesMatch, requested: unknown, nowMs: number): RulesMatch {
+  if (requested === undefined) return match
+  if (requested === null) return { ...match, task: undefined }
+
+  const json = toJson('task', requested, MAX_TASK_BYTES)
+  if (json === match.task?.json) return match
+
+  // The ID includes a time, because a restore from a backup reuses state versions.
+  const id = `${match.matchId}_${match.stateVersion}_${nowMs}`
+  return { ...match, task: { id, json, createdAtMs: nowMs, attempt: 0 } }
+}
+
+/** Call this after each event. It gives a task that has no runner to the server that is about to write the row. */
+export function assignTask(match: Match, isMove: boolean, runId: string, nowMs: number): Match {
+  if (!isRunningWithRules(match)) return match
+
+  const next = isMove && match.taskRunCount ? { ...match, taskRunCount: 0 } : match
+  return next.task && !next.task.run ? startRun(next, next.task, runId, nowMs) : next
+}
+
+/** Returns the wall time at which the task runs again, unless it has an answer by then. A pause postpones that time. */
+export function taskRetryAtMs(clock: MatchClock, match: RulesMatch, nowMs: number): number {
+  if (!match.task?.run || match.timerFailure) return Infinity
+  return match.task.run.retryAtMs + clock.settle(match, nowMs).clock.pausedMs
+}
+
+/** Returns the wall time from which this server may take over the match's task, or Infinity if there is none to run. */
+export function takeoverAtMs({ clock, peers, tasks }: TakeoverDeps, match: Match, nowMs: number): number {
+  if (!isRunningWithRules(match) || !match.task?.run || match.timerFailure) return Infinity
+
+  const { attempt, run } = match.task
+  const retryAtMs = taskRetryAtMs(clock, match, nowMs)
+  if (!tasks.hasHook) return retryAtMs + MISSING_HOOK_DELAY_MS
+  if (!peers.isGone(run.server)) return retryAtMs
+  return Math.min(retryAtMs, run.startAtMs + GONE_RUNNER_SHARE * retryDelayMs(match, attempt))
+}
+
+export function isTakeoverDue(deps: TakeoverDeps, match: Match, nowMs: number): boolean {
+  return takeoverAtMs(deps, match, nowMs) <= nowMs && deps.clock.ensureCurrent(match)
+}
+
+/** Makes this server the runner of an overdue task. A failed hook and a failed server both lead here. */
+export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): Match {
+  if (!isRunningWithRules(match) || !match.task || !isTakeoverDue(deps, match, nowMs)) return match
+
+  // Settling the row's clock would lose the pause for a failure that this server has not detected yet.
+  const started = startRun(deps.clock.settle(match, nowMs), match.task, deps.runId, nowMs)
+  return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
+}
+
+/** The match's clock must be settled. */
+function startRun(match: RulesMatch, task: PendingTask, server: string, nowMs: number): RulesMatch {
+  const { taskRunCount = 0, taskStartsMs = [] } = match
+  if (taskRunCount >= MAX_RUNS_WITHOUT_MOVE) return { ...match, task: { ...task, run: undefined } }
+
+  // A start that is still ahead belongs to a run that this one replaces.
+  const startsMs = taskStartsMs.filter((atMs) => atMs <= nowMs)
+  const startAtMs = Math.max(nowMs, (startsMs.at(-TASK_STARTS_PER_SECOND) ?? -Infinity) + 1_000)
+  const attempt = task.attempt + 1
+  const retryAtMs = matchTimeMs(match) + retryDelayMs(match, attempt)
+
+  return {
+    ...match,
+    task: { ...task, attempt, run: { server, startAtMs, retryAtMs } },
+    taskRunCount: taskRunCount + 1,
+    taskStartsMs: [...startsMs, startAtMs].slice(-TASK_STARTS_PER_SECOND - 1),
+  }
+}
+
+/** Adds up to 10% of jitter. It comes from the match ID, so that every server computes the same delay. */
+function retryDelayMs({ matchId }: RulesMatch, attempt: number): number {
+  return Math.round(FIRST_TASK_RETRY_MS * 2 ** (attempt - 1) * (1 + (fnv1a(matchId) % 100) / 1_000))
+}
