@@ -44,6 +44,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['cluster', './cluster.ts'],
   ['cluster-size', './cluster-size/main.ts'],
   ['async', './async/main.ts'],
+  ['tasks', './tasks.ts'],
   ['contention', './contention/main.ts'],
   ['saturation', './saturation/main.ts'],
   ['soak', './soak/main.ts'],

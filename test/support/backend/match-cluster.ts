@@ -10,6 +10,7 @@ import type {
   Allocator,
   MatchStore,
 } from '../../../src/backend/matches/ports.ts'
+import type { OnTask } from '../../../src/backend/matches/tasks/on-task.ts'
 import type { MatchmakingMetrics } from '../../../src/backend/matchmaking/ports.ts'
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '../../../src/backend/matchmaking/ticket.ts'
@@ -48,6 +49,7 @@ const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
 export function createCluster(
   queue: Partial<Queue> | Partial<Queue>[] = {},
   metrics: Record<string, MatchmakingMetrics> = {},
+  taskHooks: Record<string, OnTask> = {},
 ) {
   const { runtime, advance, freeze, setClock } = manualRuntime()
   const queues = testQueues(...[queue].flat())
@@ -98,6 +100,7 @@ export function createCluster(
         queues,
         store: faults.store,
         metrics: metrics[self],
+        onTask: taskHooks[self],
         reportDiscard: (kind) => void discards.push(kind),
         log: {
           ...silentLogger,

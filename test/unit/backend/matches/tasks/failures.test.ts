@@ -1,0 +1,140 @@
+import { describe, expect, it } from '@jest/globals'
+import type { OnTask } from '../../../../../src/backend/index.ts'
+import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
+import { player } from '../../../../support/backend/match-cluster.ts'
+import { connectedMatch, unattendedMatch } from './fixture.ts'
+
+const MODES = [{}, { isAsync: true as const }]
+
+function throwError(): never {
+  throw new Error('a bug in the hook')
+}
+
+describe('a hook that fails', () => {
+  it.each<[string, OnTask, string, string]>([
+    ['throws', throwError, 'error', 'a bug in the hook'],
+    ['rejects with a value that has no text', () => Promise.reject(Object.create(null)), 'error', ''],
+    ['hangs', () => new Promise(() => {}), 'timeout', 'more than 30 seconds'],
+    ['returns too much', () => 'x'.repeat(5_000), 'error', 'limit of 4096 bytes'],
+    ['returns nothing', () => {}, 'error', 'not a JSON value'],
+    ['returns a Map', () => new Map(), 'error', 'Set, Map'],
+    ['returns an illegal answer', () => ({ error: 'No.' }), 'rejected', 'the rules'],
+    ['returns an answer on which the rules fail', () => ({ throws: true }), 'rejected', 'the rules'],
+  ])('[TASK-3] runs again after 40 s and 80 s if it %s', async (_how, onTask, outcome, message) => {
+    const { match, calls, errors, advance } = await connectedMatch({ onTask })
+    await match.move({ task: 'a' })
+
+    for (const [ms, count] of [
+      [39_000, 1],
+      [6_000, 2],
+      [74_000, 2],
+      [15_000, 3],
+    ] as const) {
+      await advance(ms)
+      expect(calls).toHaveLength(count)
+    }
+    expect(new Set(calls.map(({ id }) => id)).size).toBe(1)
+    expect(calls[0]?.signal.aborted).toBe(true)
+    expect(errors).toContainEqual(
+      expect.objectContaining({ attempt: 2, outcome, error: expect.stringContaining(message) }),
+    )
+    expect(await match.get()).toMatchObject({ stateJson: '[]', clock: { pausedMs: 0 } })
+  })
+
+  it.each(MODES)('[TASK-3] does not run again because a player reads the match in %j', async (queue) => {
+    const { match, calls, advance } = await unattendedMatch({ queue, onTask: throwError })
+    await match.move({ task: 'a' })
+
+    for (let reads = 0; reads < 5; reads++) {
+      await advance(5_000)
+      await match.get(player('ann'))
+    }
+    expect(calls).toHaveLength(1)
+  })
+
+  it.each(MODES)('[TASK-3] keeps backing off while nobody is connected to %j', async (queue) => {
+    const { match, calls, advance } = await unattendedMatch({ queue, onTask: throwError })
+    await match.move({ task: 'a' })
+    await advance(500_000)
+    expect(calls).toHaveLength(4)
+  })
+
+  it("[TASK-3] is replaced by another server's if the player's server has none", async () => {
+    const { match, errors, advance } = await connectedMatch({ serversWithHook: ['main'], onTask: () => ({}) })
+    await match.move({ task: 'a' })
+    await advance(60_000)
+
+    expect(errors).toMatchObject([{ outcome: 'no_hook' }])
+    expect(await match.state()).toEqual(['a'])
+  })
+
+  it('[TASK-3] keeps being reported if no server has one', async () => {
+    const { match, errors, advance } = await unattendedMatch({ serversWithHook: [] })
+    await match.move({ task: 'a' })
+    await advance(300_000)
+    expect(errors).toMatchObject([{ attempt: 1 }, { attempt: 2 }, { attempt: 3 }])
+  })
+})
+
+describe('a runner that fails', () => {
+  it("[TASK-4] is replaced by the player's server within seconds, and only one answer counts", async () => {
+    const { match, calls, main, faults, advance } = await connectedMatch()
+    await match.move({ task: 'a' }, main)
+    await advance(100)
+    Object.assign(faults, { isMainAlive: false, dropsEvents: true })
+    await advance(5_000)
+    expect(calls).toMatchObject([{ server: 'main' }, { server: 'regional', id: calls[0]?.id }])
+
+    await calls[1]?.answer({ task: 'a' })
+    await calls[0]?.answer()
+    expect(await match.state()).toEqual(['a'])
+  })
+
+  it.each(MODES)('[TASK-4] is replaced within a minute if nobody is connected to %j', async (queue) => {
+    const { match, calls, regional, advance } = await unattendedMatch({ queue })
+    await match.move({ task: 'a' })
+    await Promise.all([regional.stop(), advance(1_000)])
+    expect(calls[0]?.signal.aborted).toBe(true)
+
+    await advance(59_000)
+    await calls[1]?.answer()
+    expect(await match.state()).toEqual(['a'])
+  })
+
+  it('[TASK-4] is replaced even if it had the only player, who never returns', async () => {
+    const { match, calls, regional, faults, advance } = await connectedMatch()
+    await match.move({ task: 'a' })
+    // A server that crashes stores no more reminders.
+    faults.store.putEntry = async () => {}
+    await Promise.all([regional.stop(), advance(6 * 60_000)])
+    expect(calls).toMatchObject([{ server: 'regional' }, { server: 'main' }])
+  })
+})
+
+describe('an answer', () => {
+  it.each([connectedMatch, unattendedMatch])(
+    '[TASK-4] is kept while the store is down for a minute (%#)',
+    async (start) => {
+      const { match, calls, failStoreFor, advance } = await start()
+      await match.move({ task: 'a', timerMs: 2_000 })
+      await failStoreFor(60_000, () => calls[0]?.answer({ timerMs: 600_000 }))
+
+      await advance(60_000)
+      expect([calls.length, await match.state()]).toEqual([1, ['a']])
+    },
+  )
+
+  it('[TASK-4] is applied once if the outcome of its write is unknown, and the next task still runs', async () => {
+    const { match, calls, faults, memory, advance } = await unattendedMatch()
+    await match.move({ task: 'a' })
+    faults.store.compareAndSet = async (...args) => {
+      Object.assign(faults.store, memory)
+      await memory.compareAndSet(...args)
+      throw new OutcomeUnknownError('the write timed out')
+    }
+
+    await calls[0]?.answer({ task: 'a' })
+    await advance(5_000)
+    expect([calls.length, await match.state()]).toEqual([2, ['a']])
+  })
+})
