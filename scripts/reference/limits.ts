@@ -37,6 +37,8 @@ import {
 } from '../../src/backend/matches/rules/reduce.ts'
 import * as budget from '../../src/backend/matches/rules/time-budget.ts'
 import { MAX_FAILURE_MS } from '../../src/backend/matches/rules/timer-failure.ts'
+import { MAX_RUNNING_TASKS, TASK_TIMEOUT_MS } from '../../src/backend/matches/tasks/task-runner.ts'
+import * as task from '../../src/backend/matches/tasks/task.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
 import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/result-schedule.ts'
 import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
@@ -308,6 +310,20 @@ const SUBJECTS: readonly Subject[] = [
         `${time(ENTRY_TTL_MS.match_log)}, or ${time(asyncMatch.LONG_TTL_MS)} in an asynchronous match`,
         'They are deleted.',
       ],
+    ],
+  },
+  {
+    title: 'Tasks',
+    rows: [
+      ['A task', bytes(task.MAX_TASK_BYTES), problem('rules_failed')],
+      [
+        'One call of `onTask`',
+        `${time(TASK_TIMEOUT_MS)}, and an answer of ${bytes(task.MAX_TASK_BYTES)}`,
+        `The task runs again after ${time(task.FIRST_TASK_RETRY_MS)}, and then after twice as long each time.`,
+      ],
+      ['Runs in one match', `${task.TASK_STARTS_PER_SECOND} per second`, 'The run is postponed.'],
+      ["Runs since a player's last move", count(task.MAX_RUNS_WITHOUT_MOVE), 'The task waits for a move.'],
+      ['Calls of `onTask` at once on one server', count(MAX_RUNNING_TASKS), 'The others wait in turn.'],
     ],
   },
   {

@@ -1,14 +1,15 @@
 import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from '@jest/globals'
-import { connect } from '../../../../src/client/index.ts'
 import { startMatch } from '../../../../src/testing/index.ts'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
-import { useProjects } from './project.ts'
+import { followGuide } from '../../../support/guide-project.ts'
+import { playAlone, useProjects } from './project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')
@@ -19,7 +20,7 @@ function codeBlocks(language: string): string[] {
   )
 }
 
-const [COMPUTER = '', QUIZ = '', FIRST_DEPLOY = '', PHASES = '', DECK = ''] = codeBlocks('ts')
+const [WORDS = '', QUIZ = '', FIRST_DEPLOY = '', PHASES = '', DECK = ''] = codeBlocks('ts')
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
@@ -55,46 +56,40 @@ describe('the recipes', () => {
   })
 })
 
-describe('the computer opponent', () => {
-  function writeSoloProject() {
-    const folder = dirname(writeProject(COMPUTER))
-    writeFileSync(join(folder, 'queues.json'), codeBlocks('json')[0] ?? '')
-    return folder
-  }
+describe('a call to a service', () => {
+  it('[RULES-810] falls back when its timer fires, and cannot be restarted by a move', async () => {
+    const match = await start(WORDS, 'ann')
+    expect(() => match.move('ann', '../admin')).toThrow('one word')
+    match.move('ann', 'cat')
+    expect(() => match.move('ann', 'dog')).toThrow('Wait')
 
-  it('[RULES-810] replies after a delay, and punishes a mistake', async () => {
-    const match = await start(COMPUTER, 'ann')
-    match.move('ann', 2)
-    expect(() => match.move('ann', 1)).toThrow('on your turn')
+    match.advance(10_000)
+    expect([match.state, match.task]).toEqual([{ words: ['cat'] }, undefined])
+  })
 
-    for (const sticks of [16, 12, 8, 4]) {
-      match.advance(700)
-      expect(match.view('ann')).toEqual({ sticks, turn: 'player' })
-      match.move('ann', 1)
+  it('[RULES-810] reaches an HTTP service from a real server', async () => {
+    const statuses: Record<string, number> = { '/words/cat': 200, '/words/xq': 404 }
+    await using dictionary = createServer(({ url = '' }, response) =>
+      response.writeHead(statuses[url] ?? 500).end(),
+    )
+    await once(dictionary.listen(0, '127.0.0.1'), 'listening')
+
+    using project = followGuide('docs/build/recipes.md')
+    // On a busy machine, the fallback could otherwise come before the answer.
+    const rules = writeProject(WORDS.replace('10_000', '600_000'))
+    await using game = await playAlone(project.folder, {
+      DICTIONARY_URL: `http://127.0.0.1:${(dictionary.address() as AddressInfo).port}`,
+      MATCH_QUEUES: { duel: { teams: 1, team_size: 1, rules } },
+    })
+
+    for (const word of ['xq', 'cat']) {
+      await game.match.move(word)
+      await eventually('the word is checked', () => !Object(game.match.state).checking)
     }
-    match.advance(700)
-    expect(match.result).toEqual({ winner: 'computer' })
-  })
+    expect(game.match.state).toEqual({ words: ['cat'] })
 
-  it('[RULES-810] passes a playtest', async () => {
-    const result = await callCli(['playtest', 'rules.ts', '--games', '20'], { folder: writeSoloProject() })
-    expect(result).toMatchObject({ status: 0 })
-  })
-
-  it('[RULES-811] plays against one player on a real server, from the queue or a lobby', async () => {
-    await using cluster = new InProcessCluster({ MATCH_QUEUES: join(writeSoloProject(), 'queues.json') })
-    const client = await connect((await cluster.addServer()).url)
-    await using cleanup = new AsyncDisposableStack()
-    const session = cleanup.adopt(await client.start('ann'), (held) => held.disconnect())
-
-    const lobby = await session.createLobby('solo')
-    await lobby.start()
-    expect(lobby.state).toEqual({ sticks: 21, turn: 'player' })
-    await lobby.leave()
-
-    const match = await session.play<{ state: { sticks: number } }>('solo')
-    await match.move(2)
-    await eventually('the computer has replied', () => match.state?.sticks === 16)
+    await game.match.move('oops')
+    await eventually('the failure is logged', () => game.server.log().includes('the dictionary returned 500'))
   })
 })
 
