@@ -106,7 +106,7 @@ describe('the MATCH_QUEUES file', () => {
       'MATCH_QUEUES: queue "a": team_size is required',
       'MATCH_QUEUES: queue "a": teams must be an integer from 1 to 100',
       expect.stringMatching(/^MATCH_QUEUES: queue "a": "teamSize" is not a setting; use teams, team_size, /),
-      'MATCH_QUEUES: queue "b": min_players must be 2',
+      'MATCH_QUEUES: queue "b": min_players must be an integer from 1 to 2',
       expect.stringMatching(/^MATCH_QUEUES: queue "c": the settings must be an object/),
     ])
   })
