@@ -9,11 +9,12 @@ import { inRounds } from './play/table.ts'
 import { percentile } from './statistics.ts'
 
 const MATCHES = 20
-const LIVE_PACE = { rounds: 15, intervalMs: 2_000 }
+/** Long enough for the sweep to handle each match's first reminder. */
+const LIVE_PACE = { rounds: 30, intervalMs: 4_000 }
 /** Omits what a server without matches also sends, such as the polls and cursor saves of its sweeps. */
 const MATCH_STATEMENTS = / (matches|match_log)$|^INSERT match_reminders$/
-/** A server reads a new socket's session and ticket a second time after 2 s, and records a disconnect after 3 s. */
-const SETTLE_MS = 4_000
+/** A server reads a new socket's session and ticket a second time after 2 s. */
+const SETTLE_MS = 3_000
 /** By then, the sweep has handled the reminder of a task in an asynchronous match. */
 const SWEPT_MS = 60_000
 
@@ -61,12 +62,10 @@ async function measureTakeover(isConnected: boolean): Promise<Check> {
   const earlierCalls = deployment.calls.length
   await match.move({ task: 'think' })
   const { server } = await deployment.waitForCall(earlierCalls)
-  if (!isConnected) {
-    session.disconnect()
-    await sleep(SETTLE_MS)
-  }
 
   await server.kill()
+  // This is the slowest case, because the server has not seen the player leave.
+  if (!isConnected) session.disconnect()
   const killedAtMs = performance.now()
   const retry = await deployment.waitForCall(earlierCalls + 1)
   const seconds = (performance.now() - killedAtMs) / 1_000

@@ -133,7 +133,7 @@ export interface RulesMatch extends RunningFields {
   /** In an asynchronous match, when the rules last returned `turn`. */
   readonly openTurn?: OpenTurn
   readonly task?: PendingTask | undefined
-  /** How often tasks have been given to a runner since the last accepted move. */
+  /** How many times tasks have been given to a runner since the last accepted move. */
   readonly taskRunCount?: number
   /** The wall times at which the most recent runs of tasks start. */
   readonly taskStartsMs?: readonly number[]
@@ -145,13 +145,13 @@ export interface PendingTask {
   readonly json: string
   /** In wall time. */
   readonly createdAtMs: number
-  /** How often the task has been given to a runner. */
+  /** How many times the task has been given to a runner. */
   readonly attempt: number
   /** The latest attempt. Absent while the task waits for a move, because the match has used up its runs. */
-  readonly run?: TaskRun | undefined
+  readonly run?: TaskAssignment | undefined
 }
 
-export interface TaskRun {
+export interface TaskAssignment {
   /** The run ID of the server that calls the hook. */
   readonly server: string
   /** In wall time. */

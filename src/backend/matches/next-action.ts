@@ -35,7 +35,7 @@ export interface LocalState {
   readonly wallNowMs: number
   /** True if a member has a socket here, or has recently polled their ticket here. */
   readonly isFollowed: boolean
-  /** True if this server is running the match's task, or is waiting to. */
+  /** True if this server is running the match's task. */
   readonly runsTask: boolean
   readonly isInUse: boolean
   readonly usedAtMs: number
@@ -65,7 +65,8 @@ export function nextAction(
   const followed = isFollowed && row && isActive(row) ? row : undefined
   const timerDelayMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
   // A runner that does not follow the match gets no rows, so only a poll shows that its task was canceled.
-  const runnerPollAtMs = local.runsTask ? local.confirmedAtMs + RUNNER_POLL_MS : Infinity
+  const runnerPollAtMs =
+    local.runsTask && !deps.peers.isSurging ? local.confirmedAtMs + RUNNER_POLL_MS : Infinity
   const isNeeded = isFollowed || local.isInUse || presenceCheckAtMs < Infinity
 
   const dueAtMs: Record<Action, number> = {

@@ -189,7 +189,7 @@ export const matchResponse = z
         id: z.string(),
         input: z.unknown().meta({ description: 'What the rules returned as `task`.' }),
         created_at: timestamp,
-        attempt: z.int().min(0).meta({ description: 'How often the task has been given to a server.' }),
+        attempt: z.int().min(0).meta({ description: 'How many times the task has been given to a server.' }),
         waits_for_move: z.boolean().meta({
           description: "True if the match has run too many tasks since a player's last move.",
         }),

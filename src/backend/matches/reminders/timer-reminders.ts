@@ -17,9 +17,9 @@ const LAG_MS = 5_000
 const PAGE_SIZE = 20
 /**
  * The members' servers take over a task, so its reminder is needed only if they fail and no member returns. With this delay,
- * all of a match's tasks in five minutes share one reminder.
+ * all of a match's tasks in a minute share one reminder, and a task still resumes within 90 seconds.
  */
-const ATTENDED_TASK_DELAY_MS = 5 * 60_000
+const ATTENDED_TASK_DELAY_MS = 25_000
 
 export interface TimerRemindersDeps {
   readonly discovery: { readonly runId: string; peerName(runId: string): string | undefined }

@@ -29,7 +29,7 @@ export interface TaskRequest<Task = unknown> {
   readonly players: readonly RulesPlayer[]
   /** What the rules returned as `task`. */
   readonly task: Task
-  /** Aborts when the task is no longer pending, when the time is up, and when the server stops. */
+  /** Aborts if the task is canceled, the time is up or the server stops before the hook has returned. */
   readonly signal: AbortSignal
 }
 

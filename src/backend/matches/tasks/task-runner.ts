@@ -12,21 +12,24 @@ import { MatchRejectedError } from '../errors.ts'
 import type { Match, PendingTask } from '../match.ts'
 import type { MatchMetrics, TaskOutcome } from '../ports.ts'
 import { describeThrown } from '../rules/calls.ts'
+import type { MatchClock } from '../rules/match-clock.ts'
 import { playersJson } from '../rules/reduce.ts'
 import type { RulesEngine } from '../rules/rules-engine.ts'
 import type { RulesPlayer } from '../rules/rules.ts'
-import type { WritableMatch } from '../writes/queued-request.ts'
+import type { MatchChange, WritableMatch } from '../writes/queued-request.ts'
 import type { OnTask } from './on-task.ts'
-import { pendingTask, serializeAnswer } from './task.ts'
+import { extendRun, pendingTask, serializeAnswer } from './task.ts'
 
 export const TASK_TIMEOUT_MS = 30_000
 export const MAX_RUNNING_TASKS = 100
+/** After a longer wait for a slot, another server may have taken over, or could do so while the hook runs. */
+const LONG_WAIT_MS = 5_000
 const FIRST_WRITE_RETRY_MS = 500
 /** Shorter than the grace period after an outage, so that the answer lands before the match clock resumes. */
 const MAX_WRITE_RETRY_MS = 4_000
 /** These take about five minutes. No attempt is made, or counted, during an outage. */
 const MAX_WRITE_ATTEMPTS = 100
-const MAX_REMEMBERED_FAILURES = 50_000
+const MAX_REMEMBERED_RUNS = 20_000
 /** A broken hook fails in every match at once. The metric still counts the failures that are not logged. */
 const LOG_LIMITS = { burstUnits: 100, msPerUnit: 100 }
 
@@ -34,6 +37,7 @@ export interface TaskRunnerDeps {
   readonly runId: string
   readonly onTask?: OnTask | undefined
   readonly rules: Pick<RulesEngine, 'answer'>
+  readonly clock: MatchClock
   readonly outageMonitor: Pick<OutageMonitor, 'isInOutage'>
   readonly metrics?: Pick<MatchMetrics, 'taskFinished'> | undefined
   readonly background: BackgroundWork
@@ -43,7 +47,7 @@ export interface TaskRunnerDeps {
 
 /** This server's work on one task, from the wait for a slot until the answer is committed. */
 interface Run {
-  readonly match: WritableMatch
+  readonly match: WritableMatch & { update(): void }
   readonly canceled: AbortController
   /** The latest row in which the task was pending. */
   row: Match
@@ -68,8 +72,8 @@ export class TaskRunner {
   readonly #deps: TaskRunnerDeps
   /** The keys are match IDs. */
   readonly #runs = new Map<string, Run>()
-  /** Each match's last failed attempt. The row still names this server, so any read could otherwise repeat that attempt. */
-  readonly #failedAttempts = new BoundedMap<string, string>(MAX_REMEMBERED_FAILURES)
+  /** Each match's last run. After a failure, and in a stale read, the row still names this server, which must not run it again. */
+  readonly #endedRuns = new BoundedMap<string, { attemptKey: string; version: number }>(MAX_REMEMBERED_RUNS)
   readonly #slots = new Semaphore(MAX_RUNNING_TASKS)
   readonly #hookDeadlines = new Set<Deadline>()
   readonly #logLines: TokenBuckets
@@ -84,12 +88,13 @@ export class TaskRunner {
     return this.#deps.onTask !== undefined
   }
 
-  hasRun(matchId: string): boolean {
-    return this.#runs.has(matchId)
+  /** Returns true from the call of the hook until its answer is committed. */
+  isRunning(matchId: string): boolean {
+    return this.#runs.get(matchId)?.hasCalledHook ?? false
   }
 
   /** Starts or cancels a run to match the committed row. If one starts, returns a promise for its end, which never rejects. */
-  accept(match: WritableMatch, row: Match): Promise<void> | undefined {
+  accept(match: Run['match'], row: Match): Promise<void> | undefined {
     const { runId, background } = this.#deps
     const task = pendingTask(row)
     const isAssignedHere = task?.run?.server === runId
@@ -103,20 +108,30 @@ export class TaskRunner {
     if (current) this.#end(current)
 
     if (!isAssignedHere || background.stopped.aborted) return undefined
-    if (this.#failedAttempts.get(row.matchId) === attemptKey(task)) return undefined
+    const ended = this.#endedRuns.get(row.matchId)
+    if (ended && (row.version < ended.version || attemptKey(task) === ended.attemptKey)) return undefined
+
     return this.#run({ match, row, task, canceled: new AbortController(), hasCalledHook: false })
   }
 
   async #run(run: Run): Promise<void> {
-    const { runtime, metrics } = this.#deps
+    const { rules, runtime, metrics } = this.#deps
     const { signal } = run.canceled
+    const startAtMs = run.task.run?.startAtMs ?? 0
     this.#runs.set(run.row.matchId, run)
+
+    const useSlot = async () => {
+      if (runtime.wallNowMs() - startAtMs > LONG_WAIT_MS)
+        await this.#commit(run, (row, nowMs) => extendRun(this.#deps, row, nowMs))
+      signal.throwIfAborted()
+      return this.#callHook(run)
+    }
 
     try {
       // Even without a delay, this lets the players receive the row before the studio's code runs.
-      await runtime.sleep(Math.max(0, (run.task.run?.startAtMs ?? 0) - runtime.wallNowMs()), signal)
-      const answerJson = await this.#slots.run(() => this.#callHook(run), { signal })
-      await this.#commit(run, answerJson)
+      await runtime.sleep(Math.max(0, startAtMs - runtime.wallNowMs()), signal)
+      const answerJson = await this.#slots.run(useSlot, { signal })
+      await this.#commit(run, (row, nowMs) => rules.answer(row, run.task.id, answerJson, nowMs))
       metrics?.taskFinished(run.row.queue, 'answered')
     } catch (error) {
       if (signal.aborted) metrics?.taskFinished(run.row.queue, 'canceled')
@@ -134,7 +149,14 @@ export class TaskRunner {
 
     const deadline = runtime.deadline(TASK_TIMEOUT_MS)
     this.#hookDeadlines.add(deadline)
+    // The hook has its own signal, which never aborts after the hook has returned.
+    const call = new AbortController()
+    const abort = () => call.abort()
+    canceled.signal.addEventListener('abort', abort)
+    deadline.onAbort(abort)
+
     run.hasCalledHook = true
+    run.match.update()
     try {
       const answer = onTask({
         id: task.id,
@@ -142,22 +164,22 @@ export class TaskRunner {
         queue: row.queue,
         players: parseWithEscapedKeys(playersJson(row)) as RulesPlayer[],
         task: parseWithEscapedKeys(task.json),
-        signal: canceled.signal,
+        signal: call.signal,
       })
       return serializeAnswer(await within(deadline, 'the onTask hook', Promise.resolve(answer)))
     } catch (error) {
       if (!deadline.expired) throw error
       throw new TaskFailedError('timeout', `onTask took more than ${TASK_TIMEOUT_MS / 1_000} seconds`)
     } finally {
+      canceled.signal.removeEventListener('abort', abort)
       deadline.dispose()
       this.#hookDeadlines.delete(deadline)
     }
   }
 
-  /** Keeps the answer while the store is unavailable or the rules are throttled, so that the hook need not run again. */
-  async #commit({ match, task, canceled: { signal } }: Run, answerJson: string): Promise<void> {
-    const { rules, outageMonitor, background, runtime } = this.#deps
-    const decide = (row: Match, nowMs: number) => rules.answer(row, task.id, answerJson, nowMs)
+  /** Retries while the store is unavailable or the rules are throttled, so that the hook need not run again. */
+  async #commit({ match, canceled: { signal } }: Run, decide: MatchChange['decide']): Promise<void> {
+    const { outageMonitor, background, runtime } = this.#deps
 
     for (let attempt = 1; ; attempt++) {
       signal.throwIfAborted()
@@ -170,7 +192,7 @@ export class TaskRunner {
         if (error instanceof MatchRejectedError && error.code === 'rules_failed')
           throw new TaskFailedError('rejected', 'the rules failed or returned an error for the answer')
         if (attempt === MAX_WRITE_ATTEMPTS)
-          throw new Error(`cannot save the answer: ${errorMessage(error)}`, { cause: error })
+          throw new Error(`cannot update the match: ${errorMessage(error)}`, { cause: error })
       }
 
       const delayMs = backoffMs(runtime.random('tasks'), attempt, FIRST_WRITE_RETRY_MS, MAX_WRITE_RETRY_MS)
@@ -182,7 +204,6 @@ export class TaskRunner {
   #recordFailure({ row: { matchId, queue }, task }: Run, error: unknown): void {
     const { metrics, log } = this.#deps
     const outcome = error instanceof TaskFailedError ? error.outcome : 'error'
-    this.#failedAttempts.setAsNewest(matchId, attemptKey(task))
     metrics?.taskFinished(queue, outcome)
     if (!this.#logLines.tryCharge(queue, 1)) return
 
@@ -198,7 +219,11 @@ export class TaskRunner {
   }
 
   #end(run: Run): void {
-    if (this.#runs.get(run.row.matchId) === run) this.#runs.delete(run.row.matchId)
+    const { matchId, version } = run.row
+    if (this.#runs.get(matchId) !== run) return
+
+    this.#runs.delete(matchId)
+    this.#endedRuns.setAsNewest(matchId, { attemptKey: attemptKey(run.task), version })
     run.canceled.abort()
   }
 

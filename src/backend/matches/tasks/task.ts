@@ -30,6 +30,11 @@ export function pendingTask(match: Match | undefined): PendingTask | undefined {
   return match && isRunningWithRules(match) ? match.task : undefined
 }
 
+export function isTaskWaitingForMove(match: Match | undefined): boolean {
+  const task = pendingTask(match)
+  return task !== undefined && !task.run
+}
+
 /** Throws unless the value is JSON within the size limit. */
 export function serializeAnswer(answer: unknown): string {
   return toJson('answer', answer, MAX_TASK_BYTES)
@@ -84,6 +89,18 @@ export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): 
   // Settling the row's clock would lose the pause for a failure that this server has not detected yet.
   const started = startRun(deps.clock.settle(match, nowMs), match.task, deps.runId, nowMs)
   return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
+}
+
+/** Gives this server its full time again, unless another one has taken over. The attempt stays the same. */
+export function extendRun(
+  { runId, clock }: Pick<TakeoverDeps, 'runId' | 'clock'>,
+  match: Match,
+  nowMs: number,
+): Match {
+  if (!isRunningWithRules(match) || match.task?.run?.server !== runId) return match
+
+  const retryAtMs = matchTimeMs(clock.settle(match, nowMs)) + retryDelayMs(match, match.task.attempt)
+  return { ...match, task: { ...match.task, run: { ...match.task.run, retryAtMs } } }
 }
 
 /** The match's clock must be settled. */

@@ -64,7 +64,7 @@ describe('a call to a service', () => {
     expect(() => match.move('ann', 'dog')).toThrow('Wait')
 
     match.advance(10_000)
-    expect([match.state, match.task]).toEqual([{ words: ['cat'] }, undefined])
+    expect([match.state, match.task]).toEqual([{ words: [] }, undefined])
   })
 
   it('[RULES-810] reaches an HTTP service from a real server', async () => {

@@ -16,6 +16,7 @@ describe('a task', () => {
 
     await calls[0]?.answer()
     expect(socket.latest()).toMatchObject({ match: { state: ['the rack'] } })
+    expect(calls[0]?.signal.aborted).toBe(false)
   })
 
   it('[TASK-1] starts only after its row is committed', async () => {
@@ -110,7 +111,10 @@ describe('the cost of tasks', () => {
   it.each([{}, { isAsync: true as const }])(
     '[TASK-5] is two runs per second, and 200 until the next move, if computers play each other in %j',
     async (queue) => {
-      const { match, calls, advance } = await unattendedMatch({ queue, onTask: () => ({ task: 'again' }) })
+      const { match, calls, warnings, advance } = await unattendedMatch({
+        queue,
+        onTask: () => ({ task: 'again' }),
+      })
       await match.move({ task: 'again' })
       await advance(9_900)
       expect(calls).toHaveLength(20)
@@ -119,6 +123,7 @@ describe('the cost of tasks', () => {
       await expect(match.move({ error: 'No.' })).rejects.toThrow('No.')
       expect(new Set(calls.map(({ id }) => id)).size).toBe(200)
       expect(await match.state()).toHaveLength(200)
+      expect(warnings).toEqual([expect.stringContaining('200 tasks without a move')])
 
       await match.move({})
       expect(calls.length).toBeGreaterThan(200)
@@ -154,7 +159,30 @@ describe('the cost of tasks', () => {
     expect(await matches.at(-1)?.state()).toEqual([299])
   })
 
-  it('[TASK-6] is one write for each answer in a live match, and one reminder for all of them', async () => {
+  it('[TASK-5] is one call for each task, however long it waits', async () => {
+    const onTask = (): Promise<object> => runtime.sleep(25_000).then(() => ({}))
+    const { calls, startAlone, runtime, advance } = await taskCluster({ queue: { isAsync: true }, onTask })
+    for (let task = 0; task < 300; task++) await (await startAlone(`guest ${task}`)).move({ task })
+
+    await advance(200_000)
+    expect([calls.length, new Set(calls.map(({ id }) => id)).size]).toEqual([300, 300])
+  })
+
+  it('[TASK-5] does not grow if a stale replica shows an answered task as pending', async () => {
+    const { match, calls, faults, memory, context, advance } = await unattendedMatch()
+    await match.move({ task: 'a' })
+    const stale = await memory.read('matches', match.matchId, 'serial', context().deadline)
+    await calls[0]?.answer({ task: 'b' })
+    await calls[1]?.answer()
+    await advance(5_000)
+
+    faults.store.read = async (...args) => (args[1] === match.matchId ? stale : memory.read(...args))
+    await expect(match.move({ error: 'No.' })).rejects.toThrow('No.')
+    await advance(1_000)
+    expect(calls).toHaveLength(2)
+  })
+
+  it('[TASK-6] is one write for each answer in a live match, and one reminder per minute', async () => {
     const { match, faults, advance } = await connectedMatch({ onTask: () => ({}) })
     const spies = (['read', 'compareAndSet', 'putEntry'] as const).map((name) =>
       jest.spyOn(faults.store, name),
@@ -167,7 +195,7 @@ describe('the cost of tasks', () => {
     const counts = spies.map(
       ({ mock }) => mock.calls.filter(([table]) => /matches|reminders/.test(table)).length,
     )
-    expect(counts).toEqual([0, 60, 1])
+    expect(counts).toEqual([1, 60, 2])
   })
 })
 

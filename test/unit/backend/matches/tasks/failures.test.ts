@@ -2,6 +2,8 @@ import { describe, expect, it } from '@jest/globals'
 import type { OnTask } from '../../../../../src/backend/index.ts'
 import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { player } from '../../../../support/backend/match-cluster.ts'
+import { directRules, type VirtualCpu } from '../../../../support/direct-rules.ts'
+import * as rules from '../../../../support/tasks/rules.ts'
 import { connectedMatch, unattendedMatch } from './fixture.ts'
 
 const MODES = [{}, { isAsync: true as const }]
@@ -23,6 +25,7 @@ describe('a hook that fails', () => {
   ])('[TASK-3] runs again after 40 s and 80 s if it %s', async (_how, onTask, outcome, message) => {
     const { match, calls, errors, advance } = await connectedMatch({ onTask })
     await match.move({ task: 'a' })
+    const { clock } = Object(await match.get())
 
     for (const [ms, count] of [
       [39_000, 1],
@@ -34,11 +37,11 @@ describe('a hook that fails', () => {
       expect(calls).toHaveLength(count)
     }
     expect(new Set(calls.map(({ id }) => id)).size).toBe(1)
-    expect(calls[0]?.signal.aborted).toBe(true)
+    expect(calls[0]?.signal.aborted).toBe(outcome === 'timeout')
     expect(errors).toContainEqual(
       expect.objectContaining({ attempt: 2, outcome, error: expect.stringContaining(message) }),
     )
-    expect(await match.get()).toMatchObject({ stateJson: '[]', clock: { pausedMs: 0 } })
+    expect(await match.get()).toMatchObject({ stateJson: '[]', clock })
   })
 
   it.each(MODES)('[TASK-3] does not run again because a player reads the match in %j', async (queue) => {
@@ -77,16 +80,22 @@ describe('a hook that fails', () => {
 })
 
 describe('a runner that fails', () => {
-  it("[TASK-4] is replaced by the player's server within seconds, and only one answer counts", async () => {
+  it("[TASK-4] is replaced by the player's server after a few seconds, and the first answer wins", async () => {
     const { match, calls, main, faults, advance } = await connectedMatch()
     await match.move({ task: 'a' }, main)
     await advance(100)
-    Object.assign(faults, { isMainAlive: false, dropsEvents: true })
-    await advance(5_000)
+    faults.isMainAlive = false
+    await advance(3_000)
+    expect(calls).toHaveLength(1)
+
+    await advance(2_000)
     expect(calls).toMatchObject([{ server: 'main' }, { server: 'regional', id: calls[0]?.id }])
 
-    await calls[1]?.answer({ task: 'a' })
-    await calls[0]?.answer()
+    // The first runner has polled the row by now.
+    await advance(10_000)
+    await calls[0]?.answer({ task: 'a' })
+    expect(await match.state()).toEqual(['a'])
+    await calls[1]?.answer()
     expect(await match.state()).toEqual(['a'])
   })
 
@@ -101,13 +110,42 @@ describe('a runner that fails', () => {
     expect(await match.state()).toEqual(['a'])
   })
 
-  it('[TASK-4] is replaced even if it had the only player, who never returns', async () => {
+  it('[TASK-4] is replaced within 90 s even if it had the only player, who never returns', async () => {
     const { match, calls, regional, faults, advance } = await connectedMatch()
     await match.move({ task: 'a' })
     // A server that crashes stores no more reminders.
     faults.store.putEntry = async () => {}
-    await Promise.all([regional.stop(), advance(6 * 60_000)])
+    await Promise.all([regional.stop(), advance(90_000)])
     expect(calls).toMatchObject([{ server: 'regional' }, { server: 'main' }])
+  })
+})
+
+describe('a timer that cannot fire', () => {
+  function matchWithTimer(onTimer: (cpu: VirtualCpu) => void) {
+    const cpu = { neededMs: 0, share: 0 }
+    const reduce: typeof rules.reduce = (state, event, context) => {
+      if (event.type === 'timer') onTimer(cpu)
+      return rules.reduce(state, event, context)
+    }
+    return connectedMatch({ queue: { rules: directRules({ ...rules, reduce }, cpu) } })
+  }
+
+  it('[TASK-2] is not overtaken by an answer while it is throttled', async () => {
+    const { match, calls, advance } = await matchWithTimer((cpu) => (cpu.neededMs = 1))
+    await match.move({ task: 'a', timerMs: 1_000 })
+    await advance(1_100)
+    await calls[0]?.answer()
+    await advance(5_000)
+    expect(await match.state()).toEqual([])
+  })
+
+  it('[TASK-3] pauses the task together with its match', async () => {
+    const { match, calls, main, faults, advance } = await matchWithTimer(throwError)
+    await match.move({ task: 'a', timerMs: 1_000 }, main)
+    await advance(2_000)
+    faults.isMainAlive = false
+    await advance(100_000)
+    expect(calls).toHaveLength(1)
   })
 })
 
