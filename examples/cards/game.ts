@@ -29,7 +29,7 @@ function show(screen: Screen, status: string, detail = '') {
 function showAway() {
   for (const seat of document.querySelectorAll<HTMLElement>('[data-user-id]')) {
     const isAway = session.match?.away.includes(seat.dataset['userId'] ?? '')
-    seat.querySelector('small')?.remove()
+    seat.querySelector('.away')?.remove()
     if (isAway) seat.append(create('small', { className: 'away', textContent: 'Away' }))
   }
 }
@@ -37,10 +37,10 @@ function showAway() {
 /** Without `play`, the cards are disabled. */
 function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: (card: string) => unknown) {
   const seats = opponents.map(({ userId, cards, isOpen = false }) => {
-    const textContent = isOpen ? 'Open seat' : nameOf(userId)
     const ariaCurrent = String(!!play && userId === turn)
     const seat = create('li', { ariaCurrent }, { userId, isOpen })
-    seat.append(create('bdi', { textContent }))
+    if (isOpen) seat.append(create('small', { textContent: 'Open seat' }))
+    seat.append(create('bdi', { textContent: nameOf(userId) }))
     seat.append(create('span', { textContent: cards, role: 'img', ariaLabel: `Cards: ${cards}` }, { cards }))
     return seat
   })
@@ -58,7 +58,7 @@ function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: 
 
 function showGame(view: View, play?: (card: string) => unknown) {
   const { turn, last } = view
-  const status = turn === me ? 'Your turn' : turn ? `${nameOf(turn)}’s turn` : 'Waiting for a new player…'
+  const status = turn === me ? 'Your turn' : `${nameOf(turn)}’s turn`
   show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
   showTable(view, play)
   showAway()

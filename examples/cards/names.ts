@@ -16,7 +16,8 @@ export function displayName(userId: string, players: readonly MatchPlayer[]): st
 
 /** Derives a name such as "Otter 42" from a guest's ID, so that every page shows the same name. */
 export function nickname(userId: string): string {
-  if (!userId.startsWith('guest-')) return userId
+  // A computer's ID is its name after a tab.
+  if (!userId.startsWith('guest-')) return userId.trim()
 
   const number = Number.parseInt(userId.slice(-8), 16)
   return `${ANIMALS[number % ANIMALS.length]} ${10 + (number % 89)}`

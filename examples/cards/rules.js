@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, skips?: number }} Seat
+ * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, leftBy?: string }} Seat
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
@@ -13,10 +13,9 @@
  * @typedef {import('gamemesh').RulesOutcome<State, { winner: string }, LogEntry>} Outcome
  */
 const TURN_MS = 20_000
-const REPLACEMENT_MS = 60_000
+const COMPUTER_TURN_MS = 1_000
 const HAND_SIZE = 5
 const MAX_MISSES = 3
-const MAX_PENALTY_CARDS = 3
 const SUITS = ['spades', 'hearts', 'clubs', 'diamonds']
 const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
@@ -31,7 +30,7 @@ export function reduce(state, event, context) {
     case 'join':
       return onJoin(state, event.userId, context)
     case 'leave':
-      return onLeave(state, event.userId, context)
+      return onLeave(state, event.userId)
     case 'move':
       return onMove(state, event.userId, event.move, context)
     case 'timer':
@@ -47,10 +46,9 @@ export function reduce(state, event, context) {
  * @param {string} me
  */
 export function view(state, me) {
-  const { pile, suit, deadlineMs, last } = state
-  const turn = isPaused(state) ? null : state.turn
-  const seats = seatsAfter(state, me)
-  const own = seats.pop()
+  const { pile, suit, turn, deadlineMs, last } = state
+  const own = seatOf(state, me)
+  const seats = seatsAfter(state, me).filter((seat) => seat !== own)
 
   const hand = CARDS.filter((card) => own?.hand.includes(card))
   const playable = hand.filter((card) => turn === me && fits(state, card))
@@ -63,7 +61,7 @@ export function view(state, me) {
 }
 
 /**
- * `gamemesh playtest` chooses from these moves. Drawing is always legal, but games would drag on if players drew at random.
+ * `gamemesh playtest` chooses from these moves. A player who can play may also draw, but games would drag on if players drew at random.
  * @type {(seen: ReturnType<typeof view>, me: string) => Move[]}
  */
 export function moves({ turn, playable }, me) {
@@ -71,6 +69,20 @@ export function moves({ turn, playable }, me) {
   if (playable.length === 0) return ['draw']
 
   return playable.flatMap((card) => (rankOf(card) === '8' ? SUITS.map((suit) => ({ card, suit })) : { card }))
+}
+
+/**
+ * Chooses the computer's move. It gets a view instead of the state, so it cannot see the other hands.
+ * @type {(seen: ReturnType<typeof view>) => Move}
+ */
+function chooseMove({ hand, playable }) {
+  const ordinaryCards = hand.filter((card) => rankOf(card) !== '8')
+  const countSuit = (card = '') => ordinaryCards.filter((other) => suitOf(other) === suitOf(card)).length
+  const longestSuitFirst = ordinaryCards.toSorted((a, b) => countSuit(b) - countSuit(a))
+
+  // An 8 always fits, so the computer saves it until nothing else does.
+  const card = longestSuitFirst.find((other) => playable.includes(other)) ?? playable[0]
+  return card ? { card, suit: suitOf(longestSuitFirst[0] ?? card) } : 'draw'
 }
 
 /** @type {(context: Context) => Outcome} */
@@ -88,36 +100,30 @@ function onStart(context) {
 
 /** @type {(state: State, userId: string, context: Context) => Outcome} */
 function onJoin(state, userId, context) {
-  const wasPaused = isPaused(state)
-  const openSeat = seatOf(state, userId) ?? state.seats.find((seat) => seat.isOpen)
-  const log = openSeat ? takeSeat(state, openSeat, userId, context) : []
-  if (!openSeat) addSeat(state, userId, context)
-  state.last = { userId, action: 'joined the game' }
+  // A player who returns gets their own hand back, so that they cannot swap it for a better one.
+  const openSeats = state.seats.filter(({ isOpen }) => isOpen)
+  const seat = openSeats.find(({ leftBy }) => leftBy === userId) ?? openSeats[0]
+  if (seat) handOver(state, seat, { userId, isOpen: false })
+  else addSeat(state, userId, context)
 
-  // A player who joins a running game must not give the current player more time.
-  if (wasPaused) restartClock(state, context)
-  return keepPlaying(state, log)
+  state.last = { userId, action: 'joined the game' }
+  return keepPlaying(state)
 }
 
-/** @type {(state: State, userId: string, context: Context) => Outcome} */
-function onLeave(state, userId, context) {
+/** @type {(state: State, userId: string) => Outcome} */
+function onLeave(state, userId) {
   const seat = seatOf(state, userId)
   if (!seat) return NO_SEAT
 
-  seat.isOpen = true
-  seat.skips = userId === state.turn ? 1 : 0
   state.last = { userId, action: 'left the game' }
-
-  if (userId === state.turn) passTurn(state, context)
-  else if (isPaused(state)) restartClock(state, context)
-  return keepPlaying(state)
+  return seatComputer(state, seat)
 }
 
 /** @type {(state: State, userId: string, move: unknown, context: Context) => Outcome} */
 function onMove(state, userId, move, context) {
   const seat = seatOf(state, userId)
   if (!seat) return NO_SEAT
-  if (userId !== state.turn || isPaused(state)) return { error: 'It is not your turn.' }
+  if (userId !== state.turn) return { error: 'It is not your turn.' }
 
   // If the move is rejected, Gamemesh discards this change.
   seat.misses = 0
@@ -129,20 +135,24 @@ function onTimer(state, context) {
   const userId = state.turn
   const seat = seatOf(state, userId)
   if (!seat) return NO_SEAT
-  if (isPaused(state)) return { state, result: { winner: userId } }
+  if (seat.isOpen) return onMove(state, userId, chooseMove(view(state, userId)), context)
 
   const log = deal(state, seat, 1, context)
   seat.misses += 1
-  seat.isOpen = seat.misses >= MAX_MISSES
-  const action = seat.isOpen ? `missed ${MAX_MISSES} turns and lost the seat` : 'ran out of time'
-  state.last = { userId, action }
+  const isOut = seat.misses >= MAX_MISSES
+  state.last = { userId, action: isOut ? `missed ${MAX_MISSES} turns and lost the seat` : 'ran out of time' }
 
   passTurn(state, context)
-  return { ...keepPlaying(state, log), remove: seat.isOpen ? [userId] : [] }
+  return isOut ? { ...seatComputer(state, seat, log), remove: [userId] } : keepPlaying(state, log)
 }
 
 /** @type {(state: State, seat: Seat, context: Context) => Outcome} */
 function drawCard(state, seat, context) {
+  // Without this rule, a losing player could hoard every card that fits, and pass until the match expires.
+  const isDeckEmpty = state.deck.length === 0 && state.pile.length === 1
+  if (isDeckEmpty && seat.hand.some((card) => fits(state, card)))
+    return { error: 'The deck is empty, so you must play a card.' }
+
   const log = deal(state, seat, 1, context)
   state.last = { userId: seat.userId, action: 'drew a card' }
 
@@ -176,11 +186,14 @@ function playCard(state, { userId, hand }, move, context) {
 
 /** @type {(state: State, log?: Log) => Outcome} */
 function keepPlaying(state, log = []) {
+  const isComputerNext = seatOf(state, state.turn)?.isOpen
+  const turnStartMs = state.deadlineMs - TURN_MS
+
   return {
     state,
     log,
-    turn: isPaused(state) ? [] : [state.turn],
-    timerAtMs: state.deadlineMs,
+    turn: isComputerNext ? [] : [state.turn],
+    timerAtMs: isComputerNext ? turnStartMs + COMPUTER_TURN_MS : state.deadlineMs,
     backfill: state.seats.some((seat) => seat.isOpen),
   }
 }
@@ -192,30 +205,42 @@ function addSeat(state, userId, context) {
   state.seats.push(seat)
 }
 
+/** @type {(state: State, seat: Seat, log?: Log) => Outcome} */
+function seatComputer(state, seat, log = []) {
+  // No player can have this ID, because a user ID cannot contain a tab.
+  const userId = `\tComputer ${state.seats.indexOf(seat) + 1}`
+  handOver(state, seat, { userId, isOpen: true, leftBy: seat.userId })
+  if (state.seats.some(({ isOpen }) => !isOpen)) return keepPlaying(state, log)
+
+  // Without a result, the match would end as abandoned, and the last player could avoid a loss by leaving.
+  const leader = state.seats.reduce((best, other) => (other.hand.length < best.hand.length ? other : best))
+  return { state, log, result: { winner: leader.userId } }
+}
+
 /**
- * A skipped turn costs a card, as a pass does. Otherwise, a player could pass for free by leaving and rejoining.
- * @type {(state: State, seat: Seat, userId: string, context: Context) => Log}
+ * The seat keeps its turn and its deadline, so a player gains no time by leaving and rejoining.
+ * @type {(state: State, seat: Seat, owner: Omit<Seat, 'hand' | 'misses'>) => void}
  */
-function takeSeat(state, seat, userId, context) {
-  const penalty = Math.min(seat.skips ?? 0, MAX_PENALTY_CARDS)
-  Object.assign(seat, { userId, misses: 0, skips: 0, isOpen: false })
-  return deal(state, seat, penalty, context)
+function handOver(state, seat, owner) {
+  if (state.turn === seat.userId) state.turn = owner.userId
+  Object.assign(seat, owner, { misses: 0 })
 }
 
 /**
  * Everyone learns how many cards the player drew, but only that player learns which.
  * @type {(state: State, seat: Seat, count: number, context: Context) => Log}
  */
-function deal(state, { userId, hand }, count, context) {
+function deal(state, { userId, hand, isOpen }, count, context) {
   const sizeBefore = hand.length
   drawInto(state, hand, count, context)
   const cards = hand.slice(sizeBefore)
   if (cards.length === 0) return []
 
-  return [
-    { data: { type: 'drew', userId, count: cards.length } },
-    { data: { type: 'received', cards }, to: [userId] },
-  ]
+  /** @type {Log} */
+  const log = [{ data: { type: 'drew', userId, count: cards.length } }]
+  // A computer is not a member, so it cannot receive an entry.
+  if (!isOpen) log.push({ data: { type: 'received', cards }, to: [userId] })
+  return log
 }
 
 /**
@@ -233,24 +258,9 @@ function drawInto(state, target, count, { random }) {
 }
 
 /** @type {(state: State, context: Context) => void} */
-function passTurn(state, context) {
-  for (const seat of seatsAfter(state, state.turn)) {
-    if (!seat.isOpen) break
-    seat.skips = (seat.skips ?? 0) + 1
-  }
-
+function passTurn(state, { nowMs }) {
   state.turn = nextSeat(state)?.userId ?? ''
-  restartClock(state, context)
-}
-
-/** @type {(state: State, context: Context) => void} */
-function restartClock(state, { nowMs }) {
-  state.deadlineMs = nowMs + (isPaused(state) ? REPLACEMENT_MS : TURN_MS)
-}
-
-/** @type {(state: State) => boolean} */
-function isPaused({ seats }) {
-  return seats.filter((seat) => !seat.isOpen).length < 2
+  state.deadlineMs = nowMs + TURN_MS
 }
 
 /** @type {(state: State, userId: string) => Seat | undefined} */
@@ -260,7 +270,7 @@ function seatOf({ seats }, userId) {
 
 /** @type {(state: State) => Seat | undefined} */
 function nextSeat(state) {
-  return seatsAfter(state, state.turn).find((seat) => !seat.isOpen)
+  return seatsAfter(state, state.turn)[0]
 }
 
 /**

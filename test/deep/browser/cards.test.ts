@@ -207,6 +207,20 @@ it('[GAME-3] quick play fills the seat of a player who left, and a wrong code is
   expect((await readScreen(gus)).hand).toEqual(hand)
 })
 
+it('[GAME-902] shows the computer that plays for a player who left', async () => {
+  const host = await open('Oli', `${main.url}/cards?region=us#new`)
+  await status(host, 'Invite your friends')
+  const friend = await open('Pam', host.url())
+  await click(host, 'Start the game')
+  await status(friend, 'Oli’s turn')
+
+  await click(host, 'Leave')
+
+  await status(friend, /Computer 1 (played|drew)/)
+  await friend.getByRole('listitem').filter({ hasText: 'Computer 1' }).getByText('Open seat').waitFor()
+  await expectAccessible(friend)
+})
+
 it('[GAME-487] shows who is away, and lets the next player start if the host is', async () => {
   const hal = await open('Hal', `${main.url}/cards?region=us#new`)
   await status(hal, 'Invite your friends')

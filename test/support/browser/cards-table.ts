@@ -23,7 +23,8 @@ export function reduce(state, event, context) {
   const stream = seededStream(266, JSON.stringify([state?.deck, state?.pile]))
   const random = () => stream.next()
   const outcome = rules.reduce(state, event, { ...context, random })
-  if (outcome.error) return outcome
+  const isComputerNext = outcome.turn?.length === 0
+  if (outcome.error || isComputerNext) return outcome
   const winner = outcome.state.seats.find(({ userId }) => userId === '${WINNER}')
   if (winner && event.type === 'start') winner.hand = ['8 of hearts']
   return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }

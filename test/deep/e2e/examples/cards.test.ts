@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { LogEntry, State, view } from '../../../../examples/cards/rules.js'
+import { userId as userIdSchema } from '../../../../src/backend/schemas/session.ts'
 import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
 import { startMatch, type TestMatch } from '../../../../src/testing/index.ts'
 
@@ -22,7 +23,7 @@ async function arrange(hand: string[]): Promise<Game> {
 }
 
 function runOutOfTime(game: Game): void {
-  game.advance(game.state.deadlineMs - game.nowMs)
+  game.advance(Number(game.timerAtMs) - game.nowMs)
 }
 
 function userIdsOf(players: readonly { userId: string }[]): string[] {
@@ -41,7 +42,7 @@ describe('the card game', () => {
         if (roll === 0 && players.length > 1)
           game.leave(players[integerBelow(choices, players.length)]?.userId ?? '')
         else if (roll < 2 && game.backfill) game.join(`new-${count}`)
-        else if (roll < 5 || players.length === 1) runOutOfTime(game)
+        else if (roll < 5 || game.turn.length === 0) runOutOfTime(game)
         else game.move(state.turn, game.moves(state.turn)[0])
 
         const { seats, deck, pile, turn } = game.state
@@ -49,13 +50,13 @@ describe('the card game', () => {
         expect([cards.length, new Set(cards).size]).toEqual([52, 52])
         const seated = seats.filter(({ isOpen }) => !isOpen)
         expect(userIdsOf(seated)).toEqual(userIdsOf(game.players))
-        expect(game.turn).toEqual(game.endReason || seated.length < 2 ? [] : [turn])
+        expect(game.turn).toEqual(game.endReason ? [] : userIdsOf(seated).filter((userId) => userId === turn))
         for (const { userId, hand } of seated) {
           const seen = new Set(JSON.stringify(game.view(userId)).match(CARD))
           expect(seen).toEqual(new Set([pile[0], ...hand]))
         }
       }
-      expect(game.players.map(({ userId }) => ({ winner: userId }))).toContainEqual(game.result)
+      expect(game.state.seats.map(({ userId }) => ({ winner: userId }))).toContainEqual(game.result)
     }
   })
 
@@ -104,6 +105,7 @@ describe('the card game', () => {
     runOutOfTime(game)
     game.leave('ann')
     game.join('eve')
+    game.move('eve', 'draw')
 
     const logOf = (userId: string) => game.log(userId).map(({ data }) => data)
     const [eve = [], bob = [], cat = []] = game.state.seats.map(({ hand }) => hand)
@@ -139,7 +141,6 @@ describe('the card game', () => {
 
     runOutOfTime(game)
     expect(userIdsOf(game.players)).toEqual(['bob'])
-    expect(() => game.move('bob', 'draw')).toThrow('It is not your turn.')
 
     const hand = game.state.seats[0]?.hand
     game.join('eve')
@@ -159,24 +160,68 @@ describe('the card game', () => {
   })
 
   it.each(['ann', 'second account'])(
-    'deals %s a card for each turn that Ann skipped by leaving',
+    'gives %s only the rest of the turn in which Ann left',
     async (userId) => {
       const game = await start(['ann', 'bob', 'cat'])
+      const { deadlineMs } = game.state
+      game.advance(500)
+
       game.leave('ann')
       game.join(userId)
-      expect(game.view(userId).hand).toHaveLength(6)
 
-      game.leave(userId)
-      for (const other of ['bob', 'cat']) game.move(other, 'draw')
-      game.join(userId)
-      expect(game.view(userId).hand).toHaveLength(7)
+      expect([game.turn, game.timerAtMs]).toEqual([[userId], deadlineMs])
     },
   )
 
-  it('lets the last player win if no replacement joins', async () => {
-    const game = await start(['ann', 'bob'])
+  it('returns a player to their own seat', async () => {
+    const game = await start(['ann', 'bob', 'cat'])
+    const { hand } = game.view('cat')
+    game.leave('bob')
+    game.leave('cat')
+    game.join('cat')
+
+    expect(game.view('cat').hand).toEqual(hand)
+  })
+
+  it.each([
+    [['8 of spades', '9 of clubs'], 'played the 9 of clubs', 'clubs'],
+    [['8 of clubs', '3 of spades', '3 of hearts', '4 of hearts'], 'played the 8 of clubs', 'hearts'],
+    [['3 of spades'], 'drew a card', 'clubs'],
+  ])('[GAME-902] a computer plays the hand %j of a player who left', async (hand, action, suit) => {
+    const game = await arrange(hand)
     game.leave('ann')
     runOutOfTime(game)
-    expect(game.result).toEqual({ winner: 'bob' })
+
+    expect(game.view('bob')).toMatchObject({ turn: 'bob', suit, last: { action } })
+    expect(game.log('bob')).toHaveLength(1)
+  })
+
+  it('[GAME-902] a computer wins under an ID that no player can have', async () => {
+    const game = await arrange(['8 of hearts'])
+    game.leave('ann')
+    runOutOfTime(game)
+
+    expect(() => userIdSchema.parse(Object(game.result).winner)).toThrow('control characters')
+  })
+
+  it.each([
+    ['leaves', (game: Game) => game.leave('bob')],
+    ['stops playing', (game: Game) => game.advance(120_000)],
+  ])('[GAME-902] a computer wins if the last player %s', async (_, quit) => {
+    const game = await start(['ann', 'bob'])
+    game.leave('ann')
+    quit(game)
+
+    expect([game.players, game.result]).toEqual([[], { winner: '\tComputer 1' }])
+  })
+
+  it('[GAME-902] with an empty deck, only a player who cannot play may pass', async () => {
+    const game = await arrange(['9 of clubs'])
+    game.state = { ...game.state, deck: [] }
+    expect(() => game.move('ann', 'draw')).toThrow('you must play a card')
+
+    game.state = { ...game.state, suit: 'hearts' }
+    game.move('ann', 'draw')
+    expect(game.turn).toEqual(['bob'])
   })
 })
