@@ -58,3 +58,12 @@ test('a player who leaves loses', async () => {
 
   assert.deepEqual(match.result, { winner: second, reason: 'resigned' })
 })
+
+test('the computer takes the empty seat, and beats a careless player', async () => {
+  const match = await startMatch<State>(RULES, { players: ['alice'], seed: 1 })
+  const computer = match.state.seats.find((userId) => userId !== 'alice')
+
+  while (!match.endReason) match.move('alice', match.moves('alice')[0])
+
+  assert.deepEqual(match.result, { winner: computer, reason: 'line' })
+})

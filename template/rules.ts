@@ -6,6 +6,9 @@ const ROWS = 6
 const LINE_LENGTH = 4
 const TURN_MS = 60_000
 
+/** Stands in for a user ID. No player can have this one, because a user ID cannot contain a tab. */
+const COMPUTER = '\tcomputer'
+
 const DIRECTIONS = [
   { right: 1, up: 0 },
   { right: 0, up: 1 },
@@ -49,6 +52,8 @@ export function reduce(state: State | null, event: RulesEvent, context: RulesCon
     case 'move':
       return dropDisc(state, event.userId, event.move, context.nowMs)
     case 'timer':
+      if (state.seats[state.turn] === COMPUTER)
+        return dropDisc(state, COMPUTER, chooseColumn(state, context.random), context.nowMs)
       return finish(state, { winner: opponentOf(state, state.seats[state.turn]), reason: 'timeout' })
     case 'leave':
       return finish(state, { winner: opponentOf(state, event.userId), reason: 'resigned' })
@@ -61,8 +66,9 @@ export function reduce(state: State | null, event: RulesEvent, context: RulesCon
 export function view({ seats, board, turn, deadlineMs, winningLine }: State, userId: string) {
   const mySeat = seats.indexOf(userId)
   const playableColumns = turn === mySeat ? openColumns(board) : []
+  const hasComputer = seats.includes(COMPUTER)
 
-  return { mySeat, playableColumns, board, deadlineMs, winningLine }
+  return { mySeat, hasComputer, playableColumns, board, deadlineMs, winningLine }
 }
 
 /** Lists a player's legal moves, from which `gamemesh playtest` chooses. */
@@ -72,6 +78,8 @@ export function moves({ playableColumns }: View): number[] {
 
 function newGame({ players, random }: RulesContext): State {
   const seats = players.map(({ userId }) => userId)
+  // With `min_players: 1` in queues.json, a player who has waited for `widen_seconds` starts alone.
+  if (seats.length === 1) seats.push(COMPUTER)
   if (random() < 0.5) seats.reverse()
 
   const board = Array.from({ length: COLUMNS }, () => Array(ROWS).fill(null))
@@ -80,6 +88,11 @@ function newGame({ players, random }: RulesContext): State {
 
 function startTurn(state: State, turn: number, nowMs: number): Outcome {
   const deadlineMs = nowMs + TURN_MS
+
+  // A timer fires about half a second late, so the player sees their own disc land before the computer's.
+  if (state.seats[turn] === COMPUTER)
+    return { state: { ...state, turn, deadlineMs }, turn: [], timerAtMs: nowMs }
+
   return { state: { ...state, turn, deadlineMs }, turn: [state.seats[turn]], timerAtMs: deadlineMs }
 }
 
@@ -97,6 +110,28 @@ function dropDisc(state: State, userId: string, move: unknown, nowMs: number): O
   if (winningLine) return finish({ ...state, winningLine }, { winner: userId, reason: 'line' })
   if (openColumns(board).length === 0) return finish(state, { winner: null, reason: 'draw' })
   return startTurn(state, 1 - turn, nowMs)
+}
+
+/** The computer looks only at its own move and the reply, so a player can beat it with two threats at once. */
+function chooseColumn({ board, turn }: State, random: () => number): number {
+  const opponent = 1 - turn
+
+  function rate(column: number): number {
+    const next = withDisc(board, column, turn)
+    if (findLine(next, turn)) return 100
+    if (openColumns(next).some((reply) => findLine(withDisc(next, reply, opponent), opponent))) return -100
+
+    // More lines pass through the center. The random part makes each game different.
+    return 3 * random() - Math.abs(column - (COLUMNS - 1) / 2)
+  }
+
+  const columns = openColumns(board)
+  const ratings = columns.map(rate)
+  return columns[ratings.indexOf(Math.max(...ratings))]
+}
+
+function withDisc(board: Board, column: number, seat: number): Board {
+  return board.with(column, board[column].with(board[column].indexOf(null), seat))
 }
 
 function finish(state: State, result: Result): Outcome {

@@ -41,7 +41,8 @@ func show_match(current: Dictionary) -> void:
 	%Detail.text = ["You play red.", "You play yellow."][view.mySeat] if view else ""
 
 	if gamemesh.is_playing():
-		%Status.text = "Your turn" if gamemesh.is_my_turn() else "Opponent’s turn"
+		var opponent := "Computer" if view.get("hasComputer") else "Opponent"
+		%Status.text = "Your turn" if gamemesh.is_my_turn() else opponent + "’s turn"
 		%Play.hide()
 		%Resign.show()
 	elif current.get("result") == null:

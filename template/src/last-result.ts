@@ -8,6 +8,9 @@ export async function findUnseenResult(session: GameSession<typeof rules>) {
   const [last] = await session.matches()
   if (!last || last.isOpen || last.id === localStorage.getItem(storageKey(session.userId))) return undefined
 
+  // A game against the computer can start just after the player has closed the tab.
+  if (last.teams.flat().length === 1) return undefined
+
   return session.open(last.id)
 }
 

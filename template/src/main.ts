@@ -38,7 +38,7 @@ async function welcome(session: GameSession<typeof rules>) {
 }
 
 async function findMatch(session: GameSession) {
-  showScreen('waiting', 'Looking for an opponent…', 'Send this page to a friend.')
+  showScreen('waiting', 'Looking for an opponent…', 'If nobody joins, you play the computer.')
 
   try {
     await session.play('duel')

@@ -15,14 +15,13 @@ export function showMatch(match: Match<typeof rules>, me: string) {
     element('me').dataset.seat = String(view.mySeat)
     element('opponent').dataset.seat = String(1 - view.mySeat)
     drawBoard(view, (column) => match.move(column).catch(showRejection))
+    showOpponent(match, me)
 
-    const status = match.turn.includes(me) ? 'Your turn' : 'Opponent’s turn'
-    showScreen('playing', status, 'Line up four discs to win.')
+    const status = match.turn.includes(me) ? 'Your turn' : `${opponentName(match)}’s turn`
+    showScreen('playing', status, `Line up four discs to ${view.hasComputer ? 'beat the computer' : 'win'}.`)
   })
 
-  match.on('roster', ({ away }) => {
-    element('opponent').textContent = away.some((userId) => userId !== me) ? 'Away' : 'Opponent'
-  })
+  match.on('roster', () => showOpponent(match, me))
 
   match.on('ended', ({ reason, result }) => {
     clearInterval(countdown)
@@ -32,6 +31,14 @@ export function showMatch(match: Match<typeof rules>, me: string) {
     else if (reason === 'left') showScreen('result', 'You lose', 'You resigned.')
     else showScreen('result', 'Game over', 'The match ended without a result.')
   })
+}
+
+function opponentName(match: Match<typeof rules>): string {
+  return match.state?.hasComputer ? 'Computer' : 'Opponent'
+}
+
+function showOpponent(match: Match<typeof rules>, me: string) {
+  element('opponent').textContent = match.away.some((userId) => userId !== me) ? 'Away' : opponentName(match)
 }
 
 function showCountdown(match: Match<typeof rules>) {

@@ -77,7 +77,8 @@ function winnersOf({ isFinished, result }: PlayedGame): string[] {
   const { winner, winners } = Object(result)
   const named: unknown[] = [winner ?? winners ?? []].flat()
   if (named.length === 0) return ['no winner']
-  return named.map((name) => (typeof name === 'string' ? name : JSON.stringify(name)))
+  // A computer's ID can start with a tab, which keeps it apart from every user ID.
+  return named.map((name) => (typeof name === 'string' ? name.trim() : JSON.stringify(name)))
 }
 
 function plural(count: number, noun: string): string {

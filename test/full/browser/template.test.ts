@@ -18,7 +18,7 @@ import {
 } from '../../support/browser/generated-game.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
-import { ROOT } from '../../support/project-files.ts'
+import { readProjectFile, ROOT } from '../../support/project-files.ts'
 
 const SESSION_NOT_FOUND = 4404
 
@@ -112,6 +112,36 @@ it('[GAME-1] a lone visitor queues again when the ticket times out', async () =>
     page.goto(url),
   ])
   await status(page, 'Looking for an opponent')
+})
+
+it('[GAME-901] a lone visitor plays the computer, resigns without a cooldown, and finishes the next game', async () => {
+  writeFileSync(join(game, 'original.json'), readProjectFile('template/queues.json'))
+  const port = String(await freePorts(1))
+  const url = `http://localhost:${port}`
+  const env = { PORT: port, MATCH_QUEUES: 'original.json', DATA_DIR: 'data.alone' }
+  await using cleanup = new AsyncDisposableStack()
+  cleanup.use(await startServing('npm start', game, url, env))
+
+  const page = await newPage()
+  await page.goto(url)
+  await drop(page, 1)
+  await page.reload()
+  await page.getByText('Computer', { exact: true }).waitFor()
+  await button(page, 'Resign').click()
+  await status(page, 'You lose')
+
+  await button(page, 'Play again').click()
+  await status(page, 'Your turn')
+  while (await button(page, 'Resign').isVisible()) {
+    const count = await discs(page).count()
+    await page.getByRole('button', { name: 'Column', disabled: false }).first().click()
+    await discs(page).nth(count).waitFor()
+    await page
+      .getByRole('status')
+      .getByText(/^(You|Draw)/)
+      .waitFor()
+  }
+  expect(await page.locator('#detail').innerText()).toMatch(/Four in a row|The board is full/)
 })
 
 describe('npm start', () => {

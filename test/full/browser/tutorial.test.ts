@@ -10,6 +10,7 @@ import {
   inTurnOrder,
   openSeats,
   openTwoTabs,
+  requireTwoPlayers,
   shell,
   startServing,
   status,
@@ -29,7 +30,7 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
 
   const browser = cleanup.use(await openBrowser())
   const newPage = async () => (await browser.newContext()).newPage()
-  // Only the ports differ from the tutorial, so that the test can run in parallel with others.
+  // The ports differ from the tutorial, so that the test can run in parallel with others.
   const [port, devPort] = [await freePorts(1), await freePorts(1)]
   const [url, devUrl] = [`http://localhost:${port}`, `http://localhost:${devPort}`]
 
@@ -46,6 +47,7 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
 
   // Create the game
   await shell(nextBlock('Terminal 1'), clone)
+  requireTwoPlayers(game)
   const dev = cleanup.use(await startServing(`${nextBlock('Terminal 1')} -- --port ${devPort}`, game, devUrl))
   const seats = await newPage()
   const [first, second] = await openSeats(seats, devUrl)

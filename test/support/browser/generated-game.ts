@@ -1,6 +1,8 @@
 // Runs and plays a project that `gamemesh new` has created.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { eventually } from '../eventually.ts'
@@ -20,10 +22,18 @@ export async function shell(commands: string, cwd: string): Promise<string> {
   return stdout
 }
 
-/** Creates, installs and builds a project. */
+/** Makes the players wait for each other. On a busy machine, each of them could otherwise get the computer. */
+export function requireTwoPlayers(folder: string): void {
+  const path = join(folder, 'queues.json')
+  const { duel } = JSON.parse(readFileSync(path, 'utf8'))
+  writeFileSync(path, JSON.stringify({ duel: { ...duel, min_players: 2 } }))
+}
+
+/** Creates, installs and builds a project whose queue requires two players. */
 export async function createGame(folder: string): Promise<void> {
   await shell(`./bin/gamemesh.js new '${folder}'`, ROOT)
   await shell('npm install --prefer-offline --no-audit && npm run build', folder)
+  requireTwoPlayers(folder)
 }
 
 /** Runs shell commands until the result is disposed of, which acts as Ctrl-C. Resolves once `url` responds. */

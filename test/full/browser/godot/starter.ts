@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { shell } from '../../../support/browser/generated-game.ts'
+import { requireTwoPlayers, shell } from '../../../support/browser/generated-game.ts'
 import { ROOT } from '../../../support/project-files.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { freePorts } from '../../../support/ports.ts'
@@ -40,6 +40,7 @@ export async function buildStarter(folder: string): Promise<void> {
   symlinkSync(join(ROOT, 'dist/client'), path('node_modules/@gamemesh/client'))
   symlinkSync(join(ROOT, 'node_modules/vite'), path('node_modules/vite'))
 
+  requireTwoPlayers(folder)
   renameSync(path('rules.ts'), path('starter-rules.ts'))
   writeFileSync(path('rules.ts'), LOGGING_RULES)
   edit('src/match.ts', /function showMatch.*/, RECORD_MATCH)
