@@ -45,6 +45,9 @@ export type ServerFailure = (typeof SERVER_FAILURES)[number]
 export const DELAYS = ['request backlog', 'slow store'] as const
 export type Delay = (typeof DELAYS)[number]
 
+export const TASK_ENDINGS = ['players stay', 'players disconnect', 'one server remains'] as const
+export type TaskEnding = (typeof TASK_ENDINGS)[number]
+
 /**
  * A crash point that is enabled at `atMs`. Servers pass the point safely `passes` times. The next server that reaches
  * the point crashes.
@@ -95,6 +98,8 @@ export interface FleetPlan {
   readonly testsLog?: true
   /** Set if this run tests asynchronous matches. */
   readonly asyncMatches?: AsyncPlan
+  /** Set if this run tests tasks. It says what happens when the faults end. */
+  readonly taskEnding?: TaskEnding
 }
 
 export interface AsyncPlan {

@@ -9,6 +9,7 @@ import type { ServerRegistry } from '../../../../src/backend/regions/discovery/s
 import { type ComposedServer, composeServer } from '../../../../src/backend/wiring/compose-server.ts'
 import type { ComposeDeps } from '../../../../src/backend/wiring/deps.ts'
 import type { Allocator, MatchStore, WebhookClient } from '../../../../src/backend/matches/ports.ts'
+import type { OnTask } from '../../../../src/backend/matches/tasks/on-task.ts'
 import type { Queues } from '../../../../src/backend/matchmaking/queue.ts'
 import type { RegionalConfig, ServerConfig } from '../../../../src/backend/config/server-config.ts'
 import { openMeshNode } from '../../../../src/backend/startup/mesh-node.ts'
@@ -39,12 +40,13 @@ interface ServerLocation {
   readonly mainUrl?: string
 }
 
-/** The queues, the allocator and the webhook receiver that a game studio provides for matchmaking. */
+/** The queues, the allocator, the webhook receiver and the hook that a game studio provides for matchmaking. */
 export interface Studio {
   readonly queues: Queues
   /** Returns an allocator client for the given server process. */
   allocator(simProcess: SimProcess): Allocator
   webhooks(simProcess: SimProcess): WebhookClient
+  onTask?(runtime: Runtime): OnTask
 }
 
 export const NO_STUDIO: Studio = {
@@ -258,6 +260,7 @@ export class FleetServer {
         store: this.#sabotage.matches?.(matches, server) ?? matches,
         allocator: this.#sabotage.allocator?.(allocator, server) ?? allocator,
         webhooks: this.#sabotage.webhooks?.(webhooks, server) ?? webhooks,
+        onTask: this.#studio.onTask?.(runtime),
         tokenKey: 'simulated',
       },
       config: this.#config(),

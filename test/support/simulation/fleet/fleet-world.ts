@@ -18,6 +18,8 @@ import { LiveHistory } from './history/feeds.ts'
 import { History, type Input } from './history/history.ts'
 import { MeshLinks } from './mesh-links.ts'
 
+const STEP_MS = 1_000
+
 /** Encodes the operation number in the request ID. The main server preserves that ID when it forwards the request. */
 export function toRequestId(operation: number): string {
   return `operation-${operation}`
@@ -54,6 +56,24 @@ export interface FleetResult {
   readonly violations: readonly Violation[]
 }
 
+/** Returns the result of a run that tests only matches. */
+export function matchResult(
+  operations: number,
+  violations: readonly Violation[],
+  matchmaking: Counts = {},
+): FleetResult {
+  return {
+    operations,
+    responded: operations,
+    responses: {},
+    sessions: 0,
+    deleted: 0,
+    relocations: 0,
+    matchmaking,
+    violations,
+  }
+}
+
 /** The state that all servers and clients share: the clock, the network, the database and the run's history. */
 export class FleetWorld {
   readonly seed: number
@@ -82,6 +102,8 @@ export class FleetWorld {
   readonly crashes = new CrashPlan(this.crashPointsHit)
   /** The errors from all server logs. */
   readonly errors: string[] = []
+  /** Matches the errors that the run causes on purpose, which `errors` omits. */
+  expectedErrors: RegExp | undefined
 
   constructor(seed: number, plan: FleetPlan, show?: (line: string) => void) {
     this.seed = seed
@@ -117,6 +139,14 @@ export class FleetWorld {
     return EPOCH_MS + this.scheduler.nowMs
   }
 
+  /** Stops early once `isDone` returns true. */
+  async runFor(durationMs: number, isDone: () => boolean): Promise<void> {
+    const { scheduler } = this
+    const endMs = scheduler.nowMs + durationMs
+    while (scheduler.nowMs < endMs && !isDone())
+      await scheduler.runUntil(Math.min(endMs, scheduler.nowMs + STEP_MS))
+  }
+
   fault(what: string, detail = ''): void {
     this.injectedFaults.add(what)
     this.trace.add('world', `${what} ${detail}`)
@@ -127,7 +157,7 @@ export class FleetWorld {
     const add = (level: string) => (message: string, fields?: object) => {
       const line = `${level} ${message} ${JSON.stringify(fields)}`
       this.trace.add(name, line)
-      if (level === 'error') this.errors.push(`${name} ${line}`)
+      if (level === 'error' && !this.expectedErrors?.test(line)) this.errors.push(`${name} ${line}`)
     }
     const log: Logger = {
       debug: add('debug'),

@@ -13,6 +13,7 @@ import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
 import { LogFleet } from './log/log-fleet.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
+import { TaskFleet } from './tasks/task-fleet.ts'
 import { DeadlineFleet } from './turns/deadline-fleet.ts'
 import { PresenceFleet } from './turns/presence-fleet.ts'
 import { TurnFleet } from './turns/turn-fleet.ts'
@@ -92,7 +93,8 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 }
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
-  const { asyncMatches, testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  const { taskEnding, asyncMatches, testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  if (taskEnding) return new TaskFleet(world, taskEnding, sabotage)
   if (asyncMatches) return new AsyncFleet(world, asyncMatches, sabotage)
   if (testsLog) return new LogFleet(world, sabotage)
   if (delays) return new DeadlineFleet(world, delays, sabotage)

@@ -13,6 +13,7 @@ export type FleetRule =
   | ClockRule
   | LogRule
   | AsyncRule
+  | TaskRule
 
 type RecoveryRule =
   | 'a client request never completed'
@@ -128,6 +129,11 @@ type AsyncRule =
   | 'a player has two open seats in one match'
   | 'an open turn was never notified'
   | 'a notification does not match a committed turn'
+
+type TaskRule =
+  | 'a task was answered twice'
+  | 'an answer was applied to another task'
+  | 'a pending task was never answered'
 
 type MatchRule =
   | 'a write of a row expires before an earlier one'

@@ -23,6 +23,7 @@ import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { LOG_BUGS } from './log-bugs.ts'
+import { TASK_BUGS } from './task-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { RELOCATION_BUGS } from './relocation-bugs.ts'
 import {
@@ -327,5 +328,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...MATCH_BUGS,
   ...LOBBY_BUGS,
   ...LOG_BUGS,
+  ...TASK_BUGS,
   ...ASYNC_BUGS,
 ]

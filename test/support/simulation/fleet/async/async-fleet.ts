@@ -9,7 +9,7 @@ import type { StatementName } from '../database/faults.ts'
 import { ALL_REPLICAS } from '../database/sites.ts'
 import { type AsyncPlan, type FleetPlan, pick } from '../fleet-plan.ts'
 import { createServers, type FleetServer, NO_STUDIO, type Sabotage } from '../fleet-server.ts'
-import type { FleetResult, FleetWorld } from '../fleet-world.ts'
+import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
 import { WorldFaults } from '../world-faults.ts'
 import { AsyncHistory, TOLERANCE_MS } from './async-history.ts'
 import { AsyncPlayer, QUEUE } from './async-player.ts'
@@ -30,7 +30,6 @@ const RECEIVER_RECOVERY_MS = 15_000
 const SETTLE_MS = 60_000
 /** Allows time for a cooldown as well. */
 const FINISH_MS = 120_000
-const STEP_MS = 1_000
 
 /** Each day, a server crashes at a few of these. A crash after a reminder falls between the reminder and its write. */
 const CRASH_STATEMENTS: readonly StatementName[] = [
@@ -219,23 +218,11 @@ export class AsyncFleet {
 
   /** Stops early once `isDone` returns true, or at the first violation. */
   async #runFor(durationMs: number, isDone = () => false): Promise<void> {
-    const { scheduler } = this.#world
-    const endMs = scheduler.nowMs + durationMs
-    while (scheduler.nowMs < endMs && !this.#hasFailed && !isDone())
-      await scheduler.runUntil(Math.min(endMs, scheduler.nowMs + STEP_MS))
+    await this.#world.runFor(durationMs, () => this.#hasFailed || isDone())
   }
 
   #report(): FleetResult {
     const { commits, situations, violations } = this.#history
-    return {
-      operations: commits,
-      responded: commits,
-      responses: {},
-      sessions: 0,
-      deleted: 0,
-      relocations: 0,
-      matchmaking: situations.counts(),
-      violations,
-    }
+    return matchResult(commits, violations, situations.counts())
   }
 }

@@ -3,7 +3,7 @@ import { directRules } from '../../../direct-rules.ts'
 import { testQueues } from '../../../memory-matches.ts'
 import { type FleetPlan, pick } from '../fleet-plan.ts'
 import { createServers, type FleetServer, NO_STUDIO, type Sabotage } from '../fleet-server.ts'
-import type { FleetResult, FleetWorld } from '../fleet-world.ts'
+import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
 import { WorldFaults } from '../world-faults.ts'
 import { LogHistory } from './log-history.ts'
 import { LogPlayer } from './log-player.ts'
@@ -14,7 +14,6 @@ const PLAYERS = 4
 const START_MS = 60_000
 /** Allows time to recover, and to play a whole match. */
 const FINISH_MS = 180_000
-const STEP_MS = 1_000
 
 /** The other faults are those of the seed. */
 export const LOG_PLAN: Partial<FleetPlan> = {
@@ -82,23 +81,11 @@ export class LogFleet {
 
   /** Stops early once `isDone` returns true, or at the first violation. */
   async #runFor(durationMs: number, isDone: () => boolean): Promise<void> {
-    const { scheduler } = this.#world
-    const endMs = scheduler.nowMs + durationMs
-    while (scheduler.nowMs < endMs && this.#history.violations.length === 0 && !isDone())
-      await scheduler.runUntil(Math.min(endMs, scheduler.nowMs + STEP_MS))
+    await this.#world.runFor(durationMs, () => this.#history.violations.length > 0 || isDone())
   }
 
   #report(): FleetResult {
     const { version, situations, violations } = this.#history
-    return {
-      operations: version,
-      responded: version,
-      responses: {},
-      sessions: 0,
-      deleted: 0,
-      relocations: 0,
-      matchmaking: situations.counts(),
-      violations,
-    }
+    return matchResult(version, violations, situations.counts())
   }
 }

@@ -6,7 +6,7 @@ import { testQueues } from '../../../memory-matches.ts'
 import { DATA_CENTERS } from '../database/sites.ts'
 import { type FleetPlan, pick, type TotalOutage } from '../fleet-plan.ts'
 import { createServers, type FleetServer, NO_STUDIO, type Sabotage } from '../fleet-server.ts'
-import type { FleetResult, FleetWorld } from '../fleet-world.ts'
+import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
 import type { FleetRule } from '../rules.ts'
 import { TurnPlayer } from './turn-player.ts'
 import { TURN_MS, TURN_RULES, type TurnState } from './turn-rules.ts'
@@ -27,16 +27,7 @@ export function turnsPlan(...totalOutages: TotalOutage[]): Partial<FleetPlan> {
 
 export function turnsResult(states: readonly TurnState[], violations: Violation[]): FleetResult {
   const turns = states.reduce((sum, { turn }) => sum + turn, 0)
-  return {
-    operations: turns,
-    responded: turns,
-    responses: {},
-    sessions: 0,
-    deleted: 0,
-    relocations: 0,
-    matchmaking: {},
-    violations,
-  }
+  return matchResult(turns, violations)
 }
 
 /** Checks that an outage of the whole store or cluster costs no turn, and that the match clock runs at all other times. */
