@@ -10,9 +10,11 @@ import {
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
 import { WAITING_LOBBY_AFTER_MS } from '../../../src/backend/matchmaking/waiting-lobby.ts'
-import type { Match } from '../../../src/backend/matches/match.ts'
+import type { Match, PendingTask } from '../../../src/backend/matches/match.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
+import { pendingTask } from '../../../src/backend/matches/tasks/task.ts'
 import { readRow } from '../../../src/backend/matches/versioned-rows.ts'
+import { tryParseJson } from '../../../src/base/exact-json.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
@@ -46,7 +48,10 @@ interface UnusedMatch {
  */
 async function startServer() {
   const asyncQueues = testQueues({ name: 'daily', isAsync: true, rules: directRules(secretRules) })
-  const server = matchServer('protected', { queues: new Map([...QUEUES, ...asyncQueues]) })
+  const server = matchServer('protected', {
+    queues: new Map([...QUEUES, ...asyncQueues]),
+    onTask: () => 'done',
+  })
   const { advance, app, lines } = server
   await advance(0)
 
@@ -471,6 +476,37 @@ const targets: Record<string, Target<Server>> = {
     server.meshEvents().onMessage('matches', json)
     assert.equal(bodyOf(await server.request(`GET ${path}/log`)).entries.length, 3)
     return parseMatchMessage(json, () => {}).rows.length > 0
+  },
+  async 'the task in a row from another server'(server, mutate, id) {
+    const { request, store, advance, meshEvents } = server
+    const { path, view } = await server.newMatch(id, 'secrets')
+    const stored = (await server.readStored(view.match_id)) ?? assert.fail()
+
+    // The task is overdue, so this server computes a takeover from its fields.
+    const run = { server: 'peer', startAtMs: 1, retryAtMs: 1 }
+    const task: Required<PendingTask> = { id, json: '7', createdAtMs: 1, attempt: 1, run }
+    const sample = { task, taskRunCount: 1, taskStartsMs: [1] }
+    const fields = Object(mutate(sample))
+    const version = stored.version + 1
+    const json = toJson({ rows: [{ ...fields, ...stored, version }], versions: [] })
+
+    // A server sends only rows that it has committed.
+    const [row] = parseMatchMessage(json, () => {}).rows
+    if (row)
+      await withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
+        store.compareAndSet('matches', row.matchId, stored.version, { version, data: toJson(row) }, deadline),
+      )
+    meshEvents().onMessage('matches', json)
+    await advance(FOLLOW_TICK_MS)
+
+    const { state } = bodyOf(await request(`POST ${path}/end`, toJson({ result: null })))
+    if (fields === sample) assert.deepEqual(state.events, ['start', 'answer'])
+    // A task that is not JSON must fail like any other task.
+    if (tryParseJson(pendingTask(row)?.json ?? '0') === undefined) {
+      const errors = server.lines.splice(0).filter(({ level }) => level === 'error')
+      for (const { message } of errors) assert.match(message, /^a task failed/)
+    }
+    return row !== undefined
   },
   async 'an offer of free seats'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
     // The match does not exist, so no offer may seat the ticket.

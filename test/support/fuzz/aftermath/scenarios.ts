@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { MAX_TAIL_BYTES } from '../../../../src/backend/matches/log/match-log.ts'
 import { MAX_SUMMARY_BYTES } from '../../../../src/backend/matches/rules/reduce.ts'
+import type { TaskRequest } from '../../../../src/backend/matches/tasks/on-task.ts'
 import { toParameter } from '../mutations.ts'
 import { type Exact, isAccepted } from '../properties.ts'
 import { type Client, playerPath } from './client.ts'
@@ -9,6 +10,8 @@ import { rowName } from './stored-server.ts'
 const TIMER_MS = 15_000
 /** The rules fail on a larger summary, and JSON can take six bytes for a character. */
 const MAX_SUMMARY_LENGTH = Math.floor((MAX_SUMMARY_BYTES - 2) / 6)
+/** A task and its answer must fit in one log entry. */
+const MAX_TASK_LENGTH = 128
 const PADDING = 'x'.repeat(MAX_TAIL_BYTES / 4)
 /** With `PADDING`, these moves fill the row's log, which then moves to a chunk. */
 const MOVES = 5
@@ -30,15 +33,16 @@ function findStartedMatch(client: Client, userId: string): Promise<Exact> {
   })
 }
 
-/** The rules return the `outcome` of a move. */
-async function move(client: Client, match: Exact, userId: string, outcome: () => object): Promise<void> {
+/** The rules return the `outcome` of a move. Resolves with the outcome that was accepted. */
+async function move(client: Client, match: Exact, userId: string, outcome: () => object): Promise<Exact> {
   const { state_version } = await client.send(`GET ${matchPath(match)}?user_id=${toParameter(userId)}`)
-  await client.send(`POST ${matchPath(match)}/moves`, {
+  const { sent } = await client.send(`POST ${matchPath(match)}/moves`, {
     user_id: userId,
     state_version,
     update_id: client.name,
     move: () => ({ outcome: outcome() }),
   })
+  return sent.move.outcome
 }
 
 /** Plays until the log has a chunk and a sweep has fired a timer. Half of the matches are left running. */
@@ -64,6 +68,33 @@ async function play(client: Client, match: Exact, users: readonly [string, strin
   studio.rejectNext.add(match.match_id)
   await move(client, match, userId, () => ({ result: client.name() }))
   await client.waitForEvent('match.ended', match.match_id)
+}
+
+/** Starts a match whose task stays pending, because the hook fails. Returns the hook's argument. */
+export async function startPendingTask(client: Client, queue: string): Promise<TaskRequest> {
+  const { failTasksOf, taskCalls } = client.server.studio
+  const { match, users } = await matchStrangers(client, queue)
+  failTasksOf.add(match.match_id)
+
+  const { task } = await move(client, match, users[0], () => ({ task: client.json(MAX_TASK_LENGTH)() }))
+  const call = await client.waitFor('the task', () =>
+    taskCalls.find(({ matchId }) => matchId === match.match_id),
+  )
+  assert.equal(JSON.stringify(call.task), JSON.stringify(task))
+  return call
+}
+
+/** Waits for a sweep to run the task again. The rules must then have received it and its answer once, and unchanged. */
+export async function expectAnswer(client: Client, { matchId, task }: TaskRequest): Promise<void> {
+  const { rows, operator } = client.server
+  // A request for the match would take over the task itself.
+  await client.waitFor('the answer', () => /"answer\\?"/.test(rows.get(rowName('matches', matchId)) ?? ''))
+
+  const { entries } = await client.send(`GET /game/matches/${matchId}/log`, {}, operator)
+  assert.equal(
+    JSON.stringify(entries.map(({ data }: Exact) => data)),
+    JSON.stringify([{ type: 'answer', task, answer: [task] }]),
+  )
 }
 
 /** Each scenario sends only valid requests, in which every free-form string is hostile. */
@@ -161,6 +192,14 @@ export const SCENARIOS: Readonly<Record<string, (client: Client) => Promise<void
     const match = await findStartedMatch(client, users[1])
     assert.equal(match.match_id, lobby.match_id)
     await play(client, match, users)
+  },
+
+  async 'a task that is answered, and one that stays pending'(client) {
+    const [first, second] = client.flipCoin() ? ['live', 'daily'] : ['daily', 'live']
+    const call = await startPendingTask(client, first)
+    client.server.studio.failTasksOf.delete(call.matchId)
+    await startPendingTask(client, second)
+    await expectAnswer(client, call)
   },
 
   async 'waiting lobbies that nobody joins'(client) {

@@ -3,6 +3,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createApp } from '../../../../src/backend/app.ts'
 import { loadConfig } from '../../../../src/backend/index.ts'
 import type { AllocationRequest, MatchStore } from '../../../../src/backend/matches/ports.ts'
+import type { Rules } from '../../../../src/backend/matches/rules/rules.ts'
+import type { TaskRequest } from '../../../../src/backend/matches/tasks/on-task.ts'
 import { openServices } from '../../../../src/backend/startup/open-services.ts'
 import { composeServer } from '../../../../src/backend/wiring/compose-server.ts'
 import { Lifecycle } from '../../../../src/base/lifecycle.ts'
@@ -25,7 +27,14 @@ const TIMEOUT_MS = 10 * 60_000
 /** Both sweeps of sessions are off by default. */
 const SETTINGS = { SESSION_TTL_SECONDS: '3600', SESSION_RETENTION_DAYS: '30' }
 
-const rules = directRules(secretRules)
+/** The log shows the answers that the rules have received. */
+const rules = directRules({
+  ...secretRules,
+  reduce: (state, event, context) => ({
+    ...secretRules.reduce(state, event, context),
+    ...(event.type === 'answer' && { log: [{ data: event }] }),
+  }),
+} satisfies Rules<secretRules.State>)
 const webhook = 'http://studio.test/events'
 const QUEUES = testQueues(
   { name: 'shared', webhook },
@@ -34,7 +43,7 @@ const QUEUES = testQueues(
   { name: 'hosted', allocator: 'http://studio.test/allocate' },
 )
 
-const EXPECTED_WARNING = /authentication is off|too many rejected|the receiver is busy/
+const EXPECTED_WARNING = /authentication is off|too many rejected|the (receiver|hook) is busy/
 /** The sweeps log their failures at the debug level, because they take them for an outage of the store. */
 const LOGGED_BUG = new RegExp(`^\\{"level":"(warn|error)"|"message":"[^"]*failed|${ENGINE_ERROR.source}`)
 
@@ -131,12 +140,15 @@ export async function startStoredServer(store: Env, startMs: number, seed: numbe
   }
 }
 
-/** A studio's allocator and webhook receiver. */
+/** A studio's allocator, webhook receiver and task hook. */
 function createStudio() {
   const allocations = new Map<string, AllocationRequest>()
   /** The receiver rejects the next webhook for each of these matches, so that a sweep must retry it. */
   const rejectNext = new Set<string>()
   const events: Exact[] = []
+  /** The hook fails for these matches, so that their tasks stay pending. */
+  const failTasksOf = new Set<string>()
+  const taskCalls: TaskRequest[] = []
 
   const allocator = {
     async allocate(_url: string, request: AllocationRequest) {
@@ -151,7 +163,12 @@ function createStudio() {
       events.push(event)
     },
   }
-  return { ports: { allocator, webhooks }, allocations, events, rejectNext }
+  function onTask(request: TaskRequest) {
+    taskCalls.push(request)
+    if (failTasksOf.has(request.matchId)) throw new Error('the hook is busy')
+    return [request.task]
+  }
+  return { ports: { allocator, webhooks, onTask }, allocations, events, rejectNext, failTasksOf, taskCalls }
 }
 
 /** Keeps the promises of the port's methods in `calls` until they settle. */
