@@ -21,10 +21,10 @@ async function connectPlayer(cluster: NewerCluster, id: string, region: string) 
     sessionPath,
     request,
     enter: (queue: string) => request(`PUT /game/players/${id}/ticket`, { queue, latencies_ms: { eu: 20 } }),
-    move: (matchId: string, updateId: string) =>
+    move: (matchId: string, updateId: string, move: unknown = 1) =>
       request(`POST /game/matches/${matchId}/moves`, {
         user_id: id,
-        move: 1,
+        move,
         update_id: updateId,
         state_version: 0,
       }),
@@ -77,6 +77,13 @@ async function playAsyncMatch(cluster: NewerCluster, ann: Player, bob: Player): 
   const matchId = await startMatch(cluster, 'letters', [ann, bob])
   await bob.say({ type: 'watch_matches', ids: [matchId] })
   expect(JSON.stringify(await pushed(cluster, bob, () => ann.move(matchId, 'first')))).toContain('move ann')
+}
+
+async function runTask(cluster: NewerCluster, ann: Player, cid: Player): Promise<void> {
+  const matchId = await startMatch(cluster, 'duel', [ann, cid])
+  const moved = await pushed(cluster, cid, () => ann.move(matchId, 'first', { outcome: { task: 'think' } }))
+  expect(JSON.stringify(moved)).toContain('answer')
+  expect(cluster.sent.get('matches')?.join()).toContain('think')
 }
 
 async function watchScores(cluster: NewerCluster, ann: Player, bob: Player, cid: Player): Promise<void> {
@@ -165,6 +172,7 @@ it('[UPG-30] servers work together if every message between them has unknown fie
   await watchScores(cluster, ann, bob, cid)
   await relocate(cluster, bob)
   await queryServers(cluster)
+  await runTask(cluster, ann, cid)
 
   expect(cluster.discards).toEqual([])
   expect(cluster.lines.filter(({ level }) => level === 'warn' || level === 'error')).toEqual([])

@@ -171,7 +171,7 @@ export class NewerCluster {
       store: this.#sessions,
       storeInfo: { kind: 'memory', nodes: () => ({ up: 1, total: 1 }) },
       players: this.#players,
-      matchmaking: memoryMatchPorts({ queues: QUEUES, store: this.#matchStore() }),
+      matchmaking: memoryMatchPorts({ queues: QUEUES, store: this.#matchStore(), onTask: () => 'done' }),
       client: this.#client(),
       registry: this.#registry(),
       openMesh: async (events) => {

@@ -4,6 +4,7 @@ import { directRules } from '../../support/direct-rules.ts'
 import { FUTURE, FutureFields, objectsIn } from '../../support/future-fields.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
+import * as secretRules from '../../support/secret-rules.ts'
 import { OPERATOR, playerToken } from '../../support/backend/match-fixture.ts'
 import { dailyQueue, turnRules } from '../backend/matches/async/fixture.ts'
 import { olderServer } from './older-server.ts'
@@ -20,7 +21,12 @@ const TABLES: readonly (MatchTable | EntryTable)[] = [
 ]
 
 /** Each of these describes one event, and the next event replaces all of it. */
-const REPLACED = ['matches.members[].lobbyUpdate', 'matches.openTurn', 'matches.rematchOffer']
+const REPLACED = [
+  'matches.members[].lobbyUpdate',
+  'matches.openTurn',
+  'matches.rematchOffer',
+  'matches.task.run',
+]
 
 /** The flows must rewrite at least these objects. */
 const REWRITTEN = [
@@ -35,6 +41,8 @@ const REWRITTEN = [
   'matches.log.tail[]',
   'matches.members[]',
   'matches.members[].departure',
+  'matches.task',
+  'matches.task.run',
   'matches.wait',
   'tickets',
   'tickets.history',
@@ -110,6 +118,7 @@ function createGame() {
   const output: unknown[] = []
   const webhooks: string[] = []
   const fleet = { serverToken: '', next: { kind: 'ready', server: {} } as Allocation }
+  let taskRuns = 0
   const server = olderServer({
     store: shared.store,
     queues: testQueues(
@@ -117,8 +126,14 @@ function createGame() {
       { name: 'pairs', teamSize: 2, minPlayers: 4 },
       { name: 'turns', webhook: 'http://studio', rules: directRules({ ...turnRules(), spectate: () => 0 }) },
       { name: 'hosted', allocator: 'http://allocator' },
+      { name: 'tasks', rules: directRules(secretRules) },
       dailyQueue(),
     ),
+    onTask(request) {
+      output.push(request)
+      if (++taskRuns === 1) throw new Error('the first run fails')
+      return 'done'
+    },
     allocator: {
       async allocate(_url, request) {
         output.push(request)
@@ -209,6 +224,18 @@ async function playWithRules({ as, send, putTicket, pass, connect, openLobby }: 
   expect(await putTicket('dan', { rematch_of: matchId })).toMatchObject({ match: { status: 'running' } })
 }
 
+async function playWithTask({ as, send, pass, openLobby }: Game): Promise<void> {
+  const path = await openLobby('tasks', 'ida', 'jon')
+  await as('ida', `POST ${path}/start`, {})
+
+  // The task outlasts a move that omits it, a move that repeats it, and a takeover.
+  for (const task of [{ depth: 1 }, undefined, { depth: 1 }])
+    await as('ida', `POST ${path}/moves`, { state_version: 1, move: { outcome: { task } } })
+  expect(await send(OPERATOR, `GET ${path}`)).toMatchObject({ task: { attempt: 1 } })
+  await pass(60_000)
+  expect((await as('jon', `GET ${path}`)).state.events).toContain('answer')
+}
+
 async function playOnGameServers({ as, send, fleet, pass, openLobby }: Game): Promise<void> {
   const path = await openLobby('hosted', 'eve', 'fay')
   await as('eve', `POST ${path}/start`, {})
@@ -242,7 +269,13 @@ async function playAsynchronously({ as, putTicket, readTicket, pass }: Game): Pr
 
 it('[UPG-7] a server keeps the fields that a newer server adds to every row, and reveals none of them', async () => {
   const game = createGame()
-  for (const play of [playWithSharedState, playWithRules, playOnGameServers, playAsynchronously])
+  for (const play of [
+    playWithSharedState,
+    playWithRules,
+    playWithTask,
+    playOnGameServers,
+    playAsynchronously,
+  ])
     await play(game)
 
   expect([...game.lost].filter((path) => !REPLACED.includes(path))).toEqual([])
