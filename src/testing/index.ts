@@ -20,10 +20,14 @@ export type { MatchOptions, TestLogEntry, TestMatch, TestNotification, TestPlaye
  * assert.deepEqual(match.result, { winner: first, reason: 'timeout' })
  * ```
  */
-export async function startMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown>(
-  rules: string | URL,
-  options: MatchOptions,
-): Promise<TestMatch<State, Move, View, LogData>> {
+export async function startMatch<
+  State = unknown,
+  Move = unknown,
+  View = unknown,
+  LogData = unknown,
+  Task = unknown,
+  Answer = unknown,
+>(rules: string | URL, options: MatchOptions): Promise<TestMatch<State, Move, View, LogData, Task, Answer>> {
   // oxlint-disable-next-line no-console -- test runners show console output next to its test
   return new TestMatch(loadTestRules(rules), options, (line) => console.log(line))
 }

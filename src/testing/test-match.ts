@@ -1,6 +1,6 @@
 import { MAX_DURATION_MS, MAX_IDLE_MS } from '../backend/matches/async/async-match.ts'
 import { MIN_AHEAD_MS } from '../backend/matches/async/async-reminders.ts'
-import { MatchRejectedError } from '../backend/matches/errors.ts'
+import { MatchRejectedError, RulesRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
 import {
   filterForPlayer,
@@ -31,8 +31,9 @@ import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rule
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
 import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
-import { pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
+import { MAX_RUNS_WITHOUT_MOVE, pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
+import { errorMessage } from '../base/errors.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
 import type { TestRules } from './load-rules.ts'
@@ -45,6 +46,7 @@ const START_MS = Date.UTC(2030, 0, 1)
 const STUCK_AFTER_MS = 10 * 60_000
 const STUCK_AFTER_TIMERS = 1_000
 const DAY_MS = 24 * 3_600_000
+const TASK_WAITS = `the task waits for a player's move, because ${MAX_RUNS_WITHOUT_MOVE} tasks have run without one`
 
 /** The most permissive queue. The settings for game servers have no effect. */
 const QUEUE = {
@@ -94,7 +96,10 @@ export interface MatchOptions {
   readonly async?: boolean
   /** Starts the match with backfill on, as the queue setting does. */
   readonly backfill?: boolean
-  /** `assertNotStuck` counts on backfill only while a seat is free. Defaults to the number of players. */
+  /**
+   * Defaults to the number of players. `assertNotStuck` counts on backfill only while a seat is free. Unless you set the
+   * players' teams, each free seat is an empty team.
+   */
   readonly seats?: number
 }
 
@@ -102,7 +107,14 @@ export interface MatchOptions {
  * A match on the production rules engine, in virtual time. A rejected action throws an error with the message and
  * `code` that a player would get. Any failure that a server would log throws a `RulesBugError`.
  */
-export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData = unknown> {
+export class TestMatch<
+  State = unknown,
+  Move = unknown,
+  View = unknown,
+  LogData = unknown,
+  Task = unknown,
+  Answer = unknown,
+> {
   readonly #rules: TestRules
   readonly #runner: TestRunner
   readonly #queue: MatchConfig
@@ -142,11 +154,13 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
       ...silentLogger,
       info: (_message, fields) => print?.(String(fields?.['output'])),
     })
+    // By default, a lone player faces an empty team, so that `join()` seats an opponent.
+    const hasTeams = players.some((player) => typeof player !== 'string' && player.team !== undefined)
     this.#queue = {
       ...QUEUE,
       isAsync: isAsync || undefined,
       name: queue,
-      teams: Math.max(...members.map(({ team }) => team + 1)),
+      teams: hasTeams ? Math.max(...members.map(({ team }) => team + 1)) : Math.max(2, seats, members.length),
       rules: { digest: rules.digest, createRunner: () => this.#runner },
     }
 
@@ -229,9 +243,14 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
   }
 
   /** The pending task, as `onTask` would receive it, or undefined if there is none. */
-  get task(): unknown {
+  get task(): Task | undefined {
     const task = pendingTask(this.#match)
-    return task && parseWithEscapedKeys(task.json)
+    return task && (parseWithEscapedKeys(task.json) as Task)
+  }
+
+  /** Whether a server would run a task now. After 200 tasks without a player's move, the next one waits for a move. */
+  get awaitsAnswer(): boolean {
+    return pendingTask(this.#match)?.run !== undefined
   }
 
   /** Returns what the player sees, as `match.state` does in a client. */
@@ -272,12 +291,17 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#act((engine, match) => engine.apply(match, { type: 'move', userId, move: sent }, this.#nowMs))
   }
 
-  /** Answers the pending task, as `onTask` would. If the rules reject the answer, it throws, and the task stays pending. */
-  answer(answer: unknown): void {
+  /**
+   * Answers the pending task, as `onTask` would. If the rules return an error, it throws that message, as `move()` does.
+   * If they fail, it throws a `RulesBugError`. In both cases, the task stays pending.
+   */
+  answer(answer: Answer): void {
     const task = pendingTask(this.#match)
     if (!task) throw new TypeError('the match has no pending task')
+    if (!task.run) throw new TypeError(TASK_WAITS)
 
-    this.#act((engine, match) => engine.answer(match, task.id, serializeAnswer(answer), this.#nowMs))
+    const answerJson = serializeOrReject(answer)
+    this.#act((engine, match) => engine.answer(match, task.id, answerJson, this.#nowMs))
   }
 
   /** Seats a player, by default on the smallest team. Backfill must be on. */
@@ -349,7 +373,10 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     )
   }
 
-  /** Throws if waiting neither ends the match nor lets anyone join or make one of their `moves`. Leaves the match unchanged. */
+  /**
+   * Throws if waiting neither ends the match nor lets anyone join or make one of their `moves`. A match that awaits the
+   * answer to a task is not stuck. Leaves the match unchanged.
+   */
   assertNotStuck(): void {
     const saved = {
       match: this.#match,
@@ -365,8 +392,9 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
         waitedMs < 2 * DAY_MS
           ? `${Math.round(waitedMs / 60_000)} minutes`
           : `${Math.round(waitedMs / DAY_MS)} days`
+      const cause = this.task === undefined ? '' : `; ${TASK_WAITS}`
       throw new RulesBugError(
-        `the game is stuck: after ${waited} of waiting, it has no result and no player can move`,
+        `the game is stuck: after ${waited} of waiting, it has no result and no player can move${cause}`,
       )
     } finally {
       this.#match = saved.match
@@ -398,7 +426,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     this.#nowMs = endMs
   }
 
-  /** Returns true as soon as the rules accept a move, wait for a new player or end the match. */
+  /** Returns true as soon as the rules accept a move, wait for a new player or an answer, or end the match. */
   #canProgress(): boolean {
     for (const userId of awayUserIds(this.#match)) catchRejection(() => this.back(userId))
 
@@ -406,7 +434,7 @@ export class TestMatch<State = unknown, Move = unknown, View = unknown, LogData 
     for (let timers = 0; this.#nowMs <= deadlineMs || timers < STUCK_AFTER_TIMERS; timers++) {
       if (this.endReason) return this.endReason !== 'expired'
       if (this.backfill && this.players.length < this.#seats) return true
-      if (this.#tryAnyMove()) return true
+      if (this.awaitsAnswer || this.#tryAnyMove()) return true
 
       // Rules can make a player wait without setting a timer.
       const { timerAtMs } = this
@@ -494,7 +522,10 @@ function notInMatch(userId: string): MatchRejectedError {
   return new MatchRejectedError('forbidden', `${userId} is not in the match.`)
 }
 
-function throwFailure(_message: string, { step, error, stack }: LogFields = {}): never {
+function throwFailure(_message: string, { step, error, stack, rejected }: LogFields = {}): never {
+  // A server logs a rejected answer as a failure, but rules are right to reject an invalid one.
+  if (step === 'answer' && rejected) throw new RulesRejectedError(String(error))
+
   throw new RulesBugError(
     `${step === 'view' || step === 'spectate' ? step : `the ${step} event`} failed: ${error}`,
     String(stack ?? ''),
@@ -531,4 +562,12 @@ function serializeInput(name: string, schema: typeof moveRequest.shape.move, val
   if (!parsed.success)
     throw new MatchRejectedError('invalid_request', `${name} ${parsed.error.issues[0]?.message}`)
   return parsed.data
+}
+
+function serializeOrReject(answer: unknown): string {
+  try {
+    return serializeAnswer(answer)
+  } catch (error) {
+    throw new MatchRejectedError('invalid_request', errorMessage(error))
+  }
 }

@@ -1,6 +1,9 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { readQueueFile } from '../../backend/config/queue-file.ts'
+import type { OnTask } from '../../backend/matches/tasks/on-task.ts'
+import { errorMessage } from '../../base/errors.ts'
 import { jsonOrString } from '../../platform/config/parsers.ts'
 import { file } from '../../platform/config/settings.ts'
 import { loadTestRules, type TestRules } from '../../testing/load-rules.ts'
@@ -31,6 +34,7 @@ const PLAYTEST = {
       ...file('queues that use the module'),
       defaultDescription: 'the nearest queues.json in or above the folder of RULES',
     },
+    onTask: file('module whose "onTask" export answers the tasks'),
     data: { placeholder: 'JSON', parse: jsonOrString, description: "every player's ticket data" },
     profile: { placeholder: 'JSON', parse: jsonOrString, description: "every player's profile" },
     settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
@@ -40,9 +44,11 @@ const PLAYTEST = {
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
-  return runCommand(PLAYTEST, argv, ({ flags: { queues, ...options }, args: [path = ''] }) => {
+  return runCommand(PLAYTEST, argv, async ({ flags, args: [path = ''] }) => {
+    const { queues, onTask: hookPath, ...options } = flags
     if (!existsSync(path)) throw new CommandError(`the rules module ${path} does not exist`, EXIT_USAGE)
     const rules = loadTestRules(path)
+    const onTask = hookPath === undefined ? undefined : await importHook(hookPath)
     if (!rules.listMoves)
       printNotice(
         `${path} does not export "moves", so the players make only hostile moves; see docs/build/testing-rules.md`,
@@ -52,18 +58,22 @@ export function playtest(argv: readonly string[]): Promise<number> {
     for (const [title, queue] of chooseQueues(rules, path, queues)) {
       process.stdout.write(`Playing ${title}.\n\n`)
       const progress = new Progress('playing', { logWhenNotTty: true })
-      const report = runPlaytest(rules, {
+      const report = await runPlaytest(rules, {
         ...options,
         queue,
+        onTask,
         onProgress: (share) => progress.show(share),
-      })
-      progress.end()
+      }).finally(() => progress.end())
 
       if (report.gameCount === 0)
         throw new CommandError(
           `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues, --data, --profile and --settings`,
         )
-      if (rules.listMoves && report.findings.length === 0) checkSomeMoveAccepted(report.games)
+      if (!onTask && report.games.some(({ hadTask }) => hadTask))
+        printNotice(
+          `${path} returns tasks, which got only hostile answers; pass --on-task with a module that exports your "onTask" hook`,
+        )
+      else if (rules.listMoves && report.findings.length === 0) checkSomeMoveAccepted(report.games)
       if (queue.isAsync && report.findings.length === 0 && !report.games.some(({ hadTurn }) => hadTurn))
         printNotice(
           `${path} never returns "turn", so no player is notified or sees a match as their turn; see docs/build/async-matches.md`,
@@ -74,6 +84,15 @@ export function playtest(argv: readonly string[]): Promise<number> {
     }
     return status
   })
+}
+
+async function importHook(path: string): Promise<OnTask> {
+  const { onTask } = await import(pathToFileURL(path).href).catch((error: unknown) => {
+    throw new CommandError(`cannot load ${path}: ${errorMessage(error)}`, EXIT_USAGE)
+  })
+  if (typeof onTask !== 'function')
+    throw new CommandError(`${path} must export a function named onTask`, EXIT_USAGE)
+  return onTask
 }
 
 /** Timers can end every game even if no move was accepted. */

@@ -30,7 +30,8 @@ function formatFinding({ message, options, steps }: Finding, path: string): stri
 }
 
 function formatStep({ action: [method, ...values], isRejected }: Step): string {
-  const call = `match.${method}(${values.map(toCode).join(', ')})`
+  const args = method === 'answer' ? values.slice(0, 1) : values
+  const call = `match.${method}(${args.map(toCode).join(', ')})`
   return isRejected ? `try { ${call} } catch {}` : call
 }
 

@@ -1,7 +1,9 @@
 import { RulesRejectedError } from '../../backend/matches/errors.ts'
+import type { OnTask } from '../../backend/matches/tasks/on-task.ts'
 import { integerBelow, type RandomStream, seededStream } from '../../base/rng.ts'
 import type { TestRules } from '../load-rules.ts'
 import type { MatchOptions } from '../test-match.ts'
+import { inRandomOrder } from './choices.ts'
 import { type PlayedGame, playerName, type PlaytestQueue, RandomGame } from './random-game.ts'
 import { bugKey, type Finding, record } from './recording.ts'
 import { shrink } from './shrink.ts'
@@ -18,6 +20,7 @@ export interface PlaytestOptions {
   readonly data: unknown
   readonly profile?: unknown
   readonly settings?: unknown
+  readonly onTask: OnTask | undefined
   readonly onProgress: (share: number) => void
 }
 
@@ -30,7 +33,7 @@ export interface PlaytestReport {
   readonly findings: readonly Finding[]
 }
 
-export function runPlaytest(rules: TestRules, options: PlaytestOptions): PlaytestReport {
+export async function runPlaytest(rules: TestRules, options: PlaytestOptions): Promise<PlaytestReport> {
   const games: PlayedGame[] = []
   const failures: Finding[] = []
   const rejectedStarts: string[] = []
@@ -39,7 +42,7 @@ export function runPlaytest(rules: TestRules, options: PlaytestOptions): Playtes
   for (; index < options.games && failures.length < MAX_FAILED_GAMES; index++) {
     options.onProgress(index / options.games)
     try {
-      const { failure, game } = playGame(rules, options, index)
+      const { failure, game } = await playGame(rules, options, index)
       if (failure) failures.push(failure)
       else if (game) games.push(game)
     } catch (error) {
@@ -48,20 +51,28 @@ export function runPlaytest(rules: TestRules, options: PlaytestOptions): Playtes
     }
   }
 
-  const findings = shortestPerBug(failures).map((failure) => shrink(rules, failure))
+  const findings = await Promise.all(shortestPerBug(failures).map((failure) => shrink(rules, failure)))
   return { gameCount: index - rejectedStarts.length, rejectedStarts, games, findings }
 }
 
-function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
-  const { queue, seed, data, profile } = options
+async function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
+  const { queue, seed, data, profile, onTask } = options
   const random = seededStream(seed, `game ${index}`)
   const hasMoves = rules.listMoves !== undefined
   const isHostile = !hasMoves || index % 2 === 1
-  const matchOptions = drawMatchOptions(options, random)
+  const matchOptions = drawMatchOptions(options, isHostile, random)
 
   let game: PlayedGame | undefined
-  const failure = record(rules, matchOptions, (act, match) => {
-    game = new RandomGame(match, act, { queue, data, profile, hasMoves, isHostile, random }).play()
+  const failure = await record(rules, matchOptions, async (act, match) => {
+    game = await new RandomGame(match, act, {
+      queue,
+      data,
+      profile,
+      onTask,
+      hasMoves,
+      isHostile,
+      random,
+    }).play()
     if (index % MODULE_STATE_INTERVAL === 0) act('assertNoModuleState')
   })
   return { failure, game }
@@ -70,16 +81,21 @@ function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
 /** Omits the defaults, because a report prints these options. */
 function drawMatchOptions(
   { queue, data, profile, settings }: PlaytestOptions,
+  isHostile: boolean,
   random: RandomStream,
 ): MatchOptions {
   const { teams, teamSize, minPlayers, backfill, isAsync } = queue
   const seats = teams * teamSize
   const length = minPlayers + integerBelow(random, seats - minPlayers + 1)
+  const evenTeams = Array.from({ length: seats }, (_, seat) => seat % teams)
+  // If one player can start a lobby, its members can leave any of the teams empty.
+  const choosesTeams = isHostile && minPlayers === 1 && teams > 1
+  const seatOrder = choosesTeams ? [...inRandomOrder(random, evenTeams)] : evenTeams
   // The matcher lists the players team by team.
-  const seatTeams = Array.from({ length }, (_, seat) => seat % teams).sort((a, b) => a - b)
+  const seatTeams = seatOrder.slice(0, length).sort((a, b) => a - b)
 
   const players = seatTeams.map((team, seat) =>
-    teamSize === 1 && data === undefined && profile === undefined
+    teamSize === 1 && team === seat && data === undefined && profile === undefined
       ? playerName(seat)
       : { userId: playerName(seat), team, data, profile },
   )

@@ -1,7 +1,9 @@
 import type { MatchConfig } from '../../backend/matches/match-config.ts'
 import { chooseTeam } from '../../backend/matches/roster.ts'
+import type { OnTask } from '../../backend/matches/tasks/on-task.ts'
 import { integerBelow, type RandomStream } from '../../base/rng.ts'
 import type { TestMatch } from '../test-match.ts'
+import { callHook } from './call-hook.ts'
 import { corrupt, inRandomOrder, pick } from './choices.ts'
 import type { Act, Action } from './recording.ts'
 
@@ -16,7 +18,16 @@ const ASYNC_IDLE_WAIT_MS = 24 * 3_600_000
 /** In an asynchronous match, a player can sleep through warnings before the timer that ends the turn. */
 const MAX_MISSED_TIMERS = 3
 /** The probabilities per turn in a hostile game. */
-const PROBABILITIES = { hostileMove: 0.4, timeout: 0.05, presence: 0.05, leave: 0.03, join: 0.2 }
+const PROBABILITIES = {
+  hostileMove: 0.4,
+  hostileAnswer: 0.4,
+  timeout: 0.05,
+  presence: 0.05,
+  leave: 0.03,
+  join: 0.2,
+}
+/** How often the players get to move before a pending task is answered. */
+const SLOW_ANSWER_PROBABILITY = 0.3
 
 export type PlaytestQueue = Pick<
   MatchConfig,
@@ -28,8 +39,9 @@ export interface GameSettings {
   /** Every player's ticket data. */
   readonly data: unknown
   readonly profile: unknown
+  readonly onTask: OnTask | undefined
   readonly hasMoves: boolean
-  /** A hostile game also has invalid moves, timeouts, disconnects, departures and joins. */
+  /** A hostile game also has invalid moves and answers, timeouts, disconnects, departures and joins. */
   readonly isHostile: boolean
   readonly random: RandomStream
 }
@@ -42,6 +54,7 @@ export interface PlayedGame {
   readonly firstRejection: string | undefined
   /** Whether the rules ever named a player in `turn`. */
   readonly hadTurn: boolean
+  readonly hadTask: boolean
   readonly isEndedByTimer: boolean
   readonly isFinished: boolean
   readonly result: unknown
@@ -57,8 +70,11 @@ export class RandomGame {
   readonly #record: Act
   readonly #settings: GameSettings
   readonly #playedMoves: unknown[] = []
+  readonly #answers: unknown[] = []
+  readonly #matchId = crypto.randomUUID()
   #firstRejection: string | undefined
   #hadTurn = false
+  #hadTask = false
   #isEndedByTimer = false
 
   constructor(match: TestMatch, act: Act, settings: GameSettings) {
@@ -67,8 +83,8 @@ export class RandomGame {
     this.#settings = settings
   }
 
-  play(): PlayedGame {
-    const { queue, hasMoves, isHostile, random } = this.#settings
+  async play(): Promise<PlayedGame> {
+    const { queue, onTask, hasMoves, isHostile, random } = this.#settings
     const maxTurns = hasMoves ? MAX_TURNS : MAX_HOSTILE_ONLY_TURNS
     const expiresAtMs = queue.isAsync ? Infinity : this.#match.nowMs + queue.maxDurationMs
     const playerCount = this.#match.players.length
@@ -77,11 +93,21 @@ export class RandomGame {
     this.#checkTimer()
     for (let turn = 0; turn < maxTurns && this.#match.nowMs < expiresAtMs; turn++) {
       this.#hadTurn ||= this.#match.turn.length > 0
+      this.#hadTask ||= this.#match.awaitsAnswer
       this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
       if (isHostile) this.#disturb()
       if (this.#match.endReason) break
 
+      if (onTask && this.#match.awaitsAnswer) {
+        const hasMoved = random.next() < SLOW_ANSWER_PROBABILITY && this.#playListedMove()
+        if (!hasMoved) await this.#answerTask(onTask)
+        wasIdle = false
+        continue
+      }
+
       const isIdle = hasMoves && !this.#playListedMove()
+      // Without the hook, only a timer can end the wait for an answer.
+      if (isIdle && this.#match.awaitsAnswer && this.#match.timerAtMs === undefined) break
       if (isIdle && !wasIdle) this.#act('assertNotStuck')
       if (isIdle) this.#waitForTimer()
       wasIdle = isIdle
@@ -96,6 +122,7 @@ export class RandomGame {
       moveCount: this.#playedMoves.length,
       firstRejection: this.#firstRejection,
       hadTurn: this.#hadTurn,
+      hadTask: this.#hadTask || this.#match.awaitsAnswer,
       isEndedByTimer: this.#isEndedByTimer,
       isFinished: this.#isFinished,
       result: this.#match.result,
@@ -147,6 +174,24 @@ export class RandomGame {
     return false
   }
 
+  async #answerTask(onTask: OnTask): Promise<void> {
+    const { queue, data = null, profile = null, isHostile, random } = this.#settings
+    const { task, players } = this.#match
+    const answer = await callHook(onTask, {
+      matchId: this.#matchId,
+      queue: queue.name ?? 'test',
+      players: players.map(({ userId, team }) => ({ userId, team, skill: 0, data, profile, ready: true })),
+      task,
+    })
+    this.#answers.push(answer)
+
+    if (isHostile && random.next() < PROBABILITIES.hostileAnswer) {
+      const rejection = this.#act('answer', corrupt(random, answer))
+      if (!rejection) return
+    }
+    this.#act('answer', answer, JSON.stringify(task))
+  }
+
   #disturb(): void {
     const { queue, random } = this.#settings
     const happens = (probability: number) => !this.#match.endReason && random.next() < probability
@@ -154,6 +199,7 @@ export class RandomGame {
     if (!player) return
 
     if (happens(PROBABILITIES.hostileMove)) this.#sendHostileMove(player.userId)
+    if (this.#match.awaitsAnswer && happens(PROBABILITIES.hostileAnswer)) this.#sendHostileAnswer()
     if (happens(PROBABILITIES.timeout)) this.#missTurn()
     if (player.isAway) this.#act('back', player.userId)
     else if (queue.awayMs !== undefined && happens(PROBABILITIES.presence)) this.#act('away', player.userId)
@@ -168,6 +214,13 @@ export class RandomGame {
     const move =
       random.next() < 0.2 ? earlier : corrupt(random, pick(random, this.#listMoves(userId)) ?? earlier)
     this.#act('move', userId, move)
+  }
+
+  /** Repeats or damages an earlier answer. Until there is one, it uses a move, which a computer's answer often resembles. */
+  #sendHostileAnswer(): void {
+    const { random } = this.#settings
+    const earlier = pick(random, this.#answers) ?? pick(random, this.#playedMoves) ?? null
+    this.#act('answer', random.next() < 0.5 ? earlier : corrupt(random, earlier))
   }
 
   /** Seats a new player, or one who has left. */

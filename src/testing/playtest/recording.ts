@@ -2,10 +2,11 @@ import type { TestRules } from '../load-rules.ts'
 import { RulesBugError } from '../rules-bug.ts'
 import { catchRejection, type MatchOptions, TestMatch, type TestPlayer } from '../test-match.ts'
 
-/** A call of a `TestMatch` method. */
+/** A call of a `TestMatch` method. An answer from the studio's hook also has its task, which is not an argument. */
 export type Action =
   | readonly [method: 'move', userId: string, move: unknown]
   | readonly [method: 'leave' | 'away' | 'back' | 'moves', userId: string]
+  | readonly [method: 'answer', answer: unknown, taskJson?: string]
   | readonly [method: 'join', player: TestPlayer]
   | readonly [method: 'advance', ms: number]
   | readonly [method: 'assertTimerFits', maxMinutes: number]
@@ -28,11 +29,11 @@ export interface Finding {
 export type Act = (...action: Action) => Error | undefined
 
 /** Starts a match and lets `play` act on it. Returns the first bug that occurs. */
-export function record(
+export async function record(
   rules: TestRules,
   options: MatchOptions,
-  play: (act: Act, match: TestMatch) => void,
-): Finding | undefined {
+  play: (act: Act, match: TestMatch) => void | Promise<void>,
+): Promise<Finding | undefined> {
   const steps: Step[] = []
   try {
     const match = new TestMatch(rules, options)
@@ -41,16 +42,23 @@ export function record(
       const step = { action, isRejected: false }
       steps.push(step)
       const rejection = catchRejection(() => Reflect.apply(match[method], match, values))
+      if (rejection) checkHookAnswer(match, action, rejection)
       step.isRejected = rejection !== undefined
       return rejection
     }
 
-    play(act, match)
+    await play(act, match)
     return undefined
   } catch (error) {
     if (error instanceof RulesBugError) return { message: error.message, options, steps }
     throw error
   }
+}
+
+/** The rules must accept the hook's answer, unless shrinking has changed the task. */
+function checkHookAnswer(match: TestMatch, [method, , taskJson]: Action, rejection: Error): void {
+  if (method === 'answer' && taskJson === JSON.stringify(match.task))
+    throw new RulesBugError(`the rules rejected an answer from onTask with "${rejection.message}"`)
 }
 
 /** Identifies a bug by its source line, or else by its message without the values. */

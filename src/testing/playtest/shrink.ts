@@ -7,14 +7,15 @@ const MAX_REPLAYED_STEPS = 30_000
 const MAX_ROUND_LENGTH = 8
 
 /** Removes steps for as long as the same bug occurs. */
-export function shrink(rules: TestRules, original: Finding): Finding {
+export async function shrink(rules: TestRules, original: Finding): Promise<Finding> {
   let best = original
   let budget = MAX_REPLAYED_STEPS
 
-  function tryOnly(steps: readonly Step[]): boolean {
+  async function tryOnly(steps: readonly Step[]): Promise<boolean> {
     budget -= steps.length
-    const found = record(rules, original.options, (act) => {
-      for (const { action } of steps) act(...action)
+    const found = await record(rules, original.options, (act, match) => {
+      // The step that requested an answer's task may have been removed.
+      for (const { action } of steps) if (action[0] !== 'answer' || match.awaitsAnswer) act(...action)
     })
     if (!found || bugKey(found) !== bugKey(original)) return false
 
@@ -22,18 +23,18 @@ export function shrink(rules: TestRules, original: Finding): Finding {
     return true
   }
 
-  function removeRuns(length: number): void {
+  async function removeRuns(length: number): Promise<void> {
     const stride = length > MAX_ROUND_LENGTH ? length : 1
     for (let start = 0; start + length < best.steps.length && budget > 0;)
-      if (!tryOnly(best.steps.toSpliced(start, length))) start += stride
+      if (!(await tryOnly(best.steps.toSpliced(start, length)))) start += stride
   }
 
-  tryOnly(best.steps.filter(({ isRejected }) => !isRejected))
-  tryOnly(mergeWaits(best.steps))
+  await tryOnly(best.steps.filter(({ isRejected }) => !isRejected))
+  await tryOnly(mergeWaits(best.steps))
 
   for (let before = Infinity; best.steps.length < before;) {
     before = best.steps.length
-    for (let length = before - 1; length > 0; length = nextLength(length)) removeRuns(length)
+    for (let length = before - 1; length > 0; length = nextLength(length)) await removeRuns(length)
   }
   return best
 }

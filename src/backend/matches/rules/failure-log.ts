@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { RulesThrottledError } from '../errors.ts'
+import { RulesRejectedError, RulesThrottledError } from '../errors.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
 import { RulesFailedError } from './queue-rules.ts'
@@ -61,6 +61,7 @@ export class FailureLog {
         ...fields,
         error: errorMessage(error),
         stack: failure?.rulesStack,
+        ...(error instanceof RulesRejectedError && { rejected: true }),
       })
   }
 

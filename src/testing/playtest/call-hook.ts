@@ -1,0 +1,31 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
+import type { OnTask, TaskRequest } from '../../backend/matches/tasks/on-task.ts'
+import { TASK_TIMEOUT_MS } from '../../backend/matches/tasks/task-runner.ts'
+import { serializeAnswer } from '../../backend/matches/tasks/task.ts'
+import { parseWithEscapedKeys } from '../../base/exact-json.ts'
+
+/** Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects. */
+export async function callHook(
+  onTask: OnTask,
+  request: Omit<TaskRequest, 'id' | 'signal'>,
+): Promise<unknown> {
+  const finished = new AbortController()
+  const { signal } = finished
+  try {
+    const answer = onTask({ ...structuredClone(request), id: crypto.randomUUID(), signal })
+    return parseWithEscapedKeys(serializeAnswer(await Promise.race([answer, timeOut(signal)])))
+  } catch (error) {
+    // This ends the playtest. The task reproduces the failure, so it needs no recording.
+    throw new Error(`onTask failed for the task ${JSON.stringify(request.task)}\n${inspect(error)}`, {
+      cause: error,
+    })
+  } finally {
+    finished.abort()
+  }
+}
+
+async function timeOut(signal: AbortSignal): Promise<never> {
+  await sleep(TASK_TIMEOUT_MS, undefined, { signal })
+  throw new Error(`it took more than ${TASK_TIMEOUT_MS / 1_000} seconds`)
+}
