@@ -11,6 +11,18 @@ export function formatElapsed(ms: number): string {
   return `${Math.floor(tenths / 600)}:${((tenths % 600) / 10).toFixed(1).padStart(4, '0')}`
 }
 
+const AGE_UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+] as const
+
+/** Formats an age, such as `5 minutes ago`. Clock skew can make it negative, which counts as zero. */
+export function formatAge(ms: number, locale = 'en'): string {
+  const [unit, unitMs] = AGE_UNITS.find(([, lengthMs]) => ms >= 2 * lengthMs) ?? ['second', 1_000]
+  return new Intl.RelativeTimeFormat(locale).format(-Math.floor(Math.max(0, ms) / unitMs), unit)
+}
+
 const RUSSIAN_PLURALS = new Intl.PluralRules('ru')
 export const pluralFormRu = (count: number, one: string, few: string, many = few) =>
   ({ one, few })[RUSSIAN_PLURALS.select(count) as 'one' | 'few'] ?? many

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { z } from 'zod'
 import type { matchResponse } from '../../src/backend/schemas/match.ts'
+import { formatAge } from '../../src/status-text/format.ts'
 import { Action } from '../components/controls.tsx'
 import { callApi, isReadOnly, requireToken, token } from './connection.ts'
 import { JsonBlock } from './json-block.tsx'
@@ -111,6 +112,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
           )}
         </div>
       )}
+      <PendingTask match={match} />
       {summary !== null && <JsonField name={labels.summary} value={summary} />}
       {status !== 'lobby' && status !== 'void' && <MatchState match={match} viewerId={viewerId} />}
       {match.log_bytes !== undefined && <MatchLog path={path} match={match} />}
@@ -135,6 +137,22 @@ function JsonField({ name, value }: { readonly name: string; readonly value: unk
     <div>
       <h2>{name}</h2>
       <JsonBlock value={value} label={name} />
+    </div>
+  )
+}
+
+function PendingTask({ match: { task } }: { readonly match: Match }) {
+  if (!task) return null
+
+  const { input, attempt, created_at: createdAt, waits_for_move: waitsForMove } = task
+  const age = formatAge(Date.now() - Date.parse(createdAt), strings.locale)
+  return (
+    <div>
+      <h2>{labels.task}</h2>
+      <p class={waitsForMove || attempt > 1 ? 'warning' : 'quiet'}>
+        {waitsForMove ? labels.taskWaits(age) : labels.taskStatus(age, attempt)}
+      </p>
+      <JsonBlock value={input} label={labels.task} />
     </div>
   )
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { parseCode } from '../../backend/matches/lobbies/codes.ts'
 import { quote } from '../../platform/config/parsers.ts'
-import { formatElapsed } from '../../status-text/format.ts'
+import { formatAge, formatElapsed } from '../../status-text/format.ts'
 import { type Command, count, UsageError } from '../flags.ts'
 import { alignColumns, formatTime } from '../table.ts'
 import { CommandError, EXIT_OK, EXIT_UNAUTHORIZED, printable, printNotice } from '../terminal.ts'
@@ -36,6 +36,14 @@ const matchView = matchSummary.extend({
   turn: z.array(z.string()).optional(),
   deadline_at: z.iso.datetime().optional(),
   summary: z.unknown().optional(),
+  task: z
+    .looseObject({
+      input: z.unknown(),
+      created_at: z.iso.datetime(),
+      attempt: z.number(),
+      waits_for_move: z.boolean(),
+    })
+    .optional(),
   log_bytes: z.number().optional(),
   log_truncated: z.boolean().optional(),
   epoch: z.number().optional(),
@@ -190,6 +198,8 @@ function describeMatch(match: Match): string[] {
     ...(match.turn ?? []).map((userId) => ['Turn:', userId]),
     ...optional('Deadline:', match.deadline_at && formatTime(match.deadline_at)),
     ...optional('Summary:', JSON.stringify(match.summary)),
+    ...optional('Task:', describeTask(match)),
+    ...optional('Task input:', JSON.stringify(match.task?.input)),
     ...optional('Log:', describeLog(match)),
     ...optional('Started:', match.started_at && formatTime(match.started_at)),
     ...(match.epochs ?? []).map(({ epoch, region, started_at, allocated }) => [
@@ -202,6 +212,12 @@ function describeMatch(match: Match): string[] {
   ])
 }
 
+function describeTask({ task }: Match): string | undefined {
+  if (!task) return undefined
+  const status = task.waits_for_move ? "waiting for a player's move" : `attempt ${task.attempt}`
+  return `requested ${formatAge(Date.now() - Date.parse(task.created_at))}, ${status}`
+}
+
 function describeLog({ log_bytes: bytes, log_truncated: isTruncated }: Match): string | undefined {
   if (bytes === undefined) return undefined
   return isTruncated ? `${bytes} bytes (truncated)` : `${bytes} bytes`
@@ -209,7 +225,7 @@ function describeLog({ log_bytes: bytes, log_truncated: isTruncated }: Match): s
 
 const show = matchCommand(
   'matches show',
-  "Shows a match's members, turn, summary, epochs and result.",
+  "Shows a match's members, turn, summary, pending task, epochs and result.",
   (target, path) => callApi(target, { path }, matchView),
 )
 

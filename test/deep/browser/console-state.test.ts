@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
@@ -6,6 +7,7 @@ import { connect } from '../../../src/client/index.ts'
 import { expectAccessible } from '../../support/browser/accessibility.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
 import { InProcessCluster } from '../../support/cluster.ts'
+import { eventually } from '../../support/eventually.ts'
 import { FILLER_COUNT, startLoggedMatch } from '../../support/logged-match.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
@@ -94,4 +96,47 @@ it('[CON-850] shows the turn and the summary, and shows an operator the log in p
 
   await log.getByRole('button', { name: 'Previous' }).click()
   await log.getByText('"dealt"').waitFor()
+})
+
+it('[TASK-24, TASK-25] shows a pending task to an operator, as the CLI does, but not to its player', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const own = cleanup.adopt(new InProcessCluster(), (started) => started.close())
+  const rules = join(own.folder, 'rules.mjs')
+  writeFileSync(
+    rules,
+    `export const reduce = (state) => ({ state: state + 1, task: { rack: 'QUARTZ' } })
+    export const view = (state) => 'round ' + state`,
+  )
+  const { url } = await own.addServer(
+    { MATCH_QUEUES: { words: { teams: 1, team_size: 1, latency_ms: [60_000, 60_000], rules } } },
+    { onTask: ({ signal }) => once(signal, 'abort') },
+  )
+  const ann = cleanup.adopt(
+    await (await connect(url)).start('ann'),
+    async (session) => void (await session.exit()),
+  )
+  const match = await ann.play('words')
+
+  let received = ''
+  const socket = new WebSocket(`${url}/game/sessions/${ann.id}/live`)
+  cleanup.defer(() => socket.close())
+  socket.addEventListener('message', ({ data }) => (received += data))
+  await eventually('the socket has the match', () => received.includes('round 1'))
+  await match.move(1)
+  await eventually('the socket has the move', () => received.includes('round 2'))
+  expect(received).not.toContain('QUARTZ')
+
+  expect((await own.run(['matches', 'show', match.id])).stdout).toMatch(
+    /Task: +requested \d+ \w+ ago, attempt \d\nTask input: +{"rack":"QUARTZ"}\n/,
+  )
+
+  const page = cleanup.use(await browser.newPage({ locale: 'en-US' }))
+  await page.goto(`${url}/#matches/${match.id}`)
+  await page.getByRole('button', { name: 'Show state' }).click()
+  expect(await page.content()).not.toContain('QUARTZ')
+
+  await page.getByLabel('Operator token').fill((await own.run(['token', 'support', '--read'])).stdout.trim())
+  await page.keyboard.press('Enter')
+  await page.getByRole('group', { name: 'Pending task' }).getByText('QUARTZ').waitFor()
+  await page.getByText(/^Requested \d+ \w+ ago · attempt \d$/).waitFor()
 })

@@ -94,3 +94,46 @@ describe('a player’s view in a match response', () => {
     expect(view).not.toHaveBeenCalled()
   })
 })
+
+describe('a pending task', () => {
+  const TASK = 'the hand of the computer'
+  const rules = directRules({
+    reduce: () => ({ state: 'the deck', task: TASK }),
+    view: () => 0,
+    spectate: () => 0,
+  })
+
+  it.each(['protected', 'open'] as const)(
+    '[TASK-25] reaches only those who may read the state if the cluster is %s',
+    async (cluster) => {
+      const { send, startMatch } = matchServer(cluster, { queues: testQueues({ rules }) })
+      const path = await startMatch()
+
+      for (const token of [OPERATOR, READER, GAME_SERVER]) {
+        const { body } = await send(token, `GET ${path}`).expect(200)
+        expect(matchResponse.parse(body)).toMatchObject({
+          state: 'the deck',
+          task: { input: TASK, attempt: 1 },
+        })
+      }
+
+      const bob = cluster === 'open' ? undefined : BOB
+      const responses = [
+        await send(undefined, `GET ${path}`).expect(cluster === 'open' ? 200 : 401),
+        await send(MALLORY, `GET ${path}`),
+        await send(bob, `GET ${path}/public`).expect(200),
+        await send(bob, `GET ${path}?user_id=bob`).expect(200),
+        await send(bob, `GET ${path}/log?user_id=bob`).expect(200),
+        await send(bob, 'GET /game/players/bob/matches').expect(200),
+        await send(bob, `POST ${path}/moves`, {
+          user_id: 'bob',
+          move: 1,
+          state_version: 1,
+          update_id: 'first',
+        }).expect(200),
+        await send(bob, `POST ${path}/leave`, { user_id: 'bob' }).expect(200),
+      ]
+      for (const { text } of responses) expect(text).not.toContain(TASK)
+    },
+  )
+})

@@ -48,6 +48,9 @@ export interface MatchesMessages {
   readonly noView: string
   readonly turn: string
   readonly summary: string
+  readonly task: string
+  readonly taskStatus: (age: string, attempt: number) => string
+  readonly taskWaits: (age: string) => string
   readonly log: string
   readonly logTruncated: string
   readonly logVersion: string
@@ -150,6 +153,10 @@ export const MATCHES_EN: MatchesMessages = {
   noView: 'This player receives no state. The player has left, or the view function failed or was throttled.',
   turn: '(to move)',
   summary: 'Summary',
+  task: 'Pending task',
+  taskStatus: (age, attempt) => `Requested ${age} · attempt ${attempt}`,
+  taskWaits: (age) =>
+    `Requested ${age} · waiting for a player’s move, because too many tasks ran without one`,
   log: 'Log',
   logTruncated: 'The log has exceeded a limit, so it lacks the later events.',
   logVersion: 'Version',
@@ -253,6 +260,9 @@ export const MATCHES_RU: MatchesMessages = {
     'Игрок не получает состояние: он вышел, либо функция view завершилась с ошибкой или исчерпала лимит времени.',
   turn: '(ходит)',
   summary: 'Сводка',
+  task: 'Текущая задача',
+  taskStatus: (age, attempt) => `Создана ${age} · попытка ${attempt}`,
+  taskWaits: (age) => `Создана ${age} · ожидает хода игрока: исчерпан лимит задач без хода`,
   log: 'Журнал',
   logTruncated: 'Журнал превысил лимит, поэтому в нём нет более поздних событий.',
   logVersion: 'Версия',
