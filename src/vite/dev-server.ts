@@ -11,6 +11,7 @@ import { findSourceLocation } from './source-location.ts'
 const DEBOUNCE_MS = 75
 const START_TIMEOUT_MS = 60_000
 const START_POLL_MS = 25
+const STACK_FRAME = /^ +at .+/gm
 const SOURCE_FILE = /\.(?:[cm]?[jt]s|json)$/
 
 /** Keeps a project's server in step with its files: reloads the rules, and restarts the server for other changes. */
@@ -147,9 +148,17 @@ export class DevServer {
     if (record['message'] === 'the rules printed')
       return this.#reporter.print('info', String(record['output']))
     if (record['message'] === 'the rules failed') return this.#showFailure(record)
+    if (record['message'] === 'a task failed and will run again') return this.#printTaskFailure(record)
 
     const readable = readableLine(line)
     if (readable) this.#reporter.print(readable.level, readable.text)
+  }
+
+  /** Shows no overlay, because the game goes on, and the next attempt may succeed. */
+  #printTaskFailure({ attempt, error, stack }: Readonly<Record<string, unknown>>): void {
+    const frames = String(stack).match(STACK_FRAME) ?? []
+    const summary = `A task failed on attempt ${String(attempt)}, and will run again: ${String(error)}`
+    this.#reporter.print('error', [summary, ...frames].join('\n'))
   }
 
   #showFailure({ queue, step, error, stack }: Readonly<Record<string, unknown>>): void {

@@ -15,7 +15,7 @@ import { BackgroundProcess } from './server-process.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const PLAYER_KEY = 'the-secret-of-the-login-service-01'
-const TOKENS = [0, 1, 2, 3].map((seat) => signPlayerToken(PLAYER_KEY, `seat-${seat}`))
+export const TOKENS = [0, 1, 2, 3].map((seat) => signPlayerToken(PLAYER_KEY, `seat-${seat}`))
 
 export const FILES = {
   'package.json': '{"type": "module"}',

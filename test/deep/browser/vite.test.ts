@@ -1,7 +1,9 @@
 import { expect, it } from '@jest/globals'
 import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
+import { connect } from '../../../src/client/index.ts'
 import { openBrowser } from '../../support/browser/browser.ts'
-import { FILES, startProject, untilExited } from '../../support/vite-project.ts'
+import { eventually } from '../../support/eventually.ts'
+import { FILES, startProject, TOKENS, untilExited } from '../../support/vite-project.ts'
 
 const scoreModule = (unit: string, add: string) =>
   `export const unit = '${unit}'\n\nexport const add = (score: number) => ${add}\n`
@@ -82,4 +84,30 @@ it("[DEV-640] serves the project's files under the server's paths, but no export
     '/dump?import&raw',
   ])
     expect(await project.get(path)).toContain('is a Gamemesh export')
+})
+
+it('[TASK-26] runs the onTask hook, and prints its failure', async () => {
+  await using project = await startProject({
+    'queues.json':
+      '{"solo": {"teams": 1, "team_size": 1, "latency_ms": [60000, 60000], "rules": "./rules.ts"}}',
+    'server.ts': FILES['server.ts'].replace(
+      '(config, { routes })',
+      '(config, { onTask: ({ task }) => task.toUpperCase() })',
+    ),
+    'rules.ts': `export const reduce = (_state, { move, answer = '' }) => ({ state: answer, task: move })
+      export const view = (state) => state`,
+  })
+  await project.get('/ready')
+  const client = await connect(project.url, { token: TOKENS[0] ?? '' })
+  await using session = await client.start('seat-0')
+  const match = await session.play('solo')
+
+  await match.move('hello')
+  await eventually('the answer arrives', () => match.state === 'HELLO')
+
+  await match.move(7)
+  await project.printed('server.ts:6')
+  expect(project.vite.log()).toContain(
+    '[gamemesh] A task failed on attempt 1, and will run again: task.toUpperCase is not a function\n    at onTask',
+  )
 })
