@@ -154,6 +154,16 @@ groups:
         annotations:
           summary: 'The rules of the queue {{ $labels.queue }} are failing ({{ $labels.reason }})'
 
+      # A task that keeps failing reaches 3 in about two minutes. The share allows for a service's rare errors in a busy queue.
+      - alert: GamemeshTasksFailing
+        expr: |
+          sum by (queue, outcome) (increase(gamemesh_task_runs_total{outcome!~"answered|canceled"}[10m])) >= 3
+            > on (queue) group_left 0.01 * sum by (queue) (increase(gamemesh_task_runs_total[10m]))
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The tasks of the queue {{ $labels.queue }} are failing ({{ $labels.outcome }})'
+
       # The range exceeds the longest retry interval of 15 minutes, so that the alert does not resolve between retries.
       - alert: GamemeshWebhooksOverdue
         expr: sum by (queue) (increase(gamemesh_webhooks_total{outcome="overdue"}[20m])) > 0

@@ -295,6 +295,20 @@ tests:
         exp_samples: [{ labels: '{alertname="GamemeshRulesFailing",queue="cards"}', value: 1 }]
       - { expr: *stalled, eval_time: 25m, exp_samples: [] }
 
+  - name: one queue's tasks time out, while other queues have canceled tasks, rare errors or a single error
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x30 }
+      - { series: 'gamemesh_task_runs_total{queue="cards",outcome="timeout"}', values: 0x10 3x19 }
+      - { series: 'gamemesh_task_runs_total{queue="chess",outcome="answered"}', values: 0+500x30 }
+      - { series: 'gamemesh_task_runs_total{queue="chess",outcome="canceled"}', values: 0+50x30 }
+      - { series: 'gamemesh_task_runs_total{queue="chess",outcome="error"}', values: 0+1x30 }
+      - { series: 'gamemesh_task_runs_total{queue="words",outcome="error"}', values: 0x10 1x19 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 12m
+        exp_samples: [{ labels: '{alertname="GamemeshTasksFailing",queue="cards"}', value: 1 }]
+      - { expr: *stalled, eval_time: 25m, exp_samples: [] }
+
   - name: one result is retried every 15 minutes and then dropped, and another queue's failures are brief
     input_series:
       - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }
