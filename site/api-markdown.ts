@@ -44,15 +44,23 @@ export function renderExports(exports: readonly DeclarationReflection[], main: r
     ...others.flatMap((name) => section('###', name)),
   ]
   // A type of another page has no anchor on this one.
+  const anchors = new Set(exports.map(({ name }) => name.toLowerCase()))
   const unlinkOthers = (block: string) =>
-    block.replaceAll(/\[(`(\w+)`)\]\(#\w+\)/g, (whole, text, name) => (byName.has(name) ? whole : text))
+    block.replaceAll(/\[(`[^`]+`)\]\(#(\w+)\)/g, (whole, text, anchor) =>
+      anchors.has(anchor) ? whole : text,
+    )
   return blocks.filter(Boolean).map(unlinkOthers)
 }
 
 function declaration(item: DeclarationReflection): string[] {
   const { name, comment, signatures, type } = item
   if (signatures) return signatures.flatMap((signature) => callable(name, signature))
-  if (type) return [prose(comment?.summary), ...alias(name, type)]
+  if (type)
+    return [
+      prose(comment?.summary),
+      ...alias(name + formatGenerics(item.typeParameters), type),
+      ...examples(comment),
+    ]
 
   const variable = VARIABLES[name]
   const members = (item.children ?? []).filter(
@@ -86,7 +94,7 @@ function callable(name: string, signature: SignatureReflection): string[] {
     prose(comment?.summary),
     documented.map((item) => `- \`${item.name}\`: ${prose(item.comment?.summary)}`).join('\n'),
     ...(errors.length > 0 ? ['Errors:', errors.join('\n')] : []),
-    ...tags(comment, '@example').map((parts) => parts.map(({ text }) => text).join('')),
+    ...examples(comment),
     seeAlso(...parameters.map((parameter) => parameter.type), type),
   ]
 }
@@ -124,20 +132,23 @@ function alias(name: string, type: SomeType): string[] {
 
 function formatSignature(
   name: string,
-  { typeParameters = [], parameters = [], type }: SignatureReflection,
+  { typeParameters, parameters = [], type }: SignatureReflection,
   maxWidth = MAX_CODE_WIDTH,
 ): string {
-  const generics = typeParameters.length > 0 ? `<${typeParameters.map((item) => item.name).join(', ')}>` : ''
   const list = parameters.map((item) => {
     const isOptional = item.flags.isOptional || item.defaultValue !== undefined
     const label = item.name === '__namedParameters' ? 'options' : item.name
     return `${item.flags.isRest ? '...' : ''}${label}${isOptional ? '?' : ''}: ${format(item.type)}`
   })
 
-  const withList = (inner: string) => `${name}${generics}(${inner}): ${format(type)}`
+  const withList = (inner: string) => `${name}${formatGenerics(typeParameters)}(${inner}): ${format(type)}`
   const oneLine = withList(list.join(', '))
   const fits = oneLine.length <= maxWidth || list.length === 0
   return fits ? oneLine : withList(`\n${list.map((item) => `  ${item},\n`).join('')}`)
+}
+
+function formatGenerics(typeParameters: readonly { name: string }[] = []): string {
+  return typeParameters.length > 0 ? `<${typeParameters.map(({ name }) => name).join(', ')}>` : ''
 }
 
 function fieldTable(fields: readonly DeclarationReflection[], variable = ''): string {
@@ -194,6 +205,10 @@ function exportedTypesIn(types: readonly (SomeType | undefined)[]): string[] {
   for (const type of types) type?.visit(visitor)
 
   return [...names]
+}
+
+function examples(comment: Comment | undefined): string[] {
+  return tags(comment, '@example').map((parts) => parts.map(({ text }) => text).join(''))
 }
 
 function tags(comment: Comment | undefined, name: `@${string}`): CommentDisplayPart[][] {

@@ -62,6 +62,8 @@ const PAGES: readonly Page[] = [
       'BeforeTicket',
       'OnSessionEvent',
       'OnMatchEvent',
+      'OnTask',
+      'TaskRequest',
       'RouteContext',
       'createServer',
       'loadConfig',
