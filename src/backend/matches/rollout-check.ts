@@ -260,7 +260,7 @@ function findChange(match: ActiveMatch, queue: MatchConfig | undefined): QueueCh
 
 type Call = readonly [step: RulesFailure['step'], run: (rules: QueueRules) => unknown]
 
-/** Lists the calls that could be next for this state, except for moves, which only a player can choose. */
+/** Lists the calls that could be next for this state, except for moves and answers, which only a player or the hook can choose. */
 function* listCalls(match: RulesMatch, queue: MatchConfig): Generator<Call> {
   const { matchId, stateJson, timerAtMs, clock } = match
   const members = currentMembers(match)

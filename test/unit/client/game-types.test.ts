@@ -1,6 +1,5 @@
 // The compiler runs these checks: `npm run typecheck` fails if a pair of types differs.
 import { expect, it } from '@jest/globals'
-import type { RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
 import type {
   GameSession,
   GameTypes,
@@ -11,6 +10,7 @@ import type {
   SpectatedMatch,
   SpectatedMatchEvents,
 } from '../../../src/client/index.ts'
+import type { AnswerOf, OnTask, RulesEvent, RulesOutcome, serve, TaskOf } from '../../../src/index.ts'
 
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- this form compares types exactly
 type Equals<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
@@ -86,3 +86,44 @@ it('[CLIENT-805] a function that needs no types accepts any session or match', (
   const passes: AllPass<[Fits<GameSession<Cards>, GameSession>, Fits<Match<Cards>, Match>]> = true
   expect(passes).toBe(true)
 })
+
+type Task = { hand: string[] }
+
+interface CardsWithComputer extends Omit<Cards, 'reduce'> {
+  reduce(
+    state: State | null,
+    event: RulesEvent<Task, Move>,
+  ): RulesOutcome<State, Result, LogData, Summary, Task>
+}
+
+const unannotatedWithTask = {
+  reduce(state: number, event: RulesEvent) {
+    if (event.type === 'join') return { error: 'The table is full.' }
+    if (event.type === 'leave') return { state, task: null }
+    return event.type === 'move' ? { state, task: { total: state } } : { state }
+  },
+}
+
+it("[TASK-28] the types of a task and its answer come from a rules module, and leave the client's types unchanged", () => {
+  const passes: AllPass<
+    [
+      Equals<TaskOf<CardsWithComputer>, Task>,
+      Equals<AnswerOf<CardsWithComputer>, Move>,
+      Equals<TaskOf<typeof unannotatedWithTask>, { total: number }>,
+      Equals<AnswerOf<typeof unannotatedWithTask>, unknown>,
+      Equals<Parameters<OnTask>[0]['task'], unknown>,
+      Equals<Api<CardsWithComputer>, Api<Cards>>,
+    ]
+  > = true
+  expect(passes).toBe(true)
+})
+
+/** Only the compiler uses this function. */
+export async function serveWithHook(start: typeof serve, onTask: OnTask<CardsWithComputer>): Promise<void> {
+  await start({ onTask })
+  await start<CardsWithComputer>({ onTask: async ({ task }) => ({ card: task.hand.join() }) })
+  // @ts-expect-error -- The answer is not a move.
+  await start<CardsWithComputer>({ onTask: () => 7 })
+  // @ts-expect-error -- The task has no deck.
+  await start<CardsWithComputer>({ onTask: ({ task }) => task.deck })
+}

@@ -76,6 +76,22 @@ describe('new rules', () => {
     expect([problems, isComplete]).toEqual([[], true])
   })
 
+  it('[TASK-27] are checked on a match with a pending task, but get no answer', async () => {
+    const requesting = (task: string) => ({
+      rules: directRules({
+        ...WORKING,
+        reduce: (_state, { type }) => (type === 'answer' ? fail() : { state: 0, task }),
+      }),
+    })
+    const row = await storeMatch(requesting('think'))
+    expect(row.data).toContain('think')
+
+    expect((await check([row], requesting('think again'))).problems).toEqual([])
+    expect((await check([row], requesting('x'.repeat(5_000)))).problems).toMatchObject([
+      { cause: { step: 'leave', message: expect.stringContaining('the task exceeds the limit') } },
+    ])
+  })
+
   it.each<[string, Partial<Rules>]>([
     ['view', { view: (_state, userId) => (userId === 'bob' ? fail() : null) }],
     ['spectate', { spectate: fail }],
