@@ -87,9 +87,7 @@ export async function createServer<Game = unknown>(
 
   try {
     const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined }
-    const composedServer = composeServer(
-      await openServices(config, options as Hooks, { ...state, log, lifecycle }),
-    )
+    const composedServer = composeServer(await openServices(config, options, { ...state, log, lifecycle }))
     const { sessions, loadShedder } = composedServer.appDeps
     const app = createApp(composedServer.appDeps)
     const { allow, json, shedLoad } = createMiddleware(composedServer.appDeps)

@@ -32,10 +32,7 @@ export interface ServeOptions<Game = unknown> extends ServerOptions<Game> {
 export function serve<Game = unknown>({ defaults, ...options }: ServeOptions<Game> = {}): Promise<void> {
   return runMain(async () => {
     const { environment, invalidLines } = readEnvironment()
-    return runOneServer(
-      { environment: { ...defaults, ...environment }, invalidLines },
-      options as ServerOptions,
-    )
+    return runOneServer({ environment: { ...defaults, ...environment }, invalidLines }, options)
   })
 }
 

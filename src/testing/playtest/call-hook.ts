@@ -11,10 +11,10 @@ export async function callHook(
   request: Omit<TaskRequest, 'id' | 'signal'>,
 ): Promise<unknown> {
   const finished = new AbortController()
-  const { signal } = finished
+  const signal = AbortSignal.timeout(TASK_TIMEOUT_MS)
   try {
     const answer = onTask({ ...structuredClone(request), id: crypto.randomUUID(), signal })
-    return parseWithEscapedKeys(serializeAnswer(await Promise.race([answer, timeOut(signal)])))
+    return parseWithEscapedKeys(serializeAnswer(await Promise.race([answer, timeOut(finished.signal)])))
   } catch (error) {
     // This ends the playtest. The task reproduces the failure, so it needs no recording.
     throw new Error(`onTask failed for the task ${JSON.stringify(request.task)}\n${inspect(error)}`, {

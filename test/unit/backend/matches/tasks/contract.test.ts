@@ -12,7 +12,7 @@ describe('a task', () => {
     expect(calls).toMatchObject([
       { matchId: match.matchId, queue: 'duel', players: [{ userId: 'ann', team: 0 }], task: 'the rack' },
     ])
-    expect(socket.rawMessages.join()).not.toContain('the rack')
+    expect(JSON.stringify(socket.rawMessages)).not.toContain('the rack')
 
     await calls[0]?.answer()
     expect(socket.latest()).toMatchObject({ match: { state: ['the rack'] } })
