@@ -304,3 +304,87 @@ test('any profile gives a short name on one line', async () => {
   const names = players.map(({ userId }) => match.state.game.names[match.view(userId).myColor])
   assert.deepEqual(names, [`Al ${'x'.repeat(16)}`, 'Anonymous'])
 })
+
+/** Alice plays White. The previous game's summary decides the colors. */
+function newComputerGame(options: Partial<MatchOptions> = {}) {
+  return newGame({ players: ['alice'], previousSummary: { whiteTeam: 1 }, ...options })
+}
+
+test('the computer takes the empty seat, and its answer must be a legal move', async () => {
+  const { match, play } = await newComputerGame({ settings: { timeControl: '10+0', level: 'Hard' } })
+  assert.equal(match.view('alice').names.b, 'Computer (Hard)')
+
+  play('e4')
+  assert.deepEqual(match.task, { fen: match.view('alice').fen, level: 'Hard' })
+  assert.deepEqual(match.turn, [])
+  assert.throws(() => match.move('alice', { san: 'e5' }), /not your turn/)
+  for (const answer of [{ san: 'e4' }, { san: '--' }, null])
+    assert.throws(() => match.answer(answer), /not legal/)
+
+  match.answer({ san: 'e5', score: 0 })
+  assert.deepEqual(match.turn, ['alice'])
+  assert.equal(match.task, undefined)
+})
+
+test('a rematch against the computer swaps the colors', async () => {
+  const { match } = await newComputerGame()
+  const rematch = await newComputerGame({ previousSummary: match.summary })
+
+  assert.equal(rematch.black, 'alice')
+  assert.deepEqual(rematch.match.task, { fen: match.view('alice').fen, level: 'Medium' })
+})
+
+test('only the player can lose on time against the computer', async () => {
+  const { match, play } = await newComputerGame()
+
+  play('e4')
+  match.advance(600_000)
+  match.answer({ san: 'e5', score: 0 })
+  match.advance(182_000)
+
+  assert.deepEqual(match.result, { winner: 'computer', reason: 'timeout' })
+})
+
+test('reconnecting and offering a draw keep the same task', async () => {
+  const { match, play } = await newComputerGame()
+  play('e4')
+  const { task } = match
+  assert.ok(task)
+
+  match.away('alice')
+  assert.deepEqual(match.task, task)
+  match.advance(5000)
+  match.move('alice', { action: 'offerDraw' })
+  match.back('alice')
+  match.advance(60_000)
+  assert.deepEqual(match.task, task)
+})
+
+test('the computer accepts a draw only if its next search finds that it is losing', async () => {
+  const { match, play } = await newComputerGame()
+
+  play('e4')
+  match.move('alice', { action: 'offerDraw' })
+  match.answer({ san: 'e5', score: 0 })
+  play('d4')
+  match.answer({ san: 'd5', score: -900 })
+  assert.equal(match.result, undefined)
+
+  match.move('alice', { action: 'offerDraw' })
+  play('c4')
+  match.answer({ san: 'c5', score: -900 })
+  assert.deepEqual(match.result, { winner: null, reason: 'agreement' })
+})
+
+test('leaving or staying away while the computer thinks is a loss', async () => {
+  const daily = await newComputerGame({ queue: 'daily-1', async: true })
+  daily.play('e4')
+  daily.match.leave('alice')
+  assert.deepEqual(daily.match.result, { winner: 'computer', reason: 'resignation' })
+
+  const live = await newComputerGame()
+  live.play('e4')
+  live.match.away('alice')
+  live.match.advance(60_000)
+  assert.deepEqual(live.match.result, { winner: 'computer', reason: 'disconnect' })
+})

@@ -1,9 +1,11 @@
 // The rules of chess. They run on the server, so a modified page cannot cheat.
 import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
 import type { RulesContext, RulesEvent, RulesLogEntry, RulesOutcome } from 'gamemesh'
+import { type Answer, computerName, readLevel, type Task } from './shared/computer.ts'
 import {
   canCancel,
   type Game,
+  hasClock,
   isToMove,
   type Move,
   opposite,
@@ -19,6 +21,10 @@ import { readTimeControl } from './shared/time-controls.ts'
 const FORFEIT_MS = 60_000
 /** Keeps the state within 16 KiB. The longest tournament games are less than half as long. */
 export const MAX_HALF_MOVES = 1200
+/** Stands in for a user ID in the state and the result. The computer is not a member of the match. */
+const COMPUTER_ID = 'computer'
+/** The computer accepts a draw when it is two pawns behind. */
+const MAX_SCORE_FOR_DRAW = -200
 
 export interface State {
   game: Game
@@ -31,18 +37,20 @@ export interface State {
 }
 
 /** What `reduce` returns. The page infers its types from this, and from `view`, `spectate` and `moves`. */
-type Step = RulesOutcome<State, Result, Position, Summary>
+type Step = RulesOutcome<State, Result, Position, Summary, Task>
 type Result = { winner: string | null; reason: Outcome['reason'] }
 
 export type View = ReturnType<typeof view>
 
-export function reduce(state: State | null, event: RulesEvent, context: RulesContext): Step {
+export function reduce(state: State | null, event: RulesEvent<Task, Answer>, context: RulesContext): Step {
   if (state === null) return start(context)
   const { nowMs } = context
 
   switch (event.type) {
     case 'move':
       return handleMove(state, colorOf(state, event.userId), event.move, nowMs)
+    case 'answer':
+      return handleAnswer(state, event.answer, nowMs)
     case 'away':
       state.game.forfeitAtMs[colorOf(state, event.userId)] = nowMs + FORFEIT_MS
       return playOn(state)
@@ -74,15 +82,21 @@ export function moves(game: View): Move[] {
 }
 
 function start(context: RulesContext): Step {
-  const { players, nowMs } = context
+  const { players, settings, nowMs } = context
+  const isAlone = players.length === 1
   const timeControl = readTimeControl(context)
   if (!timeControl) return { error: 'Choose one of the listed time controls.' }
-  if (!players.every(({ ready }) => ready)) return { error: 'Both players must be ready.' }
+  if (!isAlone && !players.every(({ ready }) => ready)) return { error: 'Both players must be ready.' }
 
-  const [white, black] = isFirstPlayerWhite(context) ? players : players.toReversed()
+  const level = readLevel(settings)
+  const computer = { userId: COMPUTER_ID, team: 1 - players[0].team, profile: { name: computerName(level) } }
+  const seats = isAlone ? [players[0], computer] : players
+  const [white, black] = isFirstPlayerWhite(context) ? seats : seats.toReversed()
+
   const state: State = {
     game: {
       names: { w: readName(white.profile), b: readName(black.profile) },
+      computer: isAlone ? { color: white === computer ? 'w' : 'b', level } : undefined,
       timeControl,
       startedAtMs: nowMs,
       fen: DEFAULT_POSITION,
@@ -125,6 +139,15 @@ function handleMove(state: State, color: Color, move: unknown, nowMs: number): S
   }
 }
 
+/** The computer responds to a draw offer after its search, so a player cannot escape a blunder with a quick offer. */
+function handleAnswer(state: State, answer: unknown, nowMs: number): Step {
+  const score = readField(answer, 'score')
+  const isLosing = typeof score === 'number' && score <= MAX_SCORE_FOR_DRAW
+  if (state.game.drawOfferBy && isLosing) return finish(state, draw('agreement'), nowMs)
+
+  return movePiece(state, state.game.turn, readString(answer, 'san') ?? '', nowMs)
+}
+
 function movePiece(state: State, color: Color, san: string, nowMs: number): Step {
   const { game } = state
   if (color !== game.turn) return { error: 'It is not your turn.' }
@@ -155,11 +178,11 @@ function movePiece(state: State, color: Color, san: string, nowMs: number): Step
 
 /** Logs the position for the replay, and summarizes it for the players' lists. */
 function report({ game, whiteTeam }: State): { log: RulesLogEntry<Position>[]; summary: Summary } {
-  const { fen, lastMove, clocksMs, history } = game
+  const { fen, lastMove, clocksMs, history, computer } = game
 
   return {
     log: [{ data: { fen, lastMove, clocksMs } }],
-    summary: { whiteTeam, fen, lastMove: describeLastMove(history) },
+    summary: { whiteTeam, computerLevel: computer?.level, fen, lastMove: describeLastMove(history) },
   }
 }
 
@@ -222,9 +245,14 @@ function leave(state: State, color: Color, nowMs: number): Step {
 }
 
 /** A match has one timer, so it is set to the earliest deadline. */
-function nextDeadline({ turn, turnStartedAtMs, clocksMs, forfeitAtMs }: Game) {
+function nextDeadline(game: Game) {
+  const { turn, turnStartedAtMs, clocksMs, forfeitAtMs } = game
   const deadlines = [
-    { loser: turn, reason: 'timeout', atMs: turnStartedAtMs + clocksMs[turn] },
+    {
+      loser: turn,
+      reason: 'timeout',
+      atMs: hasClock(game, turn) ? turnStartedAtMs + clocksMs[turn] : Infinity,
+    },
     { loser: 'w', reason: 'disconnect', atMs: forfeitAtMs.w ?? Infinity },
     { loser: 'b', reason: 'disconnect', atMs: forfeitAtMs.b ?? Infinity },
   ] as const
@@ -255,7 +283,13 @@ function canCheckmate(fen: string, color: Color): boolean {
 }
 
 function playOn(state: State): Step {
-  return { state, turn: [state.userIds[state.game.turn]], timerAtMs: nextDeadline(state.game).atMs }
+  const { computer, fen, turn } = state.game
+  const { atMs } = nextDeadline(state.game)
+  const timerAtMs = atMs === Infinity ? null : atMs
+  if (turn !== computer?.color) return { state, turn: [state.userIds[turn]], timerAtMs }
+
+  // Gamemesh keeps an identical task running, so a player who reconnects does not restart the search.
+  return { state, turn: [], timerAtMs, task: { fen, level: computer.level } }
 }
 
 function finish(state: State, outcome: Outcome, nowMs: number): Step {

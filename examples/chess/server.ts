@@ -1,8 +1,11 @@
 import { serve } from 'gamemesh'
+import { onTask } from './computer/on-task.ts'
 import { notifyPlayers } from './notifications.ts'
+import type * as rules from './rules.ts'
 
 // To add routes and hooks, see node_modules/gamemesh/docs/build/hooks.md.
-await serve({
+await serve<typeof rules>({
+  onTask,
   onMatchEvent: notifyPlayers,
   // The environment and .env override these values.
   defaults: {

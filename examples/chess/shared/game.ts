@@ -1,5 +1,6 @@
 // What the rules and the page both know about a game.
 import type { Color, PieceSymbol, Square } from 'chess.js'
+import type { Level } from './computer.ts'
 import type { TimeControl } from './time-controls.ts'
 
 export type Action = 'resign' | 'offerDraw' | 'acceptDraw' | 'declineDraw'
@@ -32,6 +33,7 @@ export interface LastMove {
 /** What players and spectators see. All times are match time, which stands still during an outage. */
 export interface Game {
   names: Record<Color, string>
+  computer?: { color: Color; level: Level }
   timeControl: TimeControl
   startedAtMs: number
   fen: string
@@ -54,6 +56,7 @@ export type Position = Pick<Game, 'fen' | 'lastMove' | 'clocksMs'>
 /** What the home page and a notification know about a game without opening it. */
 export interface Summary {
   whiteTeam: number
+  computerLevel?: Level
   fen: string
   /** The last move with its number, such as "12… Nf6". */
   lastMove: string | null
@@ -74,7 +77,13 @@ export function isToMove(game: Game, color: Color): boolean {
   return game.turn === color && !game.outcome
 }
 
+/** The computer has no clock, so that a busy server cannot make it lose on time. */
+export function hasClock(game: Game, color: Color): boolean {
+  return color !== game.computer?.color
+}
+
 export function timeLeftMs(game: Game, color: Color, nowMs: number): number {
-  const spentMs = isToMove(game, color) ? Math.max(0, nowMs - game.turnStartedAtMs) : 0
+  const spentMs =
+    isToMove(game, color) && hasClock(game, color) ? Math.max(0, nowMs - game.turnStartedAtMs) : 0
   return Math.max(0, game.clocksMs[color] - spentMs)
 }

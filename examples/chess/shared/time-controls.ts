@@ -13,6 +13,7 @@ export interface TimeControl {
 
 export const LIVE_QUEUE = 'chess'
 export const QUICK_PLAY = live('Blitz', 3, 2)
+export const AGAINST_COMPUTER = live('Rapid', 10, 0)
 
 /** What the host of a live lobby can choose. */
 export const TIME_CONTROLS = [
@@ -20,7 +21,7 @@ export const TIME_CONTROLS = [
   live('Bullet', 2, 1),
   QUICK_PLAY,
   live('Blitz', 5, 0),
-  live('Rapid', 10, 0),
+  AGAINST_COMPUTER,
   live('Rapid', 15, 10),
 ]
 

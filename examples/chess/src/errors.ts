@@ -14,11 +14,10 @@ const MESSAGES: Messages = {
   // These two mean a malformed lobby code or match ID, which the page takes from a link.
   invalid_request: INCOMPLETE_LINK,
   invalid_argument: INCOMPLETE_LINK,
-  not_enough_players: 'Your opponent has left.',
   ticket_open: 'Finish your live game first.',
   too_many_matches:
     'You have too many games. Make your first move in a new one, cancel one whose opponent has not started for an hour, or finish one.',
-  ticket_timed_out: 'No other players are looking for a game. Try again, or invite a friend.',
+  ticket_timed_out: 'The game could not be started. Try again.',
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
 

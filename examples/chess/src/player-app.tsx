@@ -1,4 +1,4 @@
-import { useSyncExternalStore } from 'react'
+import { useState, useSyncExternalStore } from 'react'
 import { useConnection } from './hooks/use-connection.ts'
 import { useGames } from './hooks/use-games.ts'
 import { useLiveLobby } from './hooks/use-live-lobby.ts'
@@ -18,17 +18,18 @@ export function PlayerApp({ session, router }: { session: ChessSession; router: 
   const route = useSyncExternalStore(router.subscribe, router.current)
   const games = useGames(session)
   const { lobby, closeLobby } = useLiveLobby(session)
+  const [isLobbyHidden, setIsLobbyHidden] = useState(false)
   if (connection === 'ended') return <Failure message="Your session has ended." />
 
   function screen() {
-    if (lobby?.code)
+    if (lobby?.code && !isLobbyHidden)
       return (
         <Lobby key={lobby.id} match={lobby} code={lobby.code} userId={session.userId} onClose={closeLobby} />
       )
 
     switch (route.page) {
       case 'home':
-        return <Home session={session} games={games} router={router} />
+        return <Home session={session} games={games} router={router} setIsLobbyHidden={setIsLobbyHidden} />
       case 'loading':
         return <div className="spinner" />
       case 'game':

@@ -8,6 +8,8 @@ export function AfterGameActions({ match, router }: { match: ChessMatch; router:
   const isOffered = !!useMatchEvent(match, 'rematch')?.userIds.length
   const { run, isPending, error } = useAction({ lobby_closed: 'A rematch is no longer possible.' })
   const rematch = () => run(match.rematch().then((next) => router.showDaily(next)))
+  // If the opponent has left, the computer takes their seat in the rematch.
+  const label = match.left.length > 0 ? 'Play the computer' : 'Rematch'
 
   return (
     <>
@@ -20,7 +22,7 @@ export function AfterGameActions({ match, router }: { match: ChessMatch; router:
 
       <div className="buttons">
         <button className="button primary" disabled={isPending} onClick={rematch}>
-          {isOffered ? 'Accept' : 'Rematch'}
+          {isOffered ? 'Accept' : label}
         </button>
         <button className="button" onClick={() => router.go()}>
           New game

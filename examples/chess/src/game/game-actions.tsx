@@ -32,6 +32,7 @@ export function GameActions({ match, view, onCanceled }: Props) {
   return (
     <>
       <Alert message={error} />
+      {view.computer && view.drawOfferBy && <p className="hint">The computer will decide on its turn.</p>}
 
       {view.drawOfferBy === opposite(view.myColor) ? (
         <>

@@ -1,5 +1,5 @@
 import type { Color } from 'chess.js'
-import { COLOR_NAMES, type Game, isToMove, timeLeftMs } from '../../shared/game.ts'
+import { COLOR_NAMES, type Game, hasClock, isToMove, timeLeftMs } from '../../shared/game.ts'
 import { Piece } from '../board/piece.tsx'
 import { formatTime } from '../format-time.ts'
 import { type MatchClock, useMatchTime } from '../hooks/use-match-time.ts'
@@ -20,15 +20,19 @@ export function PlayerBar({ game, color, clock }: { game: Game; color: Color; cl
         </p>
         {forfeitAtMs && <p className="hint away">Away, forfeits in {formatTime(forfeitAtMs - nowMs)}</p>}
       </div>
-      <div
-        className="clock"
-        role="timer"
-        data-running={isToMove(game, color)}
-        data-low={leftMs < LOW_TIME_MS}
-      >
-        {formatTime(leftMs)}
-        {leftMs < LOW_TIME_MS && <small>.{Math.floor(leftMs / 100) % 10}</small>}
-      </div>
+      {hasClock(game, color) ? (
+        <div
+          className="clock"
+          role="timer"
+          data-running={isToMove(game, color)}
+          data-low={leftMs < LOW_TIME_MS}
+        >
+          {formatTime(leftMs)}
+          {leftMs < LOW_TIME_MS && <small>.{Math.floor(leftMs / 100) % 10}</small>}
+        </div>
+      ) : (
+        isToMove(game, color) && <p className="hint">Thinking…</p>
+      )}
     </div>
   )
 }

@@ -1,4 +1,5 @@
 import { DEFAULT_POSITION } from 'chess.js'
+import { computerName } from '../../shared/computer.ts'
 import { readName } from '../../shared/profile.ts'
 import { describeTimeControl, readTimeControl } from '../../shared/time-controls.ts'
 import { formatTime } from '../format-time.ts'
@@ -40,7 +41,9 @@ export function GameRow({ game, userId, nowMs, router }: Props) {
   )
 }
 
-function describeOpponent({ players, code, rematchOf }: GameEntry, userId: string): string {
+function describeOpponent({ players, code, rematchOf, summary }: GameEntry, userId: string): string {
+  if (summary?.computerLevel) return computerName(summary.computerLevel)
+
   const opponent = players.find((player) => player.userId !== userId)
   if (opponent) return readName(opponent.profile)
   if (rematchOf) return 'Rematch'

@@ -1,6 +1,13 @@
 import { useState } from 'react'
+import { type Level, LEVELS } from '../../shared/computer.ts'
 import { MAX_NAME_LENGTH } from '../../shared/profile.ts'
-import { DAILY_QUEUES, describeTimeControl, LIVE_QUEUE, QUICK_PLAY } from '../../shared/time-controls.ts'
+import {
+  AGAINST_COMPUTER,
+  DAILY_QUEUES,
+  describeTimeControl,
+  LIVE_QUEUE,
+  QUICK_PLAY,
+} from '../../shared/time-controls.ts'
 import { isTemporary } from '../errors.ts'
 import { useAction } from '../hooks/use-action.ts'
 import { useSavedName } from '../hooks/use-saved-name.ts'
@@ -19,9 +26,10 @@ interface Props {
   session: ChessSession
   games: readonly GameEntry[] | undefined
   router: Router
+  setIsLobbyHidden: (isHidden: boolean) => void
 }
 
-export function Home({ session, games, router }: Props) {
+export function Home({ session, games, router, setIsLobbyHidden }: Props) {
   const [name, setName] = useSavedName()
   const [pace, setPace] = useState(LIVE)
   const [search, setSearch] = useState<AbortController>()
@@ -38,6 +46,19 @@ export function Home({ session, games, router }: Props) {
     )
   }
 
+  /** The rules give the empty seat to the computer when a host starts a lobby alone. */
+  async function playComputer(level: Level) {
+    setIsLobbyHidden(true)
+    try {
+      const match = await session.createLobby(pace.queue, { profile })
+      await match.updateLobby({ settings: { level, timeControl: AGAINST_COMPUTER.id } })
+      await match.start()
+      return match
+    } finally {
+      setIsLobbyHidden(false)
+    }
+  }
+
   async function join(lobbyCode: string) {
     try {
       const match = await session.joinLobby(lobbyCode, { profile })
@@ -50,7 +71,7 @@ export function Home({ session, games, router }: Props) {
     }
   }
 
-  if (search) return <Searching onCancel={() => search.abort()} />
+  if (search) return <Searching isLive={pace === LIVE} onCancel={() => search.abort()} />
 
   const nameField = (
     <label className="field">
@@ -99,6 +120,17 @@ export function Home({ session, games, router }: Props) {
             Invite a friend <small>Send a link</small>
           </button>
         </div>
+
+        <fieldset className="field" disabled={isPending}>
+          <legend>Or play the computer</legend>
+          <div className="buttons">
+            {LEVELS.map((level) => (
+              <button key={level} className="button" onClick={() => enter(playComputer(level))}>
+                {level}
+              </button>
+            ))}
+          </div>
+        </fieldset>
       </div>
 
       {games && <GameList games={games} userId={session.userId} router={router} />}
@@ -106,11 +138,12 @@ export function Home({ session, games, router }: Props) {
   )
 }
 
-function Searching({ onCancel }: { onCancel: () => void }) {
+function Searching({ isLive, onCancel }: { isLive: boolean; onCancel: () => void }) {
   return (
     <div className="card">
       <div className="spinner" />
       <h2>Looking for an opponent…</h2>
+      {isLive && <p className="hint">If nobody comes in ten seconds, you play the computer.</p>}
       <a className="hint" href={`/?seat=${seat + 1}`} target="_blank">
         Play against yourself in a new tab
       </a>
