@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { expectAccessible } from '../../support/browser/accessibility.ts'
@@ -78,12 +78,6 @@ async function joinAndCancel(timeControl: string): Promise<void> {
   await player.listedGame('Finished', 'You left before moving').waitFor()
 }
 
-async function downloadPgn(viewer: ChessPage): Promise<string> {
-  const [download] = await Promise.all([viewer.page.waitForEvent('download'), viewer.click('Download PGN')])
-  await download.saveAs(`${folder}/game.pgn`)
-  return readFileSync(`${folder}/game.pgn`, 'utf8')
-}
-
 it('[GAME-820] the rules pass their tests and a playtest', async () => {
   expect(await shell('npm test', folder)).toMatch(/pass [1-9]/)
   await shell('npx gamemesh playtest rules.ts --games 6', folder)
@@ -108,12 +102,12 @@ it('[GAME-820, GAME-865] strangers play to checkmate in front of a spectator, re
     await expectAccessible(viewer.page)
   }
 
-  const pgn = await downloadPgn(spectator)
+  const pgn = await spectator.downloadPgn()
   expect(pgn).toContain(`[${eve === white ? 'White' : 'Black'} "<img src='x'>Eve"]`)
   expect(pgn).toContain('1. e4 e5 2. Bc4 Nc6 3. Qh5 Nf6 4. Qxf7# 1-0')
 
   await white.page.reload()
-  expect(await downloadPgn(white)).toBe(pgn)
+  expect(await white.downloadPgn()).toBe(pgn)
   await white.click('Previous move')
   await white.button('h5, White queen').waitFor()
   expect(await white.moves.and(white.page.locator('[aria-current=true]')).innerText()).toBe('Nf6')
@@ -231,7 +225,7 @@ it('[GAME-1006] a player who offers a rematch and reloads still has the game and
   await white.sees('Rematch offered')
   await white.click('Cancel')
 
-  expect(await downloadPgn(white)).toContain('1. f3 e5 2. g4 Qh4# 0-1')
+  expect(await white.downloadPgn()).toContain('1. f3 e5 2. g4 Qh4# 0-1')
   await white.click('Previous move')
   await white.button('d8, Black queen').waitFor()
 
@@ -288,7 +282,7 @@ it('[GAME-1007, GAME-1008] friends play a daily game from their lists, see the m
   await white.sees('Rematch offered')
 
   await black.listedGame('Finished', 'Wants a rematch').click()
-  expect(await downloadPgn(black)).toContain('[TimeControl "1/259200"]')
+  expect(await black.downloadPgn()).toContain('[TimeControl "1/259200"]')
   await black.click('Accept')
   await Promise.all([black.sees('You play White'), white.sees('You play Black')])
 })

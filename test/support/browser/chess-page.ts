@@ -1,3 +1,4 @@
+import { text as readText } from 'node:stream/consumers'
 import type { Page } from 'playwright-core'
 
 type Color = 'White' | 'Black'
@@ -78,6 +79,11 @@ export class ChessPage {
 
   spectatorLink(): Promise<string> {
     return this.page.getByLabel('Spectator link').inputValue()
+  }
+
+  async downloadPgn(): Promise<string> {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), this.click('Download PGN')])
+    return readText(await download.createReadStream())
   }
 
   /** Makes a move such as `e2e4`, without waiting for the server. */

@@ -1,5 +1,5 @@
 // Installs and runs a copy of examples/chess.
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { installProject } from '../../../scripts/install-project.ts'
@@ -10,7 +10,7 @@ import { shell, startServing } from './generated-game.ts'
 const GENERATED = new Set(['.env', 'data', 'dist', 'node_modules', 'package-lock.json', 'vendor'])
 
 /** Returns a temporary folder with the installed and built project. The caller must remove it. */
-export async function buildChess(): Promise<string> {
+export async function buildChess({ hasComputer = false } = {}): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-chess-'))
 
   try {
@@ -18,6 +18,7 @@ export async function buildChess(): Promise<string> {
       recursive: true,
       filter: (path) => !GENERATED.has(basename(path)),
     })
+    if (!hasComputer) requireTwoPlayers(join(folder, 'queues.json'))
     installProject(folder)
     await shell('npm run build', folder)
     return folder
@@ -25,6 +26,13 @@ export async function buildChess(): Promise<string> {
     rmSync(folder, { recursive: true })
     throw error
   }
+}
+
+/** On a busy machine, the computer could take the seat before a test's second stranger arrives. */
+function requireTwoPlayers(queueFile: string): void {
+  const queues = JSON.parse(readFileSync(queueFile, 'utf8'))
+  queues.chess.min_players = 2
+  writeFileSync(queueFile, JSON.stringify(queues))
 }
 
 /** Runs the production server until the result is disposed of. */
