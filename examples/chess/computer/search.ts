@@ -17,7 +17,7 @@ const STRENGTHS = {
  * The search goes one half move deeper only if it has visited fewer positions than this, which keeps it within about
  * two seconds. With a limit on time, a busy server would play weaker moves.
  */
-const MAX_NODES_TO_DEEPEN = 15_000
+const MAX_NODES_TO_DEEPEN = 10_000
 
 export default function chooseMove(task: Task): Answer {
   const { move, bestScore = 0 } = search(task)

@@ -80,7 +80,7 @@ async function joinAndCancel(timeControl: string): Promise<void> {
 
 it('[GAME-820] the rules pass their tests and a playtest', async () => {
   expect(await shell('npm test', folder)).toMatch(/pass [1-9]/)
-  await shell('npx gamemesh playtest rules.ts --games 6', folder)
+  await shell('npx gamemesh playtest rules.ts --games 6 --on-task computer/on-task.ts', folder)
 })
 
 it('[GAME-820, GAME-865] strangers play to checkmate in front of a spectator, replay the game after a reload, and swap colors', async () => {
