@@ -315,7 +315,7 @@ test('the computer takes the empty seat, and its answer must be a legal move', a
   assert.equal(match.view('alice').names.b, 'Computer (Hard)')
 
   play('e4')
-  assert.deepEqual(match.task, { fen: match.view('alice').fen, level: 'Hard' })
+  assert.deepEqual(match.task, { fen: match.view('alice').fen, level: 'Hard', turnStartedAtMs: match.nowMs })
   assert.deepEqual(match.turn, [])
   assert.throws(() => match.move('alice', { san: 'e5' }), /not your turn/)
   for (const answer of [{ san: 'e4' }, { san: '--' }, null])
@@ -331,7 +331,11 @@ test('a rematch against the computer swaps the colors', async () => {
   const rematch = await newComputerGame({ previousSummary: match.summary })
 
   assert.equal(rematch.black, 'alice')
-  assert.deepEqual(rematch.match.task, { fen: match.view('alice').fen, level: 'Medium' })
+  assert.deepEqual(rematch.match.task, {
+    fen: match.view('alice').fen,
+    level: 'Medium',
+    turnStartedAtMs: rematch.match.nowMs,
+  })
 })
 
 test('only the player can lose on time against the computer', async () => {
@@ -342,7 +346,7 @@ test('only the player can lose on time against the computer', async () => {
   match.answer({ san: 'e5', score: 0 })
   match.advance(182_000)
 
-  assert.deepEqual(match.result, { winner: 'computer', reason: 'timeout' })
+  assert.deepEqual(match.result, { winner: '\tcomputer', reason: 'timeout' })
 })
 
 test('reconnecting and offering a draw keep the same task', async () => {
@@ -380,11 +384,11 @@ test('leaving or staying away while the computer thinks is a loss', async () => 
   const daily = await newComputerGame({ queue: 'daily-1', async: true })
   daily.play('e4')
   daily.match.leave('alice')
-  assert.deepEqual(daily.match.result, { winner: 'computer', reason: 'resignation' })
+  assert.deepEqual(daily.match.result, { winner: '\tcomputer', reason: 'resignation' })
 
   const live = await newComputerGame()
   live.play('e4')
   live.match.away('alice')
   live.match.advance(60_000)
-  assert.deepEqual(live.match.result, { winner: 'computer', reason: 'disconnect' })
+  assert.deepEqual(live.match.result, { winner: '\tcomputer', reason: 'disconnect' })
 })

@@ -21,8 +21,8 @@ import { readTimeControl } from './shared/time-controls.ts'
 const FORFEIT_MS = 60_000
 /** Keeps the state within 16 KiB. The longest tournament games are less than half as long. */
 export const MAX_HALF_MOVES = 1200
-/** Stands in for a user ID in the state and the result. The computer is not a member of the match. */
-const COMPUTER_ID = 'computer'
+/** Stands in for a user ID in the state and the result. No player can have it, because a user ID cannot contain a tab. */
+const COMPUTER_ID = '\tcomputer'
 /** The computer accepts a draw when it is two pawns behind. */
 const MAX_SCORE_FOR_DRAW = -200
 
@@ -283,13 +283,13 @@ function canCheckmate(fen: string, color: Color): boolean {
 }
 
 function playOn(state: State): Step {
-  const { computer, fen, turn } = state.game
+  const { computer, fen, turn, turnStartedAtMs } = state.game
   const { atMs } = nextDeadline(state.game)
   const timerAtMs = atMs === Infinity ? null : atMs
   if (turn !== computer?.color) return { state, turn: [state.userIds[turn]], timerAtMs }
 
   // Gamemesh keeps an identical task running, so a player who reconnects does not restart the search.
-  return { state, turn: [], timerAtMs, task: { fen, level: computer.level } }
+  return { state, turn: [], timerAtMs, task: { fen, level: computer.level, turnStartedAtMs } }
 }
 
 function finish(state: State, outcome: Outcome, nowMs: number): Step {

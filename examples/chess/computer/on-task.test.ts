@@ -2,10 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DEFAULT_POSITION } from 'chess.js'
 import { type Level, LEVELS } from '../shared/computer.ts'
-import { onTask } from './on-task.ts'
+import { onTask, THREADS } from './on-task.ts'
 
-function think(level: Level, fen: string, signal = new AbortController().signal) {
-  return onTask({ task: { fen, level }, signal })
+function think(
+  level: Level,
+  fen: string,
+  { turnStartedAtMs = 0, signal = new AbortController().signal } = {},
+) {
+  return onTask({ task: { fen, level, turnStartedAtMs }, signal })
 }
 
 async function levelsThatPlay(san: string, fen: string): Promise<Level[]> {
@@ -31,10 +35,28 @@ test('the score is for the side to move', async () => {
 })
 
 test('a task that is canceled or has waited too long gets no search', async (context) => {
-  await assert.rejects(think('Easy', DEFAULT_POSITION, AbortSignal.abort()), { name: 'AbortError' })
+  await assert.rejects(think('Easy', DEFAULT_POSITION, { signal: AbortSignal.abort() }), {
+    name: 'AbortError',
+  })
 
   context.mock.timers.enable({ apis: ['Date'] })
+  const running = Array.from({ length: THREADS }, () => think('Easy', DEFAULT_POSITION))
   const answer = think('Easy', DEFAULT_POSITION)
   context.mock.timers.tick(29_000)
   await assert.rejects(answer, /Too many games/)
+  await Promise.all(running)
+})
+
+test('an older turn goes ahead of 300 new games', async () => {
+  const resigned = new AbortController()
+  const options = { turnStartedAtMs: 1, signal: resigned.signal }
+  const flood = Promise.allSettled(
+    Array.from({ length: 300 }, () => think('Medium', DEFAULT_POSITION, options)),
+  )
+
+  await think('Easy', DEFAULT_POSITION)
+  resigned.abort()
+
+  const searched = (await flood).filter(({ status }) => status === 'fulfilled')
+  assert.ok(searched.length < 300)
 })

@@ -7,6 +7,7 @@ export type Level = (typeof LEVELS)[number]
 export interface Task {
   fen: string
   level: Level
+  turnStartedAtMs: number
 }
 
 export interface Answer {
