@@ -100,7 +100,7 @@ function onStart(context) {
 
 /** @type {(state: State, userId: string, context: Context) => Outcome} */
 function onJoin(state, userId, context) {
-  // A player who returns gets their own hand back, so that they cannot swap it for a better one.
+  // A player who returns gets their own hand back, unless someone else has taken it since.
   const openSeats = state.seats.filter(({ isOpen }) => isOpen)
   const seat = openSeats.find(({ leftBy }) => leftBy === userId) ?? openSeats[0]
   if (seat) handOver(state, seat, { userId, isOpen: false })

@@ -46,7 +46,7 @@ const START_MS = Date.UTC(2030, 0, 1)
 const STUCK_AFTER_MS = 10 * 60_000
 const STUCK_AFTER_TIMERS = 1_000
 const DAY_MS = 24 * 3_600_000
-const TASK_WAITS = `the task waits for a player's move, because ${MAX_RUNS_WITHOUT_MOVE} tasks have run without one`
+const WAITING_FOR_MOVE_MESSAGE = `the task waits for a player's move, because ${MAX_RUNS_WITHOUT_MOVE} tasks have run without one`
 
 /** The most permissive queue. The settings for game servers have no effect. */
 const QUEUE = {
@@ -298,7 +298,7 @@ export class TestMatch<
   answer(answer: Answer): void {
     const task = pendingTask(this.#match)
     if (!task) throw new TypeError('the match has no pending task')
-    if (!task.run) throw new TypeError(TASK_WAITS)
+    if (!task.run) throw new TypeError(WAITING_FOR_MOVE_MESSAGE)
 
     const answerJson = serializeOrReject(answer)
     this.#act((engine, match) => engine.answer(match, task.id, answerJson, this.#nowMs))
@@ -392,7 +392,7 @@ export class TestMatch<
         waitedMs < 2 * DAY_MS
           ? `${Math.round(waitedMs / 60_000)} minutes`
           : `${Math.round(waitedMs / DAY_MS)} days`
-      const cause = this.task === undefined ? '' : `; ${TASK_WAITS}`
+      const cause = this.task === undefined ? '' : `; ${WAITING_FOR_MOVE_MESSAGE}`
       throw new RulesBugError(
         `the game is stuck: after ${waited} of waiting, it has no result and no player can move${cause}`,
       )

@@ -72,7 +72,7 @@ export class TaskRunner {
   readonly #deps: TaskRunnerDeps
   /** The keys are match IDs. */
   readonly #runs = new Map<string, Run>()
-  /** Each match's last run. After a failure, and in a stale read, the row still names this server, which must not run it again. */
+  /** Each match's last run, so that a read does not repeat it. The row still names this server if the run failed or the read is stale. */
   readonly #endedRuns = new BoundedMap<string, { attemptKey: string; version: number }>(MAX_REMEMBERED_RUNS)
   readonly #slots = new Semaphore(MAX_RUNNING_TASKS)
   readonly #hookDeadlines = new Set<Deadline>()

@@ -91,7 +91,7 @@ export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): 
   return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
 }
 
-/** Gives this server its full time again, unless another one has taken over. The attempt stays the same. */
+/** Postpones the takeover, unless another server has already taken over. The attempt stays the same. */
 export function extendRun(
   { runId, clock }: Pick<TakeoverDeps, 'runId' | 'clock'>,
   match: Match,

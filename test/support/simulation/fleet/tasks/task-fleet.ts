@@ -15,8 +15,8 @@ const PLAYERS = 16
 const STARTUP_MS = 4_000
 /** The players arrive during twice this time, so some matches start before the faults, and others under them. */
 const HEAD_START_MS = 5_000
-/** Allows time for a reminder that is five minutes late because every member was connected, and for the sweep. */
-const FINISH_MS = 6 * 60_000
+/** Allows time for a reminder that is delayed because every member was connected, and for the sweep. */
+const FINISH_MS = 90_000
 /** As with a timer, a clock that is further off can delay or lose the reminder of a task. */
 const MAX_CLOCK_ERROR_MS = 5_000
 

@@ -43,6 +43,8 @@ export class TaskHistory {
 
   #commit(match: Match): void {
     const { matchId } = match
+    // A task that is pending when its match expires was never answered.
+    if (match.status === 'ended' && match.endReason === 'expired') return
     if (!isRunningWithRules(match)) return void this.pending.delete(matchId)
 
     const events: readonly TaskEvent[] = JSON.parse(match.stateJson)
