@@ -7,6 +7,9 @@ import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
 import { errorMessage } from '../../base/errors.ts'
 import { type BundlerOutput, EXPORTS_NAME, type RulesBundle, rulesDigest } from './bundle.ts'
 
+/** Vite's suffix for importing a file as a string. The starter has types for it. */
+const RAW_SUFFIX = /\?raw$/
+
 const path = process.argv[2] ?? ''
 const folder = dirname(path)
 const files: string[] = []
@@ -14,7 +17,15 @@ const files: string[] = []
 const listFiles: Plugin = {
   name: 'list-files',
   load(id) {
-    if (isAbsolute(id)) files.push(id)
+    if (isAbsolute(id)) files.push(id.replace(RAW_SUFFIX, ''))
+  },
+}
+
+const loadRawFiles: Plugin = {
+  name: 'load-raw-files',
+  load(id) {
+    if (!RAW_SUFFIX.test(id)) return null
+    return { code: readFileSync(id.replace(RAW_SUFFIX, ''), 'utf8'), moduleType: 'text' }
   },
 }
 
@@ -36,7 +47,7 @@ async function bundle(): Promise<RulesBundle> {
     cwd: folder,
     platform: 'browser',
     resolve: { extensions: ['.ts', '.mts', '.js', '.mjs', '.cjs', '.json'] },
-    plugins: [listFiles, rejectNodeModules],
+    plugins: [listFiles, loadRawFiles, rejectNodeModules],
     // Tree shaking would drop a statement whose only effect is to throw.
     treeshake: false,
     transform: { define: { 'process.env.NODE_ENV': '"production"' } },

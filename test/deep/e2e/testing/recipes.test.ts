@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from '@jest/globals'
+import { bundleRules } from '../../../../src/backend/rules-vm/bundle-rules.ts'
 import { startMatch } from '../../../../src/testing/index.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { followGuide } from '../../../support/guide-project.ts'
@@ -20,7 +21,16 @@ function codeBlocks(language: string): string[] {
   )
 }
 
-const [WORDS = '', QUIZ = '', FIRST_DEPLOY = '', PHASES = '', DECK = ''] = codeBlocks('ts')
+const [
+  WORDS = '',
+  QUIZ = '',
+  FIRST_DEPLOY = '',
+  PHASES = '',
+  DECK = '',
+  UNDO = '',
+  REACTIONS = '',
+  DICTIONARY = '',
+] = codeBlocks('ts')
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
@@ -42,7 +52,8 @@ describe('the recipes', () => {
       noEmit: true,
       module: 'preserve',
       lib: ['es2022'],
-      types: [],
+      types: [join(ROOT, 'node_modules/vite/client.d.ts')],
+      skipLibCheck: true,
       // The package's entry point would make the compiler check the whole backend.
       paths: { gamemesh: [join(ROOT, 'src/backend/matches/rules/rules.ts')] },
     }
@@ -181,5 +192,92 @@ describe('a shuffled deck', () => {
 
     expect(new Set([...Object(match.view('ann')).hand, ...bobsHand]).size).toBe(52)
     expect([match.view('bob'), match.log('bob')]).toEqual([{ hand: bobsHand, deckSize: 0 }, []])
+  })
+})
+
+describe('an undo', () => {
+  it("[RULES-810] needs the mover's request and the opponent's consent to that request", async () => {
+    const match = await start(UNDO, 'ann', 'bob')
+    match.move('ann', { step: 1, action: 3 })
+    expect(() => match.move('bob', { step: 2, action: 'undo' })).toThrow('cannot undo')
+    expect(() => match.move('bob', { step: 2, action: 'agree' })).toThrow('Take one')
+
+    match.move('ann', { step: 2, action: 'undo' })
+    expect(() => match.move('ann', { step: 2, action: 'agree' })).toThrow('not your turn')
+    match.move('bob', { step: 2, action: 'agree' })
+    expect(match.state).toMatchObject({ position: { stones: 21, turn: 'ann' }, previous: null })
+
+    match.move('ann', { step: 3, action: 3 })
+    match.move('ann', { step: 4, action: 'undo' })
+    expect(() => match.move('bob', { step: 2, action: 'agree' })).toThrow('has changed')
+
+    for (let step = 4; step < 10; step++) match.move(step % 2 ? 'ann' : 'bob', { step, action: 3 })
+    expect(match.result).toEqual({ winner: 'ann' })
+  })
+
+  it('[RULES-810] cannot be used to pester the opponent or to stall', async () => {
+    const match = await start(UNDO, 'ann', 'bob')
+    match.move('ann', { step: 1, action: 1 })
+    match.advance(29_000)
+    match.move('ann', { step: 2, action: 'undo' })
+    expect(() => match.move('ann', { step: 2, action: 'undo' })).toThrow('cannot undo')
+    for (const move of [null, { step: 2, action: '1' }, { step: 2, action: -1 }])
+      expect(() => match.move('bob', move)).toThrow(/has changed|Take one/)
+
+    match.advance(1_000)
+    expect(match.result).toEqual({ winner: 'ann' })
+  })
+})
+
+describe('a reaction out of turn', () => {
+  it('[RULES-810] counts for the first player only, and once per match', async () => {
+    const match = await start(REACTIONS, 'ann', 'bob', 'cat')
+    match.move('ann', { round: 0, action: 'shoot' })
+    match.move('cat', { round: 0, action: 'block' })
+    expect(() => match.move('bob', { round: 0, action: 'block' })).toThrow('not open')
+
+    match.move('bob', { round: 1, action: 'shoot' })
+    expect(() => match.move('cat', { round: 1, action: 'block' })).toThrow('cannot')
+    match.advance(15_000)
+    expect(match.state).toMatchObject({ blockers: ['cat'], goals: ['bob'] })
+  })
+
+  it('[RULES-810] lets nobody steal a turn or stall the match', async () => {
+    const match = await start(REACTIONS, 'ann', 'bob')
+    const moves = [null, { round: 0, action: 'shoot' }, { round: 0, action: 'block' }]
+    for (const move of moves) expect(() => match.move('bob', move)).toThrow(/not open|cannot do/)
+    match.move('ann', { round: 0, action: 'shoot' })
+    for (const move of moves) expect(() => match.move('ann', move)).toThrow(/not open|cannot do/)
+
+    match.leave('bob')
+    match.advance(6 * 15_000)
+    expect(match.result).toEqual(['ann'])
+  })
+})
+
+describe('a large dictionary', () => {
+  const writeWords = (rules: string, words: string[]) =>
+    writeFileSync(join(dirname(rules), 'words.txt'), `${words.join('\r\n')}\r\n`)
+
+  it('[RULES-810, RULES-819] accepts each of its words once, and nothing else', async () => {
+    const rules = writeProject(DICTIONARY)
+    writeWords(rules, [...Array.from({ length: 300_000 }, (_, index) => `word${index}`), 'café'])
+    const match = await startMatch(rules, { players: ['ann'] })
+
+    match.move('ann', 'café')
+    expect(() => match.move('ann', 'café')).toThrow('taken')
+    for (const move of ['', 'word', 'constructor', ['word1'], { toString: 1 }, null])
+      expect(() => match.move('ann', move)).toThrow('not a word')
+    expect(match.state).toEqual(['café'])
+  })
+
+  it("[RULES-819] is part of the rules' version, and is named if it is missing", () => {
+    const rules = writeProject(DICTIONARY)
+    expect(() => bundleRules(rules)).toThrow("Could not resolve './words.txt?raw'")
+
+    writeWords(rules, ['cat'])
+    const { digest } = bundleRules(rules)
+    writeWords(rules, ['dog'])
+    expect(bundleRules(rules).digest).not.toBe(digest)
   })
 })
