@@ -11,7 +11,8 @@ await serve({
     SCORE_WRITERS: 'servers',
     MATCH_QUEUES: 'queues.json',
     GAME_DIR: 'dist',
-    // An estimate for a machine with 1 GB of memory.
+    // A cautious limit for 1 GB of memory. With more, a server holds more players: see
+    // node_modules/gamemesh/docs/operate/sizing.md.
     MAX_WEBSOCKETS: '3000',
     SESSION_TTL_SECONDS: '300',
     SESSION_RETENTION_DAYS: '30',
