@@ -287,6 +287,10 @@ export const CLIENT_ADVICE: Readonly<Record<string, Advice>> = {
     'The response did not come from a Gamemesh server.',
     'Check the URL, and any proxy in between.',
   ],
+  unexpected_exception: [
+    'The JavaScript client hit a bug, or the runtime lacks an API. The call was not retried.',
+    "Read the error's `cause`, and check that the [runtime is supported](../clients/javascript.md#install).",
+  ],
   ticket_timed_out: [
     "No match was found within the queue's [`timeout_seconds`](queues.md#timeout_seconds).",
     'Call `play` again.',

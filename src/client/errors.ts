@@ -8,7 +8,7 @@ export class GamemeshError extends Error {
   /**
    * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
    * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`, `ticket_rejected`,
-   * `session_ended` or `outcome_unknown`.
+   * `session_ended`, `outcome_unknown` or `unexpected_exception`.
    */
   readonly code: string
   /** The HTTP status, if the error came from a server. */
@@ -29,4 +29,17 @@ export class GamemeshError extends Error {
     this.problem = problem
     this.retryAfterMs = retryAfterMs
   }
+}
+
+export const UNEXPECTED_EXCEPTION = 'unexpected_exception'
+
+export function errorWithCause(code: string, message: string, cause: unknown): GamemeshError {
+  return Object.assign(new GamemeshError(code, message), { cause })
+}
+
+/** Every failure that the client expects is already a `GamemeshError`. Anything else is a bug or a missing API. */
+export function toGamemeshError(thrown: unknown): GamemeshError {
+  return thrown instanceof GamemeshError
+    ? thrown
+    : errorWithCause(UNEXPECTED_EXCEPTION, String(thrown), thrown)
 }

@@ -1,5 +1,5 @@
 import { INVALID_ARGUMENT } from './arguments.ts'
-import { GamemeshError } from './errors.ts'
+import { errorWithCause, GamemeshError, toGamemeshError, UNEXPECTED_EXCEPTION } from './errors.ts'
 import { RetryBudget } from './retry-budget.ts'
 
 export const ATTEMPT_TIMEOUT_MS = 5_000
@@ -8,7 +8,7 @@ const BASE_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 5_000
 
 /** A cooldown can last minutes, so the game should show it instead of waiting. Failed rules would fail again. */
-const PERMANENT_CODES = [INVALID_ARGUMENT, 'cooldown', 'rules_failed']
+const PERMANENT_CODES = [INVALID_ARGUMENT, UNEXPECTED_EXCEPTION, 'cooldown', 'rules_failed']
 
 export const UNEXPECTED_RESPONSE = 'unexpected_response'
 
@@ -45,6 +45,29 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
   })
 }
 
+/**
+ * Returns a controller that also aborts with any of its parents, or after `timeoutMs`. Always abort it when the work is
+ * done, to release its listeners and its timer. Older browsers have no `AbortSignal.any` or `AbortSignal.timeout`.
+ */
+export function childController(
+  parents: readonly (AbortSignal | null | undefined)[],
+  timeoutMs?: number,
+): AbortController {
+  const child = new AbortController()
+  const abortedParent = () => parents.find((parent) => parent?.aborted)
+  const abort = () => child.abort(abortedParent()?.reason)
+
+  const timer = timeoutMs === undefined ? undefined : setTimeout(abort, timeoutMs)
+  for (const parent of parents) parent?.addEventListener('abort', abort)
+  child.signal.addEventListener('abort', () => {
+    clearTimeout(timer)
+    for (const parent of parents) parent?.removeEventListener('abort', abort)
+  })
+
+  if (abortedParent()) abort()
+  return child
+}
+
 export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
   return !PERMANENT_CODES.includes(code) && (status >= 500 || status === 408 || status === 429)
 }
@@ -65,12 +88,7 @@ export async function retry<T>(
       return await work()
     } catch (error) {
       signal?.throwIfAborted()
-      // A failed request always throws a `GamemeshError`, so any other error must have come from the game's token
-      // function.
-      const failure =
-        error instanceof GamemeshError
-          ? error
-          : new GamemeshError('unreachable', 'The token function failed.')
+      const failure = toGamemeshError(error)
       const earliestMs = Date.now() + failure.retryAfterMs * (1 + Math.random() / 2)
       do {
         if (!isTemporary(failure) || Math.max(Date.now(), earliestMs) >= startMs + timeoutMs()) throw failure
@@ -87,17 +105,17 @@ export async function fetchJson<T>(
   init: RequestInit,
   timeoutMs = ATTEMPT_TIMEOUT_MS,
 ): Promise<T> {
-  const timeout = AbortSignal.timeout(timeoutMs)
-  const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout
+  const attempt = childController([init.signal], timeoutMs)
   let response: Response
   let json
   try {
-    response = await fetch(url, { ...init, signal })
+    response = await fetch(url, { ...init, signal: attempt.signal })
     json = tryParseJson(await response.text())
-  } catch {
-    // This reference to `timeout` also keeps the signal from being garbage collected. Garbage collection would cancel
-    // the signal's timer.
-    throw new GamemeshError('unreachable', `${url} ${timeout.aborted ? 'timed out' : 'did not respond'}.`)
+  } catch (error) {
+    const hasTimedOut = attempt.signal.aborted && !init.signal?.aborted
+    throw errorWithCause('unreachable', `${url} ${hasTimedOut ? 'timed out' : 'did not respond'}.`, error)
+  } finally {
+    attempt.abort()
   }
   if (response.ok && json) return json
   const { code = UNEXPECTED_RESPONSE, detail = `${url} is not a Gamemesh server.` } = json ?? {}

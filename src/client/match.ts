@@ -1,8 +1,15 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
-import { GamemeshError } from './errors.ts'
+import { errorWithCause, GamemeshError } from './errors.ts'
 import type { GameTypes, LogDataOf, MoveOf, ResultOf, ServerOf, StateOf, SummaryOf } from './game-types.ts'
-import { ATTEMPT_TIMEOUT_MS, newIdempotencyKey, RETRY_TIMEOUT_MS, retryDelayMs, sleep } from './http.ts'
+import {
+  ATTEMPT_TIMEOUT_MS,
+  childController,
+  newIdempotencyKey,
+  RETRY_TIMEOUT_MS,
+  retryDelayMs,
+  sleep,
+} from './http.ts'
 import { checkLobbyUpdate, type LobbyUpdate, type MatchPlayer, toPlayers } from './lobby.ts'
 import type { MatchClock } from './match-clock.ts'
 import type { MatchEvents } from './match-events.ts'
@@ -438,8 +445,10 @@ export class Match<Game extends GameTypes = GameTypes> {
       this.#reporting === loop && this.#current.server?.epoch === epoch && !stopped.aborted;
       count++
     ) {
-      const signal = AbortSignal.any([stopped, AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)])
-      await this.#send('POST', 'unreachable', { body: { epoch, user_id: userId }, signal }).catch(() => {})
+      const attempt = childController([stopped], ATTEMPT_TIMEOUT_MS)
+      const body = { epoch, user_id: userId }
+      await this.#send('POST', 'unreachable', { body, signal: attempt.signal }).catch(() => {})
+      attempt.abort()
       await sleep(
         retryDelayMs(Math.max(0, count - FREQUENT_REPORTS), REPORT_INTERVAL_MS, MAX_REPORT_INTERVAL_MS),
         stopped,
@@ -487,7 +496,7 @@ export class Match<Game extends GameTypes = GameTypes> {
       const isConflict = error.code === 'version_conflict' || error.code === 'version_too_old'
       if (isConflict) this.#apply(this.#snapshot, error.problem as StateSnapshot)
       if (write.mayHaveBeenApplied(error))
-        throw new GamemeshError('outcome_unknown', `The update may have been applied. ${error.message}`)
+        throw errorWithCause('outcome_unknown', `The update may have been applied. ${error.message}`, error)
       if (isConflict) return error
       throw error
     }

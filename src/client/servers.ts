@@ -1,7 +1,8 @@
 import { checkToken, isRegion, isUrl } from './arguments.ts'
-import { GamemeshError } from './errors.ts'
+import { errorWithCause, GamemeshError, toGamemeshError } from './errors.ts'
 import {
   ATTEMPT_TIMEOUT_MS,
+  childController,
   fetchJson,
   isTemporary,
   retry,
@@ -41,7 +42,7 @@ export interface Server {
 }
 
 interface RegionsResponse {
-  readonly regions: readonly Region[]
+  readonly regions: unknown
   readonly server_region?: string
   readonly central_placement?: boolean
 }
@@ -213,7 +214,13 @@ export class Servers {
 
   async token(): Promise<string | undefined> {
     if (typeof this.#token !== 'function') return this.#token
-    return checkToken(await withTimeout(ATTEMPT_TIMEOUT_MS, Promise.resolve(this.#token())))
+    try {
+      return checkToken(await withTimeout(ATTEMPT_TIMEOUT_MS, Promise.resolve(this.#token())))
+    } catch (error) {
+      if (error instanceof GamemeshError) throw error
+      // The function usually calls a login service, so a retry can succeed.
+      throw errorWithCause('unreachable', 'The token function failed.', error)
+    }
   }
 
   /**
@@ -295,7 +302,9 @@ export class Servers {
         inFlight += 1
         try {
           const response = await fetchJson<RegionsResponse>(server.url + REGIONS_PATH, {})
-          for (const entry of response.regions) {
+          if (!Array.isArray(response.regions) || response.regions.includes(null))
+            throw new GamemeshError(UNEXPECTED_RESPONSE, `${server.url} is not a Gamemesh server.`, 200)
+          for (const entry of response.regions as readonly Region[]) {
             if (!isRegion(entry.region) || (entry.url && !isUrl(entry.url))) continue
             if (!listed.get(entry.region)?.url) listed.set(entry.region, entry)
             this.discover(entry.url, entry.region)
@@ -321,13 +330,9 @@ export class Servers {
           if (listed.has(server.region ?? '') || !this.regions.some(({ url }) => url))
             resolveAfter(MEASUREMENT_ROUND_TRIPS * (server.latencyMs ?? 0) + MEASUREMENT_SLACK_MS)
         } catch (error) {
+          if (!(error instanceof GamemeshError)) return reject(error)
           markFailed(server)
-          const notGamemesh = new GamemeshError(
-            UNEXPECTED_RESPONSE,
-            `${server.url} is not a Gamemesh server.`,
-            200,
-          )
-          failure = errorToReport(failure, error instanceof GamemeshError ? error : notGamemesh)
+          failure = errorToReport(failure, error)
         }
         if (--inFlight > 0) return
         if (listedAtMs) resolve()
@@ -360,8 +365,8 @@ function sendToFirstResponder<T>(
   callerSignal: AbortSignal | undefined,
 ): Promise<T> {
   const tried = new Set<Server>()
-  const done = new AbortController()
-  const signal = callerSignal ? AbortSignal.any([callerSignal, done.signal]) : done.signal
+  const done = childController([callerSignal])
+  const { signal } = done
   let inFlight = 0
   let failure: GamemeshError | undefined
   return new Promise<T>((resolve, reject) => {
@@ -384,7 +389,7 @@ function sendToFirstResponder<T>(
         server.failedAtMs = undefined
         budget.add(TOKENS_PER_SUCCESS)
       } catch (thrown) {
-        const error = thrown as GamemeshError
+        const error = toGamemeshError(thrown)
         onFailure?.(error)
         const isWrongAddress = !isTemporary(error) && error.code === UNEXPECTED_RESPONSE
         if (signal.aborted || !(isTemporary(error) || isWrongAddress)) return reject(error)
@@ -400,7 +405,7 @@ function sendToFirstResponder<T>(
         isWaiting = false
       }
     }
-    void tryNext(() => true)
+    tryNext(() => true).catch(reject)
   }).finally(() => done.abort())
 }
 

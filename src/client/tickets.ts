@@ -1,6 +1,6 @@
 import { check, checkJson, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
-import { isTemporary } from './http.ts'
+import { childController, isTemporary } from './http.ts'
 import { checkProfile } from './lobby.ts'
 import { Match, type MatchDeps, type SharedMatchDeps } from './match.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
@@ -282,16 +282,16 @@ export class Tickets {
   async #createTicket(request: TicketRequest, attempt: Attempt): Promise<number | Match | 'retry'> {
     const { target, canceled } = request
     const { number, open, canRetry } = attempt
-    const signal = AbortSignal.any([canceled, this.#deps.stopped])
     const body = ticketBody(request, number, this.#deps.servers.latencies)
     this.#remember(number)
 
+    const controller = childController([canceled, this.#deps.stopped])
     let ticket: Ticket | undefined
     try {
-      ticket = await this.#request('PUT', '', body, signal)
+      ticket = await this.#request('PUT', '', body, controller.signal)
     } catch (thrown) {
       const error = thrown as GamemeshError
-      if (signal.aborted) return number
+      if (controller.signal.aborted) return number
       // If only operators can create tickets in this queue, the player's only option is to keep the existing ticket.
       if (open && !isLobby(target) && error.code === 'forbidden') return open.number
 
@@ -300,6 +300,8 @@ export class Tickets {
 
       await this.#resolveConflict(error, target, attempt)
       return 'retry'
+    } finally {
+      controller.abort()
     }
 
     // If the player already had the seat, the response is that seat's older ticket, and the number is still unused.
