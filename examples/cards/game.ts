@@ -1,16 +1,15 @@
-import type { Match, MatchPlayer, StateOf } from '@gamemesh/client'
+import type { Match, StateOf } from '@gamemesh/client'
 import { afterAnimations, animate } from './animations.ts'
 import { create, createCard, element, elementOf } from './dom.ts'
 import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
-import { startSession } from './player.ts'
-import type * as rules from './rules.js'
+import { type Cards, startSession } from './player.ts'
 
-type Game = Match<typeof rules>
-type View = StateOf<typeof rules>
+type Game = Match<Cards>
+type View = StateOf<Cards>
 type Screen = 'home' | 'searching' | 'lobby' | 'game' | 'result' | 'rematch'
 
 /** The players of the game on the screen. */
-let players: readonly MatchPlayer[] = []
+let players: Game['players'] = []
 const nameOf = (userId: string) => (userId === me ? 'You' : displayName(userId, players))
 
 const suitDialog = elementOf(HTMLDialogElement, 'suits')

@@ -3,10 +3,13 @@ import type { MatchPlayer } from '@gamemesh/client'
 const ANIMALS = ['Otter', 'Fox', 'Panda', 'Koala', 'Tiger', 'Moose', 'Lynx', 'Whale', 'Raven', 'Gecko']
 export const MAX_NAME_LENGTH = 20
 
+export interface Profile {
+  readonly name: string
+}
+
 /** Another player's profile can be any JSON value. The name can still contain HTML, so show it only as text. */
-export function displayName(userId: string, players: readonly MatchPlayer[]): string {
-  const profile = players.find((player) => player.userId === userId)?.profile
-  const name = profile && typeof profile === 'object' && 'name' in profile ? profile.name : undefined
+export function displayName(userId: string, players: readonly MatchPlayer<Profile>[]): string {
+  const name = players.find((player) => player.userId === userId)?.profile?.name
   if (typeof name !== 'string') return nickname(userId)
 
   // A direction override would reverse the rest of the sentence around the name.

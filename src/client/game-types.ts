@@ -3,7 +3,7 @@
 /**
  * The type parameter of a session or a match. With rules, pass `typeof rules` after
  * `import type * as rules from './rules.ts'`. Otherwise, list the types that you need, such as `{ state: Board }`.
- * The keys are `state`, `move`, `result`, `summary`, `log` and `server`.
+ * The keys are `state`, `move`, `result`, `summary`, `log`, `profile` and `server`.
  */
 export type GameTypes = RulesModule | DeclaredTypes
 
@@ -21,6 +21,8 @@ interface DeclaredTypes {
   readonly summary?: unknown
   /** The `data` of a log entry. */
   readonly log?: unknown
+  /** What a player passes as `profile`. The server does not enforce this type. */
+  readonly profile?: unknown
   /** The `server` that your allocator returns. */
   readonly server?: unknown
 }
@@ -52,6 +54,9 @@ export type SummaryOf<Game> = Game extends { reduce: Returning<infer Outcome> }
 export type LogDataOf<Game> = Game extends { reduce: Returning<infer Outcome> }
   ? EntryData<Returned<Outcome, 'log'>>
   : Declared<Game, 'log'>
+
+/** The declared `profile`. With rules, declare it as `typeof rules & { profile: Profile }`. */
+export type ProfileOf<Game> = Declared<Game, 'profile'>
 
 export type ServerOf<Game> = Declared<Game, 'server'>
 

@@ -11,7 +11,7 @@ import type { Ticket } from './ticket-request.ts'
 import { rememberedTicket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
-export type { GameTypes, LogDataOf, MoveOf, ResultOf, StateOf, SummaryOf } from './game-types.ts'
+export type { GameTypes, LogDataOf, MoveOf, ProfileOf, ResultOf, StateOf, SummaryOf } from './game-types.ts'
 export { type Guest, type GuestOptions, loginAsGuest } from './guest.ts'
 export type { LobbyUpdate, MatchPlayer } from './lobby.ts'
 export { Match } from './match.ts'

@@ -5,22 +5,22 @@ const MAX_SETTINGS_LENGTH = 1024
 const MAX_DEPTH = 31
 
 /** A member of a match, as every other member sees them. */
-export interface MatchPlayer {
+export interface MatchPlayer<Profile = unknown> {
   readonly userId: string
   /** An index into `match.teams`. */
   readonly team: number
-  /** Null by default. The player chose this value, so check its type and never insert it as HTML. */
-  readonly profile: unknown
+  /** Null by default. A modified client can send any JSON value, so check what you read, and never insert it as HTML. */
+  readonly profile: Profile | null
   /** Always true in a public match. */
   readonly ready: boolean
 }
 
 /** An omitted field stays as it is. */
-export interface LobbyUpdate {
+export interface LobbyUpdate<Profile = unknown> {
   /** Whether this player is ready to start. */
   readonly ready?: boolean
   /** Up to 256 bytes of JSON that replace this player's profile. */
-  readonly profile?: unknown
+  readonly profile?: Profile
   /** Up to 1 KiB of JSON. Only the host can change the settings, and a change clears everyone's `ready`. */
   readonly settings?: unknown
 }
@@ -33,8 +33,8 @@ export interface LobbySnapshot {
   readonly settings?: unknown
 }
 
-export function toPlayers({ teams, profiles = [], ready }: LobbySnapshot): MatchPlayer[] {
-  const profileById = new Map(profiles.map(({ user_id, profile }) => [user_id, profile]))
+export function toPlayers<Profile>({ teams, profiles = [], ready }: LobbySnapshot): MatchPlayer<Profile>[] {
+  const profileById = new Map(profiles.map(({ user_id, profile }) => [user_id, profile as Profile]))
   return teams.flatMap((userIds, team) =>
     userIds.map((userId) => ({
       userId,

@@ -1,4 +1,4 @@
-import type { GameTypes, LogDataOf, ResultOf, ServerOf, StateOf } from './game-types.ts'
+import type { GameTypes, LogDataOf, ProfileOf, ResultOf, ServerOf, StateOf } from './game-types.ts'
 import type { MatchPlayer } from './lobby.ts'
 import type { LogEntry } from './match-log.ts'
 
@@ -19,7 +19,7 @@ export interface MatchEvents<Game extends GameTypes = GameTypes> {
     /** The user IDs of the current members, by team. */
     readonly teams: readonly (readonly string[])[]
     /** See `Match.players`. */
-    readonly players: readonly MatchPlayer[]
+    readonly players: readonly MatchPlayer<ProfileOf<Game>>[]
     /** See `Match.settings`. */
     readonly settings: unknown
     /** See `Match.away`. */

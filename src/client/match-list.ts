@@ -1,4 +1,4 @@
-import type { GameTypes, ResultOf, SummaryOf } from './game-types.ts'
+import type { GameTypes, ProfileOf, ResultOf, SummaryOf } from './game-types.ts'
 import { retryDelayMs } from './http.ts'
 import { type MatchPlayer, toPlayers } from './lobby.ts'
 import type { SharedMatchDeps } from './match.ts'
@@ -17,7 +17,7 @@ export interface MatchEntry<Game extends GameTypes = GameTypes> {
   readonly isOpen: boolean
   readonly isMyTurn: boolean
   readonly teams: readonly (readonly string[])[]
-  readonly players: readonly MatchPlayer[]
+  readonly players: readonly MatchPlayer<ProfileOf<Game>>[]
   readonly left: readonly string[]
   readonly settings: unknown
   readonly code: string | undefined
@@ -98,7 +98,7 @@ export class MatchList {
     // A row that was written during the request can be newer than the response, even if the response lacks it.
     const isListed = (id: string) => matches.some(({ match_id }) => match_id === id)
     const unlisted = [...this.#rows].filter(([id]) => !isListed(id))
-    for (const seat of matches.toReversed()) {
+    for (const seat of [...matches].reverse()) {
       const known = this.#rows.get(seat.match_id)
       this.#append(seat.match_id, known && known.version > seat.version ? known : { ...seat, seat })
     }
@@ -202,7 +202,7 @@ export class MatchList {
   #toList(): MatchEntry[] {
     const { userId } = this.#deps
     const seats = this.#seats
-    const ended = seats.filter((seat) => !this.#isOpen(seat)).toReversed()
+    const ended = seats.filter((seat) => !this.#isOpen(seat)).reverse()
     const open = seats.filter((seat) => this.#isOpen(seat)).sort((a, b) => b.ticket_number - a.ticket_number)
 
     return [

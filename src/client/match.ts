@@ -1,7 +1,16 @@
 import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { errorWithCause, GamemeshError } from './errors.ts'
-import type { GameTypes, LogDataOf, MoveOf, ResultOf, ServerOf, StateOf, SummaryOf } from './game-types.ts'
+import type {
+  GameTypes,
+  LogDataOf,
+  MoveOf,
+  ProfileOf,
+  ResultOf,
+  ServerOf,
+  StateOf,
+  SummaryOf,
+} from './game-types.ts'
 import {
   ATTEMPT_TIMEOUT_MS,
   childController,
@@ -147,7 +156,7 @@ export class Match<Game extends GameTypes = GameTypes> {
   }
 
   /** Everyone in `teams`, with their profiles. */
-  get players(): readonly MatchPlayer[] {
+  get players(): readonly MatchPlayer<ProfileOf<Game>>[] {
     return toPlayers(this.#snapshot)
   }
 
@@ -331,7 +340,7 @@ export class Match<Game extends GameTypes = GameTypes> {
    * await match.updateLobby({ ready: true })
    * ```
    */
-  async updateLobby(update: LobbyUpdate): Promise<void> {
+  async updateLobby(update: LobbyUpdate<ProfileOf<Game>>): Promise<void> {
     // The player agreed to the settings as they are now, not as they are after the queued writes.
     const { settings_version } = this.#snapshot
     const fields = { ...checkLobbyUpdate(update), settings_version, user_id: this.#deps.userId }

@@ -2,7 +2,7 @@ import { checkMatchId, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import type { GameTypes } from './game-types.ts'
+import type { GameTypes, ProfileOf } from './game-types.ts'
 import { RETRY_TIMEOUT_MS, withTimeout } from './http.ts'
 import type { Match, SharedMatchDeps } from './match.ts'
 import type { ClockReading } from './match-clock.ts'
@@ -283,7 +283,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    */
   play<QueueGame extends GameTypes = Game>(
     queue: string,
-    options: PlayOptions = {},
+    options: PlayOptions<ProfileOf<QueueGame>> = {},
   ): Promise<Match<QueueGame>> {
     return this.#tickets.play({ queue }, options)
   }
@@ -300,7 +300,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    */
   createLobby<QueueGame extends GameTypes = Game>(
     queue: string,
-    options: LobbyOptions = {},
+    options: LobbyOptions<ProfileOf<QueueGame>> = {},
   ): Promise<Match<QueueGame>> {
     return this.#tickets.play({ queue, lobby: 'new' }, options)
   }
@@ -311,7 +311,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    */
   joinLobby<QueueGame extends GameTypes = Game>(
     code: string,
-    options: LobbyOptions = {},
+    options: LobbyOptions<ProfileOf<QueueGame>> = {},
   ): Promise<Match<QueueGame>> {
     return this.#tickets.play({ code }, options)
   }

@@ -1,6 +1,6 @@
 import { Emitter } from './emitter.ts'
 import type { GamemeshError } from './errors.ts'
-import type { GameTypes, ResultOf, SpectatedStateOf } from './game-types.ts'
+import type { GameTypes, ProfileOf, ResultOf, SpectatedStateOf } from './game-types.ts'
 import { retryDelayMs, sleep } from './http.ts'
 import { type LobbySnapshot, type MatchPlayer, toPlayers } from './lobby.ts'
 import { type ClockReading, MatchClock } from './match-clock.ts'
@@ -70,7 +70,7 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
   }
 
   /** See `Match.players`. */
-  get players(): readonly MatchPlayer[] {
+  get players(): readonly MatchPlayer<ProfileOf<Game>>[] {
     return toPlayers(this.#snapshot)
   }
 

@@ -2,7 +2,7 @@
 import type { MatchSnapshot } from './match-snapshot.ts'
 import type { Servers } from './servers.ts'
 
-export interface PlayOptions {
+export interface PlayOptions<Profile = unknown> {
   /** The player's rating, an integer from 0 to 1,000,000. */
   readonly skill?: number
   /**
@@ -18,12 +18,12 @@ export interface PlayOptions {
   /** Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character. Other players cannot see it. */
   readonly data?: unknown
   /** Up to 256 bytes of JSON that every member and spectator sees, such as the player's name. */
-  readonly profile?: unknown
+  readonly profile?: Profile
   /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
   readonly signal?: AbortSignal
 }
 
-export interface LobbyOptions extends Omit<PlayOptions, 'party'> {
+export interface LobbyOptions<Profile = unknown> extends Omit<PlayOptions<Profile>, 'party'> {
   /** The index of the team to join. The default is the smallest team. */
   readonly team?: number
 }

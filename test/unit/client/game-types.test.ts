@@ -87,6 +87,34 @@ it('[CLIENT-805] a function that needs no types accepts any session or match', (
   expect(passes).toBe(true)
 })
 
+type Profile = { name: string }
+type NamedCards = Cards & { profile: Profile }
+
+it('[CLIENT-805] a game declares the type of its profiles once', () => {
+  type ProfileIn<Source extends Pick<Match, 'players'>> = Source['players'][number]['profile']
+  const passes: AllPass<
+    [
+      Equals<ProfileIn<Match<NamedCards>>, Profile | null>,
+      Equals<ProfileIn<MatchEvents<NamedCards>['roster']>, Profile | null>,
+      Equals<ProfileIn<MatchEntry<NamedCards>>, Profile | null>,
+      Equals<ProfileIn<SpectatedMatch<NamedCards>>, Profile | null>,
+      Equals<ProfileIn<Match<Cards>>, unknown>,
+      Fits<GameSession<NamedCards>, GameSession>,
+      Fits<Match<NamedCards>, Match>,
+    ]
+  > = true
+  expect(passes).toBe(true)
+})
+
+/** Only the compiler uses this function. */
+export async function sendProfiles(session: GameSession<NamedCards>): Promise<void> {
+  const lobby = await session.createLobby('duel', { profile: { name: 'Ann' } })
+  // @ts-expect-error -- The name is not a string.
+  await lobby.updateLobby({ profile: { name: 7 } })
+  // @ts-expect-error -- The profile is not an object.
+  await session.play('duel', { profile: 'Ann' })
+}
+
 type Task = { hand: string[] }
 
 interface CardsWithComputer extends Omit<Cards, 'reduce'> {
