@@ -10,8 +10,8 @@ export function drawBoard(view: View, play: (column: number) => unknown) {
 
   for (const [column, cells] of view.board.entries()) {
     const button = board.children[column]
-    button.ariaDisabled = String(!view.playableColumns.includes(column))
-    button.ariaDescription = describeColumn(cells, view.mySeat)
+    button.setAttribute('aria-disabled', String(!view.playableColumns.includes(column)))
+    button.setAttribute('aria-description', describeColumn(cells, view.mySeat))
 
     for (const [row, seat] of cells.entries()) {
       if (seat === null) button.children[row].removeAttribute('data-seat')
@@ -24,7 +24,7 @@ export function drawBoard(view: View, play: (column: number) => unknown) {
 }
 
 export function disableBoard() {
-  for (const button of board.children) button.ariaDisabled = 'true'
+  for (const button of board.children) button.setAttribute('aria-disabled', 'true')
 }
 
 export function clearBoard() {
@@ -33,10 +33,10 @@ export function clearBoard() {
 
 function createColumn(column: number, rows: number, play: (column: number) => unknown): HTMLElement {
   const button = document.createElement('button')
-  button.ariaLabel = `Column ${column + 1}`
+  button.setAttribute('aria-label', `Column ${column + 1}`)
   button.append(...Array.from({ length: rows }, () => document.createElement('span')))
   button.onclick = () => {
-    if (button.ariaDisabled === 'false') play(column)
+    if (button.getAttribute('aria-disabled') === 'false') play(column)
   }
   return button
 }

@@ -22,6 +22,6 @@ export function showError(error: Error) {
 }
 
 export function showConnection(state: keyof typeof CONNECTION_LABELS) {
-  element('connection').dataset.state = state
+  document.body.dataset.connection = state
   element('connection').textContent = CONNECTION_LABELS[state]
 }

@@ -20,6 +20,13 @@ import { freePorts } from '../../support/ports.ts'
 
 const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
 
+/** Each of these is missing from one of the oldest supported browsers. */
+const DELETE_NEWER_APIS = `
+  for (const name of ['any', 'timeout']) delete AbortSignal[name]
+  for (const name of ['toReversed', 'toSorted', 'toSpliced', 'with']) delete Array.prototype[name]
+  for (const name of ['ariaDescription', 'ariaDisabled', 'ariaLabel']) delete Element.prototype[name]
+  delete Promise.withResolvers`
+
 let folder: string
 let game: string
 let browser: Browser
@@ -83,6 +90,7 @@ describe('npm start', () => {
 
   it('[GAME-1] two guests finish a match although a page reloads and the server restarts, and then play again', async () => {
     const [desktop, phone] = [await newPage(), await newPage(PHONE)]
+    await phone.addInitScript(DELETE_NEWER_APIS)
     await desktop.goto(url)
     await status(desktop, 'Looking for an opponent')
     await desktop.reload()
