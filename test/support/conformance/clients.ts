@@ -17,7 +17,12 @@ const TYPESCRIPT: Client = {
   name: 'TypeScript',
   sharesProcess: true,
   isSkipped: () => false,
-  command: async () => [process.execPath, join(import.meta.dirname, 'driver.ts')],
+  command: async () => [
+    process.execPath,
+    '--import',
+    new URL('react-native-globals.ts', import.meta.url).href,
+    join(import.meta.dirname, 'driver.ts'),
+  ],
 }
 
 export const CSHARP: Client = {
