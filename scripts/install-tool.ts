@@ -6,7 +6,10 @@ import { runNpm } from './pinned-node.js'
  * Installs a copy of `scripts/tools/NAME` in a temporary folder, and returns the copy's path. These tools are large and
  * only one task needs each of them, so `npm start` does not install them. Throws an error that includes npm's output.
  */
-export function installTool(name: 'chromium' | 'package-linters', temporaryFolder: string): string {
+export function installTool(
+  name: 'browser-compat' | 'chromium' | 'package-linters',
+  temporaryFolder: string,
+): string {
   const cwd = join(temporaryFolder, `${name}-tool`)
   cpSync(join(import.meta.dirname, 'tools', name), cwd, { recursive: true })
   runNpm('ci --ignore-scripts --prefer-offline', { cwd, stdio: 'pipe' })

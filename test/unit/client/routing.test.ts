@@ -1,9 +1,11 @@
 // Tests how the client selects a server, in virtual time.
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { getEventListeners } from 'node:events'
 import { mock } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { sleep } from '../../../src/client/http.ts'
+import { childController, sleep } from '../../../src/client/http.ts'
 import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../../src/client/index.ts'
+import { Servers } from '../../../src/client/servers.ts'
 import { enableMockTimers } from '../../support/mock-timers.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 import type { Reply } from './virtual-player.ts'
@@ -57,11 +59,6 @@ useFakeSockets()
 beforeEach(() => {
   enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'], now: 1 })
   jest.spyOn(performance, 'now').mockImplementation(() => Date.now())
-  jest.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => {
-    const timeout = new AbortController()
-    setTimeout(() => timeout.abort(), ms)
-    return timeout.signal
-  })
   regions = []
   main = new VirtualServer('main', 10)
   eu = new VirtualServer('eu', 10)
@@ -153,7 +150,7 @@ describe('connect', () => {
 
   it('[SITE-30] stops waiting for unresponsive servers when it is aborted', async () => {
     main.state = 'frozen'
-    const connecting = connect(main.url, { signal: AbortSignal.timeout(50) })
+    const connecting = connect(main.url, { signal: childController([], 50).signal })
     await expect(settle(connecting)).rejects.toMatchObject({ name: 'AbortError' })
     expect(Date.now()).toBeLessThan(100)
   })
@@ -235,3 +232,74 @@ describe('a start request', () => {
     expect((await start(client)).region).toBe('eu')
   })
 })
+
+describe('exceptions', () => {
+  const cause = new TypeError('This API is missing.')
+  const fail = () => {
+    throw cause
+  }
+
+  function breakResponses() {
+    const response = Object.defineProperty(Response.json({}), 'ok', { get: fail })
+    return jest.spyOn(main, 'respond').mockResolvedValueOnce(response)
+  }
+
+  it('[CLIENT-941] an unexpected exception fails connect without a retry, even if another address is down', async () => {
+    const respond = breakResponses()
+    us.state = 'down'
+
+    await expect(settle(connect([us.url, main.url]))).rejects.toMatchObject({
+      code: 'unexpected_exception',
+      cause,
+    })
+    expect(respond).toHaveBeenCalledTimes(1)
+  })
+
+  it('[CLIENT-941] an unexpected exception fails a request without a retry', async () => {
+    regions.length = 0
+    const client = await settle(connect(main.url))
+    const respond = breakResponses()
+
+    await expect(settle(client.start('ann'))).rejects.toMatchObject({
+      code: 'unexpected_exception',
+      message: 'TypeError: This API is missing.',
+      cause,
+    })
+    expect(respond).toHaveBeenCalledTimes(1)
+  })
+
+  it('[CLIENT-941] a token function that throws is retried, and its exception is kept', async () => {
+    const token = jest.fn(fail)
+
+    await expect(settle(connect(main.url, { token }))).rejects.toMatchObject({
+      code: 'unreachable',
+      message: 'The token function failed.',
+      cause,
+    })
+    expect(token.mock.calls.length).toBeGreaterThan(1)
+  })
+})
+
+it.each(['up', 'frozen', 'down'] as const)(
+  'a request to a server that is %s leaves no listener or timer',
+  async (state) => {
+    const { signal } = new AbortController()
+    main.state = state
+    const started = jest.spyOn(globalThis, 'setTimeout')
+    const cleared = jest.spyOn(globalThis, 'clearTimeout')
+
+    const request = new Servers([main.url], undefined).request('POST', '/game/exit', {
+      signal,
+      timeoutMs: () => 0,
+    })
+    await settle(request.catch(() => {}))
+    const leaked = started.mock.results.filter(
+      ({ value }) => !cleared.mock.calls.some(([timer]) => timer === value),
+    )
+    // The spies wrap the mock timers, so they must be removed first.
+    jest.restoreAllMocks()
+
+    expect(leaked).toHaveLength(0)
+    expect(getEventListeners(signal, 'abort')).toEqual([])
+  },
+)

@@ -1,0 +1,95 @@
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { transformSync } from 'rolldown/utils'
+import { installTool } from '../../../scripts/install-tool.ts'
+import { followGuide } from '../../support/guide-project.ts'
+import { ROOT } from '../../support/project-files.ts'
+
+const BROWSERS = { chrome: '100', firefox: '100', safari_ios: '15.4' }
+const TARGET = [`chrome${BROWSERS.chrome}`, `firefox${BROWSERS.firefox}`, `ios${BROWSERS.safari_ios}`]
+
+const HARMLESS = [
+  // It only names a method.
+  'session.ts: Symbol.asyncDispose',
+  // These are cursors, which a phone does not show.
+  'style.css: default',
+  'style.css: pointer',
+]
+
+const TOO_NEW = {
+  'too-new.ts': `
+    import type { Match } from '@gamemesh/client'
+    declare const match: Match | undefined
+    match?.players.toReversed()
+    AbortSignal.any([])
+    const { groupBy } = Object
+    new Map().keys().toArray()
+    document.body.ariaLabel = ''
+    requestIdleCallback(() => /(?<=a)b/)`,
+  'too-new.css': 'a:has(b) { translate: 0 1dvh; color: color-mix(in srgb, red, blue) }',
+}
+
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
+const sourcesIn = (folder: string) =>
+  globSync('**/*.{ts,css}', { cwd: folder }).map((name) => join(folder, name))
+const isPlanted = (line: string) => line.startsWith('too-new.')
+
+/** The build converts newer syntax, but it only wraps a newer regular expression in a call that throws later. */
+function findUnsupportedSyntax(file: string): string[] {
+  const source = readFileSync(file, 'utf8')
+  const { code, errors, warnings } = transformSync(file, source, { target: TARGET })
+
+  const problems = [...errors, ...warnings].map(({ message }) => message)
+  if (code.split('RegExp(').length > source.split('RegExp(').length) problems.push('regular expression')
+  return problems.map((problem) => `${basename(file)}: ${problem}`)
+}
+
+const cleanup = new DisposableStack()
+let unsupported: string[]
+
+beforeAll(async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-browsers-'))
+  cleanup.defer(() => rmSync(folder, { recursive: true }))
+  for (const [name, code] of Object.entries(TOO_NEW)) writeFileSync(join(folder, name), code)
+
+  const pages = globSync('docs/**/*.md', { cwd: ROOT })
+    .filter((guide) => read(guide).includes(' title="src/'))
+    .map((guide) => join(cleanup.use(followGuide(guide)).folder, 'src'))
+  const files = [folder, join(ROOT, 'src/client'), join(ROOT, 'template/src'), ...pages].flatMap(sourcesIn)
+
+  const tool = join(installTool('browser-compat', folder), 'find-unsupported.js')
+  const { findUnsupported } = await import(pathToFileURL(tool).href)
+  unsupported = [
+    ...findUnsupported(files, BROWSERS, { '@gamemesh/client': [join(ROOT, 'src/client/index.ts')] }),
+    ...files.filter((file) => file.endsWith('.ts')).flatMap(findUnsupportedSyntax),
+  ]
+})
+
+afterAll(() => cleanup.dispose())
+
+it("[CLIENT-940] the client, the starter's page and the guides' versions of it use only what the oldest browsers have", () => {
+  expect(unsupported.filter((line) => !isPlanted(line)).toSorted()).toEqual(HARMLESS)
+})
+
+it('[CLIENT-940] the starter is built for the oldest browsers', () => {
+  expect(read('template/vite.config.ts')).toContain(`target: ['${TARGET.join("', '")}']`)
+})
+
+it('the check finds newer methods, statics, globals, syntax and CSS', () => {
+  expect(unsupported.filter(isPlanted).toSorted()).toEqual([
+    'too-new.css: :has',
+    'too-new.css: color-mix()',
+    'too-new.css: dvh',
+    'too-new.css: translate',
+    'too-new.ts: AbortSignal.any',
+    'too-new.ts: Array.toReversed',
+    'too-new.ts: Element.ariaLabel',
+    'too-new.ts: Iterator.toArray',
+    'too-new.ts: Object.groupBy',
+    'too-new.ts: regular expression',
+    'too-new.ts: requestIdleCallback',
+  ])
+})
