@@ -3,6 +3,7 @@ import { afterAnimations, animate } from './animations.ts'
 import { create, createCard, element, elementOf } from './dom.ts'
 import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
 import { type Cards, startSession } from './player.ts'
+import type * as rules from './rules.js'
 
 type Game = Match<Cards>
 type View = StateOf<Cards>

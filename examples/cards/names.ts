@@ -4,7 +4,7 @@ const ANIMALS = ['Otter', 'Fox', 'Panda', 'Koala', 'Tiger', 'Moose', 'Lynx', 'Wh
 export const MAX_NAME_LENGTH = 20
 
 export interface Profile {
-  readonly name: string
+  readonly name: unknown
 }
 
 /** Another player's profile can be any JSON value. The name can still contain HTML, so show it only as text. */
